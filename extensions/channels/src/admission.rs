@@ -72,7 +72,10 @@ pub(crate) async fn leave_out(
         return Ok(left_out.clone());
     };
     let (key, mut text) = match content {
-        Some(content) => (format!("{cid}\nleft out"), format!("A message was left out: {reason}.\n\n{content}")),
+        // Before version 5, different emails that are left out can have the same cid.
+        Some(content) => {
+            (format!("{cid}\nleft out\n{content}"), format!("A message was left out: {reason}.\n\n{content}"))
+        }
         None => (format!("left out {} {reason}", host.now_ms() / DAY_MS), format!("A message was refused: {reason}.")),
     };
     if text.len() > TEXT_BYTES_MAX {

@@ -152,8 +152,9 @@ fn an_email_does_not_wait_for_the_archive() {
     fixture.host.state().responder = Some(Box::new(|call| {
         matches!(call, ShardCall::History { .. }).then(|| Err(Error::new(503, "the archive is unavailable")))
     }));
-    for _ in 0..2 {
-        ready(accept(&fixture.host, &fixture.account, email(PASS, 1, "Hello"), MAILBOX)).unwrap();
+    // The second cannot be compared with the first, and there is no Filtered list yet.
+    for text in ["Hello", "Bye", "Bye"] {
+        ready(accept(&fixture.host, &fixture.account, email(PASS, 1, text), MAILBOX)).unwrap();
     }
-    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7"]);
+    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7", "channel: Bye", "subject: Order 7"]);
 }

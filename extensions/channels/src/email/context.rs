@@ -18,7 +18,7 @@ use proto::peer::{Page, ShardCall, ShardReply};
 
 pub(super) const HOUR_MS: u64 = 3_600_000;
 /// The conversation attribute with the subject.
-const SUBJECT: &str = "subject";
+pub(super) const SUBJECT: &str = "subject";
 
 /// What agents see of an email that was left out.
 pub(super) fn summary(email: &Incoming, content: &Content) -> String {

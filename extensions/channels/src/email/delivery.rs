@@ -2,8 +2,9 @@
 //! Invariant: the body of an email is parsed only after its reply address is verified. An email that is delivered again
 //! is stored once.
 
+use super::comparison::Verdict;
 use super::headers::{address, one_line};
-use super::identity::{Candidate, identify, short_hash};
+use super::identity::{Candidate, REMOVED_TEXT, identify, short_hash};
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
@@ -19,11 +20,14 @@ use proto::model::channel::{DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
+use std::sync::Arc;
 
 /// The device name of replies by email.
 pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
 pub(super) const ORIGINAL_NAME: &str = "original-email.eml";
+/// Replaces an empty text whose original was not kept.
+pub(super) const NO_TEXT: &str = "[This email has no new text]";
 const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
@@ -61,17 +65,7 @@ pub async fn deliver(
     let from = one_line(&reply.from);
     let stored = async {
         check_still_valid(to, &reply, &recipient, host.now_ms())?;
-        let visitor = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
-        let (key, sent) = (short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()), sent.await?);
-        let (id, raw) = (reply.id.clone(), reply.raw.clone());
-        let candidate = Candidate { sender: visitor, key, id, original: raw.clone(), raw };
-        let id = Box::pin(identify(host, candidate, |_: &[Event]| sent.clone())).await?;
-        let mut content = host.parse(move || reply.content(&sent)).await??;
-        let state = host.find_message(to.session, &message_cid(&id, 0)).await?;
-        if !Box::pin(admit_email(host, visitor, &state, "", &mut content)).await? {
-            return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
-        }
-        Box::pin(store(host, (to.site, to.session, DEVICE), &id, content, None)).await
+        Box::pin(store_reply(host, to, Arc::new(reply), sent.await?)).await
     };
     let stored = stored.await;
     if let Err(error) = &stored
@@ -85,6 +79,44 @@ pub async fn deliver(
             .await?;
     }
     stored
+}
+
+/// There is no Filtered list for replies, so one that may be a duplicate is stored.
+async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sent: SentText) -> Result<Stored, Error> {
+    let sender = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
+    let mut candidate = Candidate {
+        sender,
+        key: short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()),
+        thread_pin: None,
+        id: reply.id.clone(),
+        subject: String::new(),
+        raw: reply.raw.clone(),
+        original: reply.raw.clone(),
+        received_ms: 0,
+        is_released: false,
+        duplicate_of: None,
+    };
+    loop {
+        let identity = Box::pin(identify(host, &candidate, |_: SessionId, _: &[Event]| sent.clone())).await?;
+        let (id, reply, sent) = (identity.id.as_str(), reply.clone(), sent.clone());
+        let mut content = host.parse(move || reply.content(&sent)).await??;
+        let state = host.find_message(to.session, &message_cid(id, 0)).await?;
+        if identity.verdict == Some(Verdict::Removed) {
+            let text = format!("An email reply was left out: {REMOVED_TEXT}.");
+            add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), &format!("{id}\nremoved"), text)
+                .await?;
+        }
+        if identity.verdict == Some(Verdict::Removed)
+            || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await?
+        {
+            return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
+        }
+        let stored = Box::pin(store(host, (to.site, to.session, DEVICE), id, content, None)).await?;
+        if !identity.needs_comparison(stored) {
+            return Ok(stored);
+        }
+        candidate.duplicate_of = Some(stored.seq);
+    }
 }
 
 /// Tells agents that an automatic email to a genuine reply address was ignored, once a day.
@@ -152,7 +184,7 @@ pub(super) async fn drop_unfiltered(host: &impl Host, from: Visitor, content: &m
     if content.original.take().is_some() {
         content.omissions.push("The original was not kept, because it did not pass the message filters.".to_owned());
         if content.text.is_empty() && content.files.is_empty() {
-            content.text = "[This email has no new text]".to_owned();
+            content.text = NO_TEXT.to_owned();
         }
     }
     Ok(())

@@ -1,27 +1,24 @@
 //! Tells a repeated delivery from a different email with the same Message-ID, which scanners and forms reuse.
-//! Invariant: the first content keeps the plain Message-ID as its ID, and any other gets its hash appended. The choice
-//! is pinned, so it outlasts a recall or an erasure.
+//! Invariant: the first content keeps the plain Message-ID as its ID, and any other gets its hash appended. From
+//! version 5 on, the choice is pinned, so it outlasts a recall or an erasure.
 
-use super::delivery::{ORIGINAL_NAME, message_cid};
+use super::comparison::{Verdict, compare};
+use super::delivery::{Stored, message_cid};
 use super::mime::Part;
 use super::placement::{put_site_pin, read_site_pins};
-use super::reply_body::{Content, content_of};
 use super::reply_text::SentText;
-use crate::admission::unless_final;
 use bytes::Bytes;
 use host::{Error, Host, Visitor};
 use mail_parser::MimeHeaders;
-use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::SessionId;
-use proto::log::command::{Event, EventBody, Target};
-use proto::model::attachment::Attachment;
+use proto::log::command::Event;
+use proto::model::channel::InboundState;
 use proto::model::directory::Pin;
 use proto::model::thread::THREADS_SINCE;
-use proto::peer::{Page, ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 
-/// How far a sender's clock may be ahead, in milliseconds.
-const CLOCK_ERROR_MS: u64 = 86_400_000;
+/// Why an email with `Verdict::Removed` is left out.
+pub(super) const REMOVED_TEXT: &str = "it has the Message-ID of an email that was recalled or erased";
 
 /// One delivery of an email.
 pub(super) struct Candidate {
@@ -29,40 +26,99 @@ pub(super) struct Candidate {
     pub sender: Visitor,
     /// The hash of the Message-ID, its sender and its recipient.
     pub key: u128,
+    /// The pin of the thread that has an email with this Message-ID. A restore may rebuild it without `key`.
+    pub thread_pin: Option<u128>,
     pub id: String,
+    /// Without `Re:`. Empty for a reply address, whose subjects are not stored.
+    pub subject: String,
     /// At least the start of the header.
     pub raw: Bytes,
     /// The whole email. Empty if it was too large.
     pub original: Bytes,
+    /// When the mailbox received it, in milliseconds since 1970. 0: unknown.
+    pub received_ms: u64,
+    /// Whether an agent has released it from the Filtered list.
+    pub is_released: bool,
+    /// The message that its session has just returned for this Message-ID. See [`Identity::needs_comparison`].
+    pub duplicate_of: Option<u64>,
 }
 
-/// Returns the ID under which the email is stored. `sent` gives the text that it may quote from these events.
+pub(super) struct Identity {
+    /// The ID under which the email is stored.
+    pub id: String,
+    /// How it relates to the first email with its Message-ID. `None`: none was found, and nothing reserves the ID.
+    pub verdict: Option<Verdict>,
+}
+
+impl Identity {
+    /// Whether the session took the email for a duplicate of one that it was not compared with. Before version 5,
+    /// another node may have stored that one meanwhile, and a leader of an earlier release does not report it.
+    pub fn needs_comparison(&self, stored: Stored) -> bool {
+        stored.dup && self.verdict.is_none()
+    }
+}
+
+/// `sent` gives the text that the email may quote from these events of a session.
 /// # Errors
 /// A temporary failure: deliver the email again.
 pub(super) async fn identify(
     host: &impl Host,
-    email: Candidate,
-    sent: impl FnOnce(&[Event]) -> SentText + Send,
-) -> Result<String, Error> {
-    if host.version() < THREADS_SINCE {
-        return Ok(email.id);
+    email: &Candidate,
+    sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
+) -> Result<Identity, Error> {
+    let (site, has_pins, cid) = (email.sender.site, host.version() >= THREADS_SINCE, message_cid(&email.id, 0));
+    let plain = |verdict: Option<Verdict>| Identity { id: email.id.clone(), verdict };
+    let seq_in = |state: &InboundState| state.earlier.as_ref().map(|(_, seq)| *seq).or(email.duplicate_of);
+    if !has_pins && seq_in(&host.find_message(email.sender.session, &cid).await?).is_none() {
+        return Ok(plain(None));
     }
     let (raw, original) = (email.raw.clone(), email.original.clone());
-    let Some((hash, date_ms)) = host.parse(move || fingerprint(&raw, &original)).await? else { return Ok(email.id) };
+    let Some((hash, date_ms)) = host.parse(move || fingerprint(&raw, &original)).await? else {
+        return Ok(plain(Some(Verdict::Same)));
+    };
     // Pins outlast an erasure. Without the Message-ID, which does not, the hash cannot confirm a guess at the content.
     let hash = short_hash(format!("{}\n{hash:x}", email.id).as_bytes());
+    let other_id = format!("{}\ncontent {hash:x}", email.id);
+    let identity = |verdict: Verdict| match verdict {
+        Verdict::Same | Verdict::Removed => plain(Some(verdict)),
+        Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict: Some(verdict) },
+    };
     // These pins hold the hash in place of a thread. The second marks content that differs from an unpinned email.
-    let (site, keys, value) = (email.sender.site, [email.key, email.key ^ hash], SessionId(hash));
-    let mut pins = read_site_pins(host, site, keys.to_vec()).await?;
-    if pins.iter().all(Option::is_none) {
-        let is_other = Box::pin(differs_from_unpinned(host, &email, date_ms, sent)).await?;
-        let pin =
-            Pin { email: keys[usize::from(is_other)], message_id: None, thread: value, parent: None, quota: None };
-        put_site_pin(host, site, pin).await?;
-        // Another node may have been first.
-        pins = read_site_pins(host, site, keys.to_vec()).await?;
+    let (keys, value) = ([email.key, email.key ^ hash], SessionId(hash));
+    let pinned = |pins: &[Option<SessionId>]| match pins {
+        [Some(first), ..] if *first == value => Some(Verdict::Same),
+        [Some(_), ..] | [_, Some(_), ..] => Some(Verdict::Different),
+        _ => None,
+    };
+    let hashes: Vec<u128> = keys.into_iter().chain(email.thread_pin).collect();
+    let pins = if has_pins { read_site_pins(host, site, hashes).await? } else { Vec::new() };
+    if let Some(verdict) = pinned(&pins) {
+        return Ok(identity(verdict));
     }
-    Ok(if pins.first() == Some(&Some(value)) { email.id } else { format!("{}\ncontent {hash:x}", email.id) })
+    let session = pins.get(2).copied().flatten().unwrap_or(email.sender.session);
+    let state = host.find_message(session, &cid).await?;
+    let verdict = match seq_in(&state) {
+        None => Verdict::Same,
+        Some(_) if has_message(host, email.sender.session, &other_id).await? => Verdict::Different,
+        Some(seq) => match Box::pin(compare(host, (email, date_ms), (session, &state, seq), sent)).await? {
+            Verdict::Unsure | Verdict::Removed if email.is_released => Verdict::Different,
+            verdict => verdict,
+        },
+    };
+    // A doubt is not pinned, or the next delivery would be stored.
+    if !has_pins || verdict == Verdict::Unsure {
+        return Ok(identity(verdict));
+    }
+    let (key, expected) = if verdict == Verdict::Different { (keys[1], verdict) } else { (keys[0], Verdict::Same) };
+    put_site_pin(host, site, Pin { email: key, message_id: None, thread: value, parent: None, quota: None }).await?;
+    // Another node may have been first.
+    let pins = read_site_pins(host, site, keys.to_vec()).await?;
+    Ok(identity(pinned(&pins).filter(|winner| *winner != expected).unwrap_or(verdict)))
+}
+
+async fn has_message(host: &impl Host, session: SessionId, id: &str) -> Result<bool, Error> {
+    let state = host.find_message(session, &message_cid(id, 0)).await?;
+    Ok(state.earlier.is_some() || state.is_erased)
 }
 
 /// The hash of the subject, texts and files, and the `Date` in milliseconds since 1970. `None`: there is no Message-ID.
@@ -100,60 +156,4 @@ fn hash_words(text: &[u8]) -> [u8; 16] {
 
 pub(super) fn short_hash(bytes: &[u8]) -> u128 {
     Sha256::digest(bytes).iter().take(16).fold(0, |hash, byte| (hash << 8) | u128::from(*byte))
-}
-
-/// Whether the ID belongs to a different email from before version 5, which has no pin. If that email was recalled or
-/// erased, only the date can tell.
-async fn differs_from_unpinned(
-    host: &impl Host,
-    email: &Candidate,
-    date_ms: u64,
-    sent: impl FnOnce(&[Event]) -> SentText + Send,
-) -> Result<bool, Error> {
-    let (sender, session) = (email.sender, email.sender.session);
-    let Some((_, seq)) = host.find_message(session, &message_cid(&email.id, 0)).await?.earlier else {
-        return Ok(false);
-    };
-    // After an erasure, this is a later event.
-    let Some(event) = events(host, sender, Page::After(seq.saturating_sub(1)), 1).await?.pop() else {
-        return Ok(false);
-    };
-    if date_ms > event.ts_ms.saturating_add(CLOCK_ERROR_MS) {
-        return Ok(true);
-    }
-    let EventBody::Message { text, attachments, .. } = &event.body else { return Ok(false) };
-    if event.seq != seq || text.is_empty() && attachments.is_empty() || email.original.is_empty() {
-        return Ok(false);
-    }
-    let sent = sent(&events(host, sender, Page::Before(seq), HISTORY_LIMIT_MAX as u32).await?);
-    let (raw, id) = (email.original.clone(), email.id.clone());
-    let Ok(content) = host.parse(move || content_of(&raw, &id, session, &sent)).await? else { return Ok(false) };
-    if !has_same_files(&content, attachments) {
-        return Ok(true);
-    }
-    if content.text.is_empty() || has_same_letters(&content.text, text) {
-        return Ok(false);
-    }
-    let masked = unless_final(host.filter(sender, &content.text, false).await)?.flatten();
-    Ok(masked.is_none_or(|masked| !has_same_letters(&masked, text)))
-}
-
-/// Releases differ in how they lay out a text.
-fn has_same_letters(one: &str, other: &str) -> bool {
-    one.chars().filter(|c| c.is_alphanumeric()).eq(other.chars().filter(|c| c.is_alphanumeric()))
-}
-
-/// Images are encoded again when they are stored, so their size proves nothing.
-fn has_same_files(content: &Content, stored: &[Attachment]) -> bool {
-    let stored: Vec<&Attachment> = stored.iter().filter(|file| file.name != ORIGINAL_NAME).collect();
-    let has_size = |bytes: u64| content.files.iter().any(|file| file.bytes.len() as u64 == bytes);
-    stored.is_empty() == content.files.is_empty() && stored.iter().all(|file| file.is_image() || has_size(file.bytes))
-}
-
-async fn events(host: &impl Host, sender: Visitor, page: Page, limit: u32) -> Result<Vec<Event>, Error> {
-    let (session, site) = (sender.session, Some(sender.site));
-    match unless_final(host.call(Target::Session(session), ShardCall::History { session, page, limit, site }).await)? {
-        Some(ShardReply::History { events, .. }) => Ok(events),
-        _ => Ok(Vec::new()),
-    }
 }

@@ -5,6 +5,26 @@ use crate::email::placement::{read_pins, relink};
 
 const RELAYED: &str = "Received: from relay.example\r\nDelivered-To: help@shop.example\r\n";
 const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
+const MIXED: &str = "Content-Type: multipart/mixed; boundary=b\r\n";
+
+fn scan(bytes: &str) -> String {
+    format!("--b\r\n\r\nScan\r\n--b\r\nContent-Type: application/pdf\r\n\r\n{bytes}\r\n--b--")
+}
+
+/// Emails with one Message-ID that differ only in a symbol, the bytes of a file, or the subject.
+fn similar_pairs() -> Vec<[Incoming; 2]> {
+    let titled = |subject: &str| {
+        let raw =
+            format!("From: {MIA}\r\nTo: {MAILBOX}\r\nSubject: {subject}\r\nMessage-ID: <1@example.org>\r\n\r\nAlert");
+        Incoming::read(raw.into()).unwrap()
+    };
+    vec![
+        ["One", "One more"].map(|body| email(MIA, 1, "", body)),
+        ["Balance 5", "Balance -5"].map(|body| email(MIA, 1, "", body)),
+        ["1", "2"].map(|bytes| email(MIA, 1, MIXED, &scan(bytes))),
+        ["Disk 1", "Disk 2"].map(titled),
+    ]
+}
 
 impl Desk {
     /// Delivers an email with Message-ID 1. Returns whether it was stored as a new message.
@@ -30,11 +50,9 @@ impl Desk {
 
 #[test]
 fn each_content_of_a_reused_message_id_is_stored_once() {
-    let scan = |bytes: &str| format!("--b\r\n\r\nScan\r\n--b\r\nContent-Type: application/pdf\r\n\r\n{bytes}\r\n--b--");
-    let mixed = "Content-Type: multipart/mixed; boundary=b\r\n";
     for threading in ["threads", "sender"] {
         let desk = Desk { account: mailbox(threading), ..Desk::new() };
-        let all = [("", "One".to_owned()), ("", "Two".to_owned()), (mixed, scan("1")), (mixed, scan("2"))];
+        let all = [("", "One".to_owned()), ("", "Two".to_owned()), (MIXED, scan("1")), (MIXED, scan("2"))];
         assert!(all.iter().all(|(headers, body)| desk.stores(headers, body)));
         assert!(!all.iter().any(|(headers, body)| desk.stores(&format!("{RELAYED}{headers}"), &format!("{body}\n"))));
         assert!(!desk.stores("Content-Transfer-Encoding: base64\r\n", "VHdv"));
@@ -66,11 +84,70 @@ fn erased_emails_with_one_message_id_do_not_come_back() {
 }
 
 #[test]
-fn email_from_version_4_is_compared_with_its_message() {
+fn each_content_is_stored_once_before_and_after_finalization() {
+    for hides_deliveries in [false, true] {
+        for pair in similar_pairs() {
+            let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+            *desk.host.hides_deliveries.lock() = hides_deliveries;
+            let deliver = || pair.clone().map(|email| desk.receive(email));
+            assert_eq!(deliver(), deliver());
+            *desk.host.hides_deliveries.lock() = false;
+            desk.host.set_version(THREADS_SINCE);
+            assert_eq!(deliver(), [desk.sender(MIA); 2]);
+            assert_eq!((desk.texts(desk.sender(MIA)).len(), desk.filtered().len()), (2, 0), "{pair:?}");
+        }
+    }
+}
+
+#[test]
+fn automatic_emails_with_one_message_id_each_get_a_note_before_finalization() {
+    let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+    assert!(!["One", "Two", "One"].iter().any(|body| desk.stores(AWAY, body)));
+    assert_eq!(desk.host.events(desk.sender(MIA)).iter().filter(|event| event.body.note().is_some()).count(), 2);
+}
+
+#[test]
+fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
+    for [first, mut second] in similar_pairs() {
+        let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+        let session = desk.receive(first.clone());
+        desk.host.set_version(THREADS_SINCE);
+        let counts = || (desk.texts(session).len(), desk.filtered().len());
+        for _ in 0..2 {
+            assert!(matches!(desk.try_accept(second.clone()).unwrap(), Arrival::Ignored(_)));
+        }
+        assert_eq!(counts(), (1, 1), "{second:?}");
+        let again = second.clone();
+        second.release(None);
+        assert_eq!([second, again, first].map(|email| desk.receive(email)), [session; 3]);
+        assert_eq!(counts(), (2, 0));
+    }
+}
+
+#[test]
+fn date_confirms_a_difference_from_version_4_but_makes_none() {
     let desk = Desk::upgraded("One");
-    assert!(desk.stores("", "One more"));
-    assert!(!desk.stores(RELAYED, "One more") && !desk.stores(RELAYED, "One"));
-    assert_eq!(desk.texts(desk.sender(MIA)), ["One", "One more"]);
+    assert!(desk.stores(LATER, "Two"));
+    assert!(!desk.stores(LATER, "Two") && !desk.stores(LATER, "One"));
+    assert_eq!((desk.texts(desk.sender(MIA)).len(), desk.filtered().len()), (2, 0));
+}
+
+#[test]
+fn email_from_version_4_is_not_stored_again_after_its_filter_is_removed() {
+    let desk = Desk::upgraded("Card ****");
+    assert!(!desk.stores("", "Card 4111") && desk.filtered().len() == 1);
+}
+
+#[test]
+fn email_with_the_message_id_of_an_erased_one_is_reported_or_filtered() {
+    let desk = Desk::upgraded("One");
+    desk.erase(desk.sender(MIA));
+    let newer = Incoming { received_ms: 3_600_000, ..email(MIA, 1, "", "Two") };
+    assert!(matches!(desk.try_accept(newer).unwrap(), Arrival::Ignored(_)));
+    // The mailbox received it before it was stored, whatever its date says.
+    let old = Incoming { received_ms: 900, ..email(MIA, 1, LATER, "One") };
+    assert!(matches!(desk.try_accept(old).unwrap(), Arrival::Ignored(LeftOut { code: Reason::Erased, .. })));
+    assert_eq!(desk.filtered().iter().map(|line| line.preview.as_str()).collect::<Vec<_>>(), ["Two"]);
 }
 
 #[test]
@@ -134,4 +211,28 @@ fn retry_adds_no_pin_to_a_linked_thread() {
     let thread = desk.receive(email(MIA, 1, "", "First"));
     *desk.host.commands_left.lock() = Some(0);
     ready(relink(&desk.host, &desk.account, thread, Some(desk.sender(MIA)), false)).unwrap();
+}
+
+#[test]
+fn email_whose_hash_a_restore_lost_is_compared_with_its_thread() {
+    let desk = Desk::new();
+    desk.receive(email(MIA, 1, "", "One"));
+    let verdict = |body: &str| {
+        let Incoming { id, raw, original, thread, .. } = email(MIA, 1, "", body);
+        let candidate = Candidate {
+            sender: visitor_of(&desk.account, MIA),
+            key: 7,
+            thread_pin: Some(pin_of(&desk.account, "email", &format!("{MIA}\n{id}"))),
+            id,
+            subject: thread.subject,
+            raw,
+            original,
+            received_ms: 0,
+            is_released: false,
+            duplicate_of: None,
+        };
+        let sent = |_: SessionId, _: &[Event]| crate::email::SentText::default();
+        ready(identify(&desk.host, &candidate, sent)).unwrap().verdict
+    };
+    assert_eq!(["Two", "One"].map(verdict), [Some(Verdict::Unsure), Some(Verdict::Same)]);
 }

@@ -3,6 +3,7 @@
 //! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
 use super::bounce;
+use super::comparison::Verdict;
 use super::contact::{Contact, forwarded_sender};
 use super::context::{
     HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
@@ -10,7 +11,7 @@ use super::context::{
 use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
 use super::filtered;
 use super::headers::subject_line;
-use super::identity::{Candidate, identify};
+use super::identity::{Candidate, Identity, REMOVED_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, pin_of, relink};
@@ -28,6 +29,7 @@ use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
+const UNSURE_TEXT: &str = "it has the Message-ID of an earlier email, and may be its duplicate";
 
 /// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
@@ -53,23 +55,46 @@ pub async fn accept(
     let (has_headers, own) = (host.version() >= THREADS_SINCE, [account.get("address"), sent_from]);
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
     let contact = email.contact(own).or_else(forwarder);
-    if email.report.is_none() {
-        let author = contact.as_ref().map_or("", |contact| contact.address.as_str());
-        let (sender, key) =
-            (visitor_of(account, author), pin_of(account, "content", &format!("{author}\n{}", email.id)));
-        let (id, raw, original) = (email.id.clone(), email.raw.clone(), email.original.clone());
-        let sent = |events: &[Event]| sent_text(account, sender.session, events, sent_from);
-        email.id = Box::pin(identify(host, Candidate { sender, key, id, raw, original }, sent)).await?;
-    }
-    let copy = Box::new(email.clone());
-    let intake = Intake { host, account, sent_from, has_headers };
-    let arrival = Box::pin(intake.sort(email, contact.clone())).await?;
+    let author = contact.as_ref().map_or("", |contact| contact.address.as_str());
+    let pin = |purpose: &str| pin_of(account, purpose, &format!("{author}\n{}", email.id));
+    let mut candidate = Candidate {
+        sender: visitor_of(account, author),
+        key: pin("content"),
+        thread_pin: Some(pin("email")),
+        id: email.id.clone(),
+        subject: email.thread.subject.clone(),
+        raw: email.raw.clone(),
+        original: email.original.clone(),
+        received_ms: email.received_ms,
+        is_released: email.is_released,
+        duplicate_of: None,
+    };
+    let arrival = loop {
+        let sent = |session: SessionId, events: &[Event]| sent_text(account, session, events, sent_from);
+        let identity = if email.report.is_some() {
+            Identity { id: email.id.clone(), verdict: Some(Verdict::Different) }
+        } else {
+            Box::pin(identify(host, &candidate, sent)).await?
+        };
+        if identity.verdict == Some(Verdict::Removed) {
+            return Ok(Arrival::Ignored(LeftOut::new(&email.cid(), Reason::Erased, REMOVED_TEXT)));
+        }
+        email.id.clone_from(&identity.id);
+        let is_unsure = has_headers && identity.verdict == Some(Verdict::Unsure);
+        let intake = Intake { host, account, sent_from, has_headers, is_unsure };
+        match Box::pin(intake.sort(email.clone(), contact.clone())).await? {
+            Arrival::Message(_, stored) if identity.needs_comparison(stored) => {
+                candidate.duplicate_of = Some(stored.seq)
+            }
+            arrival => break arrival,
+        }
+    };
     let contact = contact.unwrap_or_default();
     match &arrival {
         _ if !has_headers => {}
-        Arrival::Message(..) => Box::pin(filtered::remove(host, account, &copy, &contact)).await?,
+        Arrival::Message(..) => Box::pin(filtered::remove(host, account, &email, &contact)).await?,
         Arrival::Ignored(left_out) | Arrival::Refused(left_out, _) if left_out.code != Reason::Erased => {
-            Box::pin(filtered::keep(host, account, (*copy, contact), left_out)).await?;
+            Box::pin(filtered::keep(host, account, (email, contact), left_out)).await?;
         }
         _ => {}
     }
@@ -82,6 +107,8 @@ struct Intake<'a, H> {
     sent_from: &'a str,
     /// False until the upgrade to version 5 is finalized. Until then, there are no threads and no Filtered list.
     has_headers: bool,
+    /// Whether the email may be a duplicate, so that an agent must decide.
+    is_unsure: bool,
 }
 
 /// An email that may be stored.
@@ -170,6 +197,12 @@ impl<H: Host> Intake<'_, H> {
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
+            _ if self.is_unsure && !is_exempt => {
+                let left_out = LeftOut::new(&cid, Reason::Other, UNSURE_TEXT);
+                return Ok(Err(Arrival::Ignored(
+                    remember_left_out(host, (account, sender), &own.state, left_out).await?,
+                )));
+            }
             (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             // Without threads, the conversation gets a placeholder, and the Filtered list has the original.
             (_, Some(why)) if self.has_headers && !is_exempt => {

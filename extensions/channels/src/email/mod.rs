@@ -5,6 +5,7 @@
 
 mod bounce;
 mod charset;
+mod comparison;
 mod contact;
 mod context;
 mod delivery;

@@ -18,6 +18,8 @@ pub(super) struct ShardHost {
     shard: Mutex<(Shard, RowMap)>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
+    /// Whether it reports no earlier deliveries, like a leader of an earlier release.
+    pub hides_deliveries: Mutex<bool>,
     /// The cluster's erasure list, with times in milliseconds since 1970.
     pub erasures: Mutex<BTreeMap<SessionId, u64>>,
 }
@@ -26,8 +28,13 @@ impl ShardHost {
     pub fn new(version: u16) -> ShardHost {
         let rows = RowMap::new();
         let shard = Mutex::new((Shard::open(ShardId(1), 1, &rows).unwrap(), rows));
-        let host =
-            ShardHost { fake: FakeHost::default(), shard, commands_left: Mutex::new(None), erasures: Mutex::default() };
+        let host = ShardHost {
+            fake: FakeHost::default(),
+            shard,
+            commands_left: Mutex::new(None),
+            hides_deliveries: Mutex::new(false),
+            erasures: Mutex::default(),
+        };
         host.set_version(version);
         host
     }
@@ -89,6 +96,12 @@ impl Host for ShardHost {
             ShardCall::Directory { site, query } => {
                 Ok(ShardReply::Directory(self.read(|shard, rows| shard.query_directory(rows, site, &query)).unwrap()))
             }
+            ShardCall::Attachment { session, attachment, .. } => {
+                let state = self.read(|shard, rows| shard.attachment(rows, session, attachment)).unwrap();
+                state
+                    .map(|state| ShardReply::Attachment(Box::new(state)))
+                    .ok_or_else(|| Error::new(422, "no such file"))
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -98,6 +111,7 @@ impl Host for ShardHost {
     }
 
     async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
+        let cid = if *self.hides_deliveries.lock() { "" } else { cid };
         Ok(self.read(|shard, rows| shard.inbound_state(rows, session, cid)).unwrap())
     }
 
@@ -122,7 +136,8 @@ impl Host for ShardHost {
         }
         let (media, bytes, secret) = ("application/octet-stream".into(), file.bytes.len() as u64, UrlSecret([1; 16]));
         let attachment = Attachment { id, name: file.name, media, bytes, width: 0, height: 0, thumbnail: 0, secret };
-        self.propose(Command::AttachmentDone { session, by, attachment, source: hash, sha256: hash }).map(|_| id)
+        let source: [u8; 32] = Sha256::digest(&file.bytes).into();
+        self.propose(Command::AttachmentDone { session, by, attachment, source, sha256: source }).map(|_| id)
     }
 
     async fn parse<T: Send + 'static>(&self, parser: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {

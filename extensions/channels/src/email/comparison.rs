@@ -1,0 +1,163 @@
+//! Compares an email with the stored message that has its Message-ID, when no pin has that message's hash.
+//! Invariant: an email is the same only if its text, files and subject are, and different only if its date confirms it.
+//! Parsers and filters change, so a true duplicate can look different.
+
+use super::context::SUBJECT;
+use super::delivery::{NO_TEXT, ORIGINAL_NAME, message_cid};
+use super::identity::Candidate;
+use super::reply_body::{Content, content_of};
+use super::reply_text::SentText;
+use crate::admission::unless_final;
+use crate::inbound::derive_cid;
+use crate::wire;
+use host::{Error, Host, Visitor};
+use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody, Target};
+use proto::model::action::Act;
+use proto::model::channel::InboundState;
+use proto::peer::{Page, ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+
+/// How far a clock is usually off, and how far a sender's may be ahead, in milliseconds.
+const CLOCK_SKEW_MS: u64 = 600_000;
+const CLOCK_ERROR_MS: u64 = 86_400_000;
+
+/// How an email relates to an earlier one with its Message-ID.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Same,
+    Different,
+    /// List it for an agent to decide, or else store it.
+    Unsure,
+    /// The earlier one was recalled or erased, and nothing shows that this one is newer. Report it without its content.
+    Removed,
+}
+
+/// `date_ms` is the email's `Date` in milliseconds since 1970, and `seq` is the stored message.
+/// # Errors
+/// A temporary failure: deliver the email again.
+pub(super) async fn compare(
+    host: &impl Host,
+    (email, date_ms): (&Candidate, u64),
+    (session, state, seq): (SessionId, &InboundState, u64),
+    sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
+) -> Result<Verdict, Error> {
+    let (sender, is_archived) =
+        (Visitor { session, ..email.sender }, state.head.saturating_sub(seq) >= state.unarchived);
+    // No email waits for the archive.
+    let later = match events(host, sender, Page::After(seq.saturating_sub(1))).await {
+        Err(_) if is_archived => Vec::new(),
+        page => page?,
+    };
+    let Some(event) = later.iter().find(|event| event.seq >= seq) else {
+        return Ok(match (is_archived, state.is_erased) {
+            (true, true) => Verdict::Removed,
+            (true, false) => Verdict::Unsure,
+            (false, _) => Verdict::Same,
+        });
+    };
+    // The mailbox's clock is more reliable than the sender's.
+    let arrived_ms = if email.received_ms > 0 { email.received_ms } else { date_ms };
+    let is_newer = arrived_ms > event.ts_ms.saturating_add(CLOCK_SKEW_MS);
+    let is_confirmed = is_newer && date_ms > event.ts_ms.saturating_add(CLOCK_ERROR_MS);
+    let mismatch = if is_confirmed { Verdict::Different } else { Verdict::Unsure };
+    let text: &str = match &event.body {
+        EventBody::Message { text, attachments, .. }
+            if event.seq == seq && !(text.is_empty() && attachments.is_empty()) =>
+        {
+            text
+        }
+        _ => return Ok(if is_newer { mismatch } else { Verdict::Removed }),
+    };
+    if email.original.is_empty() {
+        return Ok(mismatch);
+    }
+    let earlier = match events(host, sender, Page::Before(seq)).await {
+        Err(_) if state.unarchived < state.head => Vec::new(),
+        page => page?,
+    };
+    let sent = sent(session, &earlier);
+    let (raw, id) = (email.original.clone(), email.id.clone());
+    let read = move || {
+        let content = content_of(&raw, &id, session, &sent).ok()?;
+        let hashes: Vec<[u8; 32]> = content.files.iter().map(|file| Sha256::digest(&file.bytes).into()).collect();
+        Some((content, hashes, sent))
+    };
+    let Some((content, hashes, sent)) = host.parse(read).await? else { return Ok(mismatch) };
+    let own = if content.text.is_empty() { email.subject.as_str() } else { content.text.as_str() };
+    // A number is stored as the choice that it selects.
+    let choice = format!("{}. {text}", own.trim());
+    let is_same_text = content.text.is_empty() && text == NO_TEXT
+        || sent.paragraphs.iter().any(|paragraph| paragraph.lines().any(|line| line == choice))
+        || is_stored_as(host, sender, own, text).await?;
+    let is_same = is_same_text
+        && has_same_files(host, session, (&email.id, &content, &hashes), &later).await?
+        && has_same_subject(host, sender, email, &later).await?;
+    Ok(if is_same { Verdict::Same } else { mismatch })
+}
+
+/// Whether `stored` is this text, with or without the site's filters. Releases differ in how they lay out a text.
+async fn is_stored_as(host: &impl Host, from: Visitor, text: &str, stored: &str) -> Result<bool, Error> {
+    let squeezed = |text: &str| text.split_whitespace().collect::<String>();
+    if squeezed(text) == squeezed(stored) {
+        return Ok(true);
+    }
+    let masked = unless_final(host.filter(from, text, false).await)?.flatten();
+    Ok(masked.is_some_and(|masked| squeezed(&masked) == squeezed(stored)))
+}
+
+/// Compares the hashes of the files as they arrived. A failed delivery may have stored only the first message.
+async fn has_same_files(
+    host: &impl Host,
+    session: SessionId,
+    (id, content, hashes): (&str, &Content, &[[u8; 32]]),
+    events: &[Event],
+) -> Result<bool, Error> {
+    let cids: Vec<String> =
+        (0..=hashes.len() / ATTACHMENTS_PER_MESSAGE_MAX).map(|part| message_cid(id, part)).collect();
+    let mut stored: Vec<[u8; 32]> = Vec::new();
+    for event in events {
+        let EventBody::Message { cid, attachments, .. } = &event.body else { continue };
+        if !cids.iter().any(|known| known.as_str() == &**cid) {
+            continue;
+        }
+        for file in attachments {
+            let call = ShardCall::Attachment { session, attachment: file.id, token: None };
+            let Some(ShardReply::Attachment(state)) = unless_final(host.call(Target::Session(session), call).await)?
+            else {
+                return Ok(false);
+            };
+            if file.name != ORIGINAL_NAME {
+                stored.push(state.source);
+            } else if !content.overflow.is_empty() {
+                // Only the original has the end of a long text.
+                let hash: Option<[u8; 32]> = content.original.as_ref().map(|bytes| Sha256::digest(bytes).into());
+                if hash != Some(state.source) {
+                    return Ok(false);
+                }
+            }
+        }
+    }
+    Ok(hashes.starts_with(&stored) && stored.len() >= hashes.len().min(ATTACHMENTS_PER_MESSAGE_MAX))
+}
+
+/// An email sets the subject only if it changes it. If the stored one did not, this one's is stored even as a duplicate.
+async fn has_same_subject(host: &impl Host, from: Visitor, email: &Candidate, events: &[Event]) -> Result<bool, Error> {
+    let cid = derive_cid(&format!("{}\nsubject", email.id));
+    let own = events.iter().find(|event| event.body.sent_by().is_some_and(|(.., known)| known == cid));
+    match own.and_then(|event| event.body.act()) {
+        Some((_, Act::Attribute { name, value: Some(stored), .. })) if name == SUBJECT => {
+            is_stored_as(host, from, &wire::one_line(&email.subject, ATTRIBUTE_BYTES_MAX), stored).await
+        }
+        _ => Ok(true),
+    }
+}
+
+async fn events(host: &impl Host, sender: Visitor, page: Page) -> Result<Vec<Event>, Error> {
+    let (session, site, limit) = (sender.session, Some(sender.site), HISTORY_LIMIT_MAX as u32);
+    match unless_final(host.call(Target::Session(session), ShardCall::History { session, page, limit, site }).await)? {
+        Some(ShardReply::History { events, .. }) => Ok(events),
+        _ => Ok(Vec::new()),
+    }
+}
