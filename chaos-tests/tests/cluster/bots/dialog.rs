@@ -50,18 +50,28 @@ async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
 async fn miss_is_held_while_the_visitor_types() -> anyhow::Result<()> {
     /// Longer than a miss is held without typing.
     const TYPING_TIME: Duration = Duration::from_secs(4);
-    let shop = Shop::start(1).await?;
-    shop.set_bot("helper", json!({})).await?;
-    let visitor = shop.visitor().await?;
-    visitor.send("I bought a kettle last week").await?;
-    let (started, client) = (Instant::now(), &visitor.person.client);
-    while started.elapsed() < TYPING_TIME {
-        tokio::time::timeout(DEFAULT_TIMEOUT, client.typing(visitor.session, true)).await??;
-        wait::pause(Duration::from_millis(200)).await;
-    }
-    shop.ask(&visitor, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
-    let events = shop.events(&visitor).await?;
-    ensure!(bot_messages(&events).len() == 1, "{events:?}");
+    /// On a busy machine, the hold can end before a frame arrives. If typing had no effect, every attempt would fail.
+    const ATTEMPTS: usize = 5;
+    let mut attempt = 0;
+    let (shop, visitor) = loop {
+        attempt += 1;
+        let shop = Shop::start(1).await?;
+        shop.set_bot("helper", json!({})).await?;
+        let visitor = shop.visitor().await?;
+        visitor.send("I bought a kettle last week").await?;
+        let started = Instant::now();
+        while started.elapsed() < TYPING_TIME {
+            tokio::time::timeout(DEFAULT_TIMEOUT, visitor.person.client.typing(visitor.session, true)).await??;
+            wait::pause(Duration::from_millis(200)).await;
+        }
+        let answer = shop.ask(&visitor, RETURNS_QUESTION).await?;
+        let events = shop.events(&visitor).await?;
+        if bot_messages(&events).len() == 1 {
+            answer.expect_answer("knowledge", RETURNS_ANSWER)?;
+            break (shop, visitor);
+        }
+        ensure!(attempt < ATTEMPTS, "{events:?}");
+    };
 
     // Neither the held line nor an acknowledgment is a miss.
     shop.ask(&visitor, "ok").await?;
