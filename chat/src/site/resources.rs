@@ -74,7 +74,9 @@ fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
         ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, PICTURES_BYTES_MAX_BEFORE_VERSION_5),
         ItemKind::AgentEmail if is_raised => (RESOURCE_ITEM_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_EMAILS_BYTES_MAX),
         ItemKind::Blocked if is_raised => (RESOURCE_ITEM_BYTES_MAX, BLOCKLIST_MAX.0, BLOCKLIST_MAX.1),
-        ItemKind::Knowledge | ItemKind::SourcePage => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
+        ItemKind::Knowledge => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
+        // The ETags of 20 sources with 500 pages each leave room for two knowledge bases of deleted entries.
+        ItemKind::SourcePage => (RESOURCE_ITEM_BYTES_MAX, 3 * KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
         ItemKind::Rule => (RESOURCE_ITEM_BYTES_MAX, RULES_MAX as u64, RESOURCE_BYTES_MAX),
         ItemKind::BotModel => (BOT_MODEL_PIECE_BYTES_MAX, RESOURCE_ITEMS_MAX, BOT_MODELS_BYTES_MAX),
         _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_BYTES_MAX),

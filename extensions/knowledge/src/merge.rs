@@ -20,8 +20,6 @@ pub struct Merged {
     pub changed: usize,
     pub turned_off: usize,
     pub warnings: Vec<String>,
-    /// The page and [`key`] of each new entry that exceeds a limit.
-    pub skipped: Vec<(String, u32)>,
 }
 
 /// An uploaded file.
@@ -41,8 +39,6 @@ pub struct Page {
     pub address: String,
     /// `None` if the page is unchanged or could not be read, so that its entries stay as they are.
     pub entries: Option<Entries>,
-    /// The [`key`]s of the page's last import. An admin has deleted those that have no entry now.
-    pub known: Vec<u32>,
 }
 
 /// What to do with the entries that no page has.
@@ -96,11 +92,13 @@ pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: En
     merger.merged
 }
 
+/// `is_deleted` tells whether an admin has deleted or detached the entry with this page and [`key`].
 pub fn merge_pages(
     stored: &BTreeMap<String, Entry>,
     source: &str,
     pages: &[Page],
     missing: Missing,
+    is_deleted: impl Fn(&str, u32) -> bool,
 ) -> Result<Merged, MostlyGone> {
     let mut merger = Merger::new(stored, source);
     let kept: HashSet<&str> = pages.iter().filter(|it| it.entries.is_none()).map(|it| it.address.as_str()).collect();
@@ -124,7 +122,7 @@ pub fn merge_pages(
         .filter_map(|(name, _, origin)| Some((*origin.hashes.first()?, name)))
         .collect();
     for (page, name, entry, found) in imported {
-        if found.is_some() || !page.known.contains(&key(name)) {
+        if found.is_some() || !is_deleted(&page.address, key(name)) {
             let found = found.or_else(|| lost.remove(&key(name)));
             merger.claimed.extend(found);
             merger.add(found, (&page.address, name), entry.clone(), true, false);
@@ -184,7 +182,7 @@ impl<'a> Merger<'a> {
     ) {
         let origin =
             Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), gone: false };
-        let (stored, imported_key) = (self.stored, key(name));
+        let stored = self.stored;
         let old = found.map(|found| &stored[found]);
         let name = found.map_or_else(|| self.unused_name(name, page), str::to_owned);
         let mut entry = match old {
@@ -201,7 +199,6 @@ impl<'a> Merger<'a> {
             }
         }
         if let Err(error) = entry.validate() {
-            self.merged.skipped.extend(old.is_none().then(|| (page.to_owned(), imported_key)));
             return self.merged.warnings.push(format!("\"{name}\" was skipped, because {error}"));
         }
         self.merged.added += usize::from(old.is_none());

@@ -128,6 +128,13 @@ async fn entries_follow_a_website_and_keep_edits() -> anyhow::Result<()> {
     let run = refresh(&shop, "?accept_removals=true", json!({})).await?;
     ensure!(run["turned_off"] == 2 && shop.get("/v1/knowledge/Shipping").await?["on"] == false, "{run}");
 
+    // The page returns after one of its entries was deleted, and the other detached.
+    shop.post("/v1/knowledge", json!({ "names": ["Shipping"], "delete": true })).await?;
+    shop.put("/v1/knowledge/Gifts", json!({ "questions": ["Gifts"], "answer": "Ask us", "source": null })).await?;
+    site.list(&["/help/faq", "/help/terms"]);
+    let run = refresh(&shop, "", json!({})).await?;
+    ensure!(run["pages_read"] == 2 && run["added"] == 0 && run["errors"] == json!([]), "{run}");
+
     shop.delete(SOURCE).await?;
     let preview =
         shop.put(&format!("{SOURCE}?dry_run=true"), json!({ "url": format!("{}/help/faq", site.url) })).await?;

@@ -15,7 +15,7 @@ fn entries(pairs: &[(&str, &str)]) -> Entries {
 }
 
 fn page(address: &str, pairs: &[(&str, &str)]) -> Page {
-    Page { address: address.into(), entries: Some(entries(pairs)), known: Vec::new() }
+    Page { address: address.into(), entries: Some(entries(pairs)) }
 }
 
 /// Returns the numbers of added, changed and turned off entries, and of warnings.
@@ -30,7 +30,7 @@ fn upload(base: &mut Base, name: &str, is_separate: bool, entries: Entries) -> [
 }
 
 fn refresh(base: &mut Base, pages: &[Page], missing: Missing) -> [usize; 4] {
-    let merged = merge_pages(base, "shop", pages, missing).unwrap();
+    let merged = merge_pages(base, "shop", pages, missing, |_, _| false).unwrap();
     store(base, merged)
 }
 
@@ -95,8 +95,9 @@ fn a_refresh_keeps_edits_renames_and_deletions() {
     let renamed = Entry { questions: vec!["Other?".into()], ..base.remove("B?").unwrap() };
     base.insert("Renamed".into(), renamed);
     base.remove("C?");
-    let known = ["A?", "B?", "C?", "Own?"].map(key).to_vec();
-    assert_eq!(refresh(&mut base, &[Page { known, ..read("2") }], Missing::TurnOffFew), [0, 2, 0, 1]);
+    let is_deleted = |_: &str, found: u32| found == key("B?") || found == key("C?");
+    let merged = merge_pages(&base, "shop", &[read("2")], Missing::TurnOffFew, is_deleted).unwrap();
+    assert_eq!(store(&mut base, merged), [0, 2, 0, 1]);
     let answers: Vec<_> = base.iter().map(|(name, entry)| format!("{name} {}", entry.answer)).collect();
     assert_eq!(answers, ["A? Edited", "Own? Mine", "Own? (faq) 2", "Renamed 2"]);
     assert_eq!(base["Renamed"].questions, ["Other?"]);
@@ -109,7 +110,10 @@ fn only_a_complete_run_turns_entries_off_and_they_return() {
     refresh(&mut base, &[first(), second()], Missing::TurnOffFew);
     assert_eq!(refresh(&mut base, &[first()], Missing::Keep), [0; 4]);
     assert_eq!(refresh(&mut base, &[first(), Page { entries: None, ..second() }], Missing::TurnOffFew), [0; 4]);
-    assert_eq!(merge_pages(&base, "shop", &[], Missing::TurnOffFew).unwrap_err(), MostlyGone { gone: 2, total: 2 });
+    assert_eq!(
+        merge_pages(&base, "shop", &[], Missing::TurnOffFew, |_, _| false).unwrap_err(),
+        MostlyGone { gone: 2, total: 2 }
+    );
     assert_eq!(refresh(&mut base, &[first()], Missing::TurnOffFew), [0, 0, 1, 0]);
     assert!(!base["B?"].on);
     assert_eq!(refresh(&mut base, &[first(), page("/moved", &[("B?", "2")])], Missing::TurnOffFew), [0, 1, 0, 0]);

@@ -1,7 +1,7 @@
 //! The routes that list, read and change the entries of the knowledge base.
 //! Invariant: names that differ only in letter case are the same entry.
 
-use super::{NamePath, actions, current_base, reports};
+use super::{NamePath, actions, current_base, reports, sources};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -200,6 +200,7 @@ pub(super) async fn store(
     site: SiteId,
     items: Vec<(String, Option<String>)>,
 ) -> Result<(), Problem> {
+    let items = sources::record_deletions(app, bots, site, items).await?;
     write_many(app, site, ItemKind::Knowledge, items).await?;
     current_base(app, bots, site).await.map(drop)
 }

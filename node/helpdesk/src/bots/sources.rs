@@ -1,18 +1,19 @@
 //! The routes for the websites and documents that the knowledge base follows.
 
 use super::entries::EntryView;
-use super::{NamePath, change_connector, merged, run};
+use super::{NamePath, change_connector, current_base, merged, run};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::text::is_same;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
+use node_base::util::background;
 use node_bots::bots::Bots;
-use node_bots::bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun};
+use node_bots::bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun, deletions};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_services::resources::{checked_name, remove_where};
+use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
@@ -81,6 +82,24 @@ async fn all(app: &App, site: SiteId) -> Result<Vec<(String, Source)>, Problem> 
 async fn find(app: &App, site: SiteId, name: &str) -> Result<Option<(String, Source)>, Problem> {
     let name = checked_name(name)?;
     Ok(all(app, site).await?.into_iter().find(|(known, _)| is_same(known, name)))
+}
+
+/// Records which entries of sources these changes delete or detach. Returns the changes, to be stored next.
+pub(super) async fn record_deletions(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    changes: Vec<(String, Option<String>)>,
+) -> Result<Vec<(String, Option<String>)>, Problem> {
+    let base = current_base(app, bots, site).await?;
+    if !changes.iter().any(|(name, _)| base.entries.get(name).is_some_and(|entry| entry.source.is_some())) {
+        return Ok(changes);
+    }
+    let sources: Vec<String> = all(app, site).await?.into_iter().map(|(name, _)| name).collect();
+    let find = move || (deletions::records(&base.entries, &changes, &sources), changes);
+    let (records, changes) = background::run(find).await.ok_or_else(|| Problem::fault("the change failed"))?;
+    write_many(app, site, ItemKind::SourcePage, records).await?;
+    Ok(changes)
 }
 
 fn view(name: String, source: Source, last: Option<StoredRun>) -> SourceView {

@@ -21,8 +21,8 @@ const REDIRECTS_MAX: usize = 3;
 const PAGES_MAX: usize = 500;
 /// Maximum number of sitemaps per source, counting their index.
 const SITEMAPS_MAX: usize = 50;
-/// Maximum number of entries per page, so that their keys fit in one resource.
-pub(super) const PAGE_ENTRIES_MAX: usize = 1_200;
+/// Maximum number of entries per page.
+const PAGE_ENTRIES_MAX: usize = 1_200;
 /// Maximum number of errors and of warnings per run, and their length in bytes, so that they fit in one resource.
 const MESSAGES_MAX: usize = 12;
 const MESSAGE_BYTES_MAX: usize = 300;
@@ -62,6 +62,42 @@ enum Fetched {
     Failed(String),
 }
 
+/// The addresses that a source's sitemaps list. Each set holds at most one more than its limit.
+struct Listing {
+    root: Url,
+    /// The sitemaps that are still to be read.
+    queue: VecDeque<Url>,
+    sitemaps: BTreeSet<Url>,
+    pages: BTreeSet<Url>,
+    /// The number of addresses that are on another host or too long.
+    foreign: usize,
+}
+
+impl Listing {
+    fn new(root: &Url) -> Listing {
+        let (queue, sitemaps) = (VecDeque::from([root.clone()]), BTreeSet::from([root.clone()]));
+        Listing { root: root.clone(), queue, sitemaps, pages: BTreeSet::new(), foreign: 0 }
+    }
+
+    fn add(&mut self, address: &str, is_index: bool, prefixes: &[String]) {
+        let Some(found) = on_origin(&self.root, address) else {
+            self.foreign += 1;
+            return;
+        };
+        if !is_index && self.pages.len() <= PAGES_MAX && has_prefix(&found, prefixes) {
+            self.pages.insert(found);
+        } else if is_index && self.sitemaps.len() <= SITEMAPS_MAX && self.sitemaps.insert(found.clone()) {
+            self.queue.extend((self.sitemaps.len() <= SITEMAPS_MAX).then_some(found));
+        }
+    }
+
+    /// Returns the pages to read, and whether a limit left any out.
+    fn finish(self) -> (Vec<Url>, bool) {
+        let is_truncated = self.pages.len() > PAGES_MAX || self.sitemaps.len() > SITEMAPS_MAX;
+        (self.pages.into_iter().take(PAGES_MAX).collect(), is_truncated)
+    }
+}
+
 impl Crawl {
     /// `root` is the URL in the settings.
     pub fn new(bots: Arc<Bots>, site: SiteId, settings: SourceSettings, root: Url) -> Crawl {
@@ -72,9 +108,8 @@ impl Crawl {
     /// Returns the pages that the source's sitemaps list, or the source's URL if it is not a sitemap.
     /// `etag` is from the last run, if that URL was a page then.
     pub async fn list(&mut self, mut etag: Option<&str>) -> Vec<Url> {
-        let (mut queue, mut sitemaps) = (VecDeque::from([self.root.clone()]), BTreeSet::from([self.root.clone()]));
-        let (mut pages, mut foreign) = (BTreeSet::new(), 0);
-        while let Some(url) = queue.pop_front() {
+        let mut listing = Listing::new(&self.root);
+        while let Some(url) = listing.queue.pop_front() {
             let (addresses, is_index) = match self.fetch(&url, etag.take()).await {
                 Fetched::File(Parsed { content: Content::Sitemap { addresses, is_index }, .. }, _) => {
                     (addresses, is_index)
@@ -93,24 +128,18 @@ impl Crawl {
                 }
             };
             for address in addresses {
-                let Some(found) = on_origin(&self.root, &address) else {
-                    foreign += 1;
-                    continue;
-                };
-                if !is_index && pages.len() <= PAGES_MAX && has_prefix(&found, &self.settings.prefixes) {
-                    pages.insert(found);
-                } else if is_index && sitemaps.len() <= SITEMAPS_MAX && sitemaps.insert(found.clone()) {
-                    queue.extend((sitemaps.len() <= SITEMAPS_MAX).then_some(found));
-                }
+                listing.add(&address, is_index, &self.settings.prefixes);
             }
         }
+        let foreign = listing.foreign;
         if foreign > 0 {
             self.warn(format!(
                 "skipped {foreign} addresses that are on another host or longer than {PAGE_BYTES_MAX} bytes"
             ));
         }
         let root = self.root.clone();
-        if pages.len() > PAGES_MAX || sitemaps.len() > SITEMAPS_MAX {
+        let (pages, is_truncated) = listing.finish();
+        if is_truncated {
             self.fail(
                 &root,
                 &format!("only {PAGES_MAX} pages from {SITEMAPS_MAX} sitemaps are read; add path prefixes"),
@@ -118,7 +147,7 @@ impl Crawl {
         } else if pages.is_empty() && self.is_complete {
             self.fail(&root, "the sitemap lists no page on this host that matches the path prefixes");
         }
-        pages.into_iter().take(PAGES_MAX).collect()
+        pages
     }
 
     /// Reads one of the pages that [`Crawl::list`] returned.
@@ -270,6 +299,34 @@ fn add_message(messages: &mut Vec<String>, message: String) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn at_most_500_pages_are_read() {
+        for (listed, is_truncated) in [(500, false), (501, true), (2_000, true)] {
+            let mut listing = Listing::new(&Url::parse("https://shop.example/sitemap.xml").unwrap());
+            for page in 0..listed {
+                // Repeated addresses and those outside the prefixes do not count.
+                for address in [format!("/help/{page}"), format!("/help/{page}#top"), format!("/blog/{page}")] {
+                    listing.add(&address, false, &["/help/".to_owned()]);
+                }
+            }
+            assert!(listing.pages.len() <= 501);
+            let (pages, was_truncated) = listing.finish();
+            assert_eq!((pages.len(), was_truncated), (500, is_truncated), "{listed}");
+        }
+    }
+
+    #[test]
+    fn at_most_50_sitemaps_are_read_including_their_index() {
+        for (listed, is_truncated) in [(49, false), (50, true), (200, true)] {
+            let mut listing = Listing::new(&Url::parse("https://shop.example/sitemap.xml").unwrap());
+            for sitemap in 0..listed {
+                listing.add(&format!("/{sitemap}.xml"), true, &[]);
+            }
+            assert_eq!(listing.queue.len(), 50, "{listed}");
+            assert_eq!(listing.finish().1, is_truncated, "{listed}");
+        }
+    }
 
     #[test]
     fn only_pages_on_the_origin_and_under_a_prefix_are_read() {

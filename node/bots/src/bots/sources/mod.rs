@@ -2,6 +2,7 @@
 //! Invariant: only the leader of a site's desk runs its sources, and a new leader repeats an unfinished run.
 
 mod crawl;
+pub mod deletions;
 mod page_states;
 mod run;
 

@@ -2,6 +2,7 @@
 //! Invariant: a run can stop after any write, and the next one completes it.
 
 use super::crawl::{Crawl, Read};
+use super::deletions::record_name;
 use super::page_states::{PageStates, Writes};
 use super::{Source, SourceRun, StoredRun};
 use crate::bots::Bots;
@@ -14,6 +15,7 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::ConnectorKey;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use url::Url;
 
@@ -21,6 +23,18 @@ use url::Url;
 const FAILURES_MAX: usize = 10;
 /// How often entries are merged if admins keep editing them meanwhile.
 const MERGE_TRIES: usize = 3;
+
+/// The number of requests in a row that have failed.
+#[derive(Default)]
+struct Failures(usize);
+
+impl Failures {
+    /// Returns whether the run must stop.
+    fn add(&mut self, read: &Read) -> bool {
+        self.0 = if matches!(read, Read::Failed) { self.0 + 1 } else { 0 };
+        self.0 >= FAILURES_MAX
+    }
+}
 
 struct Runner<'a> {
     bots: &'a Arc<Bots>,
@@ -55,9 +69,6 @@ impl Runner<'_> {
         items.retain(|item| item.name.starts_with(&prefix));
         let stored = node_services::resources::parse(items).into_iter().collect();
         let mut states = PageStates::new(&self.key.name, self.source.request, stored);
-        let base = self.bots.refresh(&self.bots.site(self.key.site)).await.ok_or_else(no_leader)?;
-        self.store(states.before_reading(&base.entries)).await?;
-        drop(base);
         let urls = self.crawl.list(states.etag(root.as_str())).await;
         let pages = self.read(&urls, &mut states).await?;
         let missing = match self.crawl.is_complete {
@@ -66,26 +77,26 @@ impl Runner<'_> {
             true => Missing::TurnOffFew,
         };
         let (pages, mut tries) = (Arc::new(pages), 1);
-        let skipped = loop {
+        loop {
             match self.merge(pages.clone(), missing, &mut states).await {
                 Err(problem) if problem.status == 409 && tries < MERGE_TRIES => tries += 1,
                 result => break result?,
             }
-        };
+        }
         if self.stored.run.removals_held > 0 {
             return Ok(());
         }
-        self.store(states.after_merging(missing, &skipped)).await
+        self.store(states.after_merging(missing)).await
     }
 
     async fn read(&mut self, urls: &[Url], states: &mut PageStates) -> Result<Vec<Page>, Problem> {
-        let (mut pages, mut bytes, mut failures) = (Vec::new(), 0, 0);
+        let (mut pages, mut bytes, mut failures) = (Vec::new(), 0, Failures::default());
         self.stored.run.pages = urls.len();
         for url in urls {
             self.report().await?;
             let read = self.crawl.read(url, states.etag(url.as_str())).await;
-            failures = if matches!(read, Read::Failed) { failures + 1 } else { 0 };
-            self.stored.run.pages_read += usize::from(failures == 0);
+            let must_stop = failures.add(&read);
+            self.stored.run.pages_read += usize::from(!matches!(read, Read::Failed));
             let Some(page) = states.add(url.as_str(), read) else { continue };
             bytes += page.entries.iter().flatten().map(|(name, entry)| size(name, entry)).sum::<usize>();
             if bytes > knowledge::FILE_BYTES_MAX {
@@ -94,7 +105,7 @@ impl Runner<'_> {
                 ));
             }
             pages.push(page);
-            if failures == FAILURES_MAX {
+            if must_stop {
                 self.crawl.fail(url, "stopped here, because the server keeps failing");
                 break;
             }
@@ -102,19 +113,16 @@ impl Runner<'_> {
         Ok(pages)
     }
 
-    /// Returns [`merge::Merged::skipped`].
-    async fn merge(
-        &mut self,
-        pages: Arc<Vec<Page>>,
-        missing: Missing,
-        states: &mut PageStates,
-    ) -> Result<Vec<(String, u32)>, Problem> {
+    async fn merge(&mut self, pages: Arc<Vec<Page>>, missing: Missing, states: &mut PageStates) -> Result<(), Problem> {
         self.check_source()?;
         let site = self.bots.site(self.key.site);
         let base = self.bots.refresh(&site).await.ok_or_else(no_leader)?;
+        let records = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
         let (stored, name) = (base.clone(), self.key.name.clone());
         let plan = move || {
-            merge::merge_pages(&stored.entries, &name, &pages, missing).map(|mut merged| {
+            let records: BTreeSet<String> = records.into_iter().map(|item| item.name).collect();
+            let is_deleted = |page: &str, key: u32| records.contains(&record_name(&name, page, key));
+            merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
                 let entries = std::mem::take(&mut merged.entries);
                 // A source exists only from this version on.
                 let version = knowledge::NEW_FIELDS_SINCE;
@@ -130,14 +138,13 @@ impl Runner<'_> {
                 let run = &mut self.stored.run;
                 (run.added, run.changed, run.turned_off) = (merged.added, merged.changed, merged.turned_off);
                 merged.warnings.into_iter().for_each(|warning| self.crawl.warn(warning));
-                Ok(merged.skipped)
             }
             Err(MostlyGone { gone, total }) => {
                 self.stored.run.removals_held = gone;
                 self.crawl.warn(format!("nothing was changed, because {gone} of {total} entries are gone"));
-                Ok(Vec::new())
             }
         }
+        Ok(())
     }
 
     async fn store(&self, writes: Writes) -> Result<(), Problem> {
@@ -176,4 +183,19 @@ fn size(name: &str, entry: &knowledge::Entry) -> usize {
 
 fn no_leader() -> Problem {
     Problem::unavailable("the site's shard has no leader right now")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn run_stops_at_the_tenth_failure_in_a_row() {
+        let mut failures = Failures::default();
+        for answered in [Read::Entries(Vec::new(), None), Read::Unchanged, Read::Gone, Read::Unusable] {
+            assert!((0..9).all(|_| !failures.add(&Read::Failed)));
+            assert!(!failures.add(&answered));
+        }
+        assert_eq!((1..=20).find(|_| failures.add(&Read::Failed)), Some(10));
+    }
 }

@@ -1,6 +1,9 @@
 //! Plays the runs of a source, which may stop after any write.
 
 use super::*;
+use crate::bots::sources::deletions::{record_name, records};
+use knowledge::{Entry, merge};
+use std::collections::BTreeSet;
 
 /// The address and content of each page. The content is also the ETag, and has an entry for each `name=answer`.
 type Website<'a> = &'a [(&'a str, &'a str)];
@@ -16,6 +19,7 @@ const SECOND: Website<'static> = &[("/a", "A=2"), ("/c", "B=2 D=1 E=2 F=2")];
 struct Desk {
     entries: BTreeMap<String, Entry>,
     states: BTreeMap<String, PageState>,
+    deleted: BTreeSet<String>,
     /// The number of writes until the leader dies. `None`: it stays.
     writes_left: Option<usize>,
 }
@@ -30,8 +34,6 @@ impl Desk {
     /// Returns the number of pages that were not modified, or `None` if the run was interrupted.
     fn run(&mut self, website: Website<'_>) -> Option<usize> {
         let mut states = PageStates::new("shop", 1, self.states.clone());
-        let writes = states.before_reading(&self.entries);
-        self.store(writes)?;
         let (mut pages, mut missing, mut unchanged) = (Vec::new(), Missing::TurnOffAll, 0);
         for &(address, content) in website {
             let read = if content == FAILING {
@@ -46,13 +48,22 @@ impl Desk {
             pages.extend(states.add(address, read));
         }
         self.store(states.before_merging(missing))?;
-        let merged = merge::merge_pages(&self.entries, "shop", &pages, missing).unwrap();
+        let is_deleted = |page: &str, key: u32| self.deleted.contains(&record_name("shop", page, key));
+        let merged = merge::merge_pages(&self.entries, "shop", &pages, missing, is_deleted).unwrap();
         for (name, entry) in merged.entries {
             self.count_write()?;
             self.entries.insert(name, entry);
         }
-        self.store(states.after_merging(missing, &merged.skipped))?;
+        self.store(states.after_merging(missing))?;
         Some(unchanged)
+    }
+
+    /// Stores or deletes an entry as an admin does.
+    fn change(&mut self, name: &str, entry: Option<Entry>) {
+        let changes = [(name.to_owned(), entry.as_ref().map(|entry| serde_json::to_string(entry).unwrap()))];
+        self.deleted.extend(records(&self.entries, &changes, &["shop".to_owned()]).into_iter().map(|(name, _)| name));
+        self.entries.remove(name);
+        self.entries.extend(entry.map(|entry| (name.to_owned(), entry)));
     }
 
     fn store(&mut self, writes: Writes) -> Option<()> {
@@ -120,7 +131,7 @@ fn entry_that_moves_in_an_incomplete_run_is_not_doubled() {
 fn run_that_stops_at_any_write_loses_and_doubles_nothing() {
     let mut desk = Desk::with(FIRST);
     desk.entries.get_mut("E").unwrap().answer = "edited".into();
-    desk.entries.remove("D");
+    desk.change("D", None);
     let interrupted = desk.interruptions(SECOND);
     assert!(interrupted.len() > 8);
     for (writes, desk) in interrupted.iter().enumerate() {
@@ -136,12 +147,45 @@ fn run_that_stops_at_any_write_loses_and_doubles_nothing() {
 
 #[test]
 fn entry_of_an_interrupted_run_stays_deleted() {
-    let interrupted = Desk::default().interruptions(FIRST);
-    let mut desk = interrupted.into_iter().find(|desk| desk.entries.contains_key("A")).unwrap();
-    desk.run(&[("/a", FAILING)]).unwrap();
-    desk.entries.remove("A");
-    desk.run(FIRST).unwrap();
-    assert_eq!(desk.answers(), "B=1 C=1 D=1 E=1");
+    let mut interrupted = Desk::default().interruptions(FIRST);
+    interrupted.retain(|desk| desk.entries.contains_key("A"));
+    assert!(interrupted.len() > 4);
+    for mut desk in interrupted {
+        desk.change("A", None);
+        desk.run(FIRST).unwrap();
+        assert_eq!(desk.answers(), "B=1 C=1 D=1 E=1");
+    }
+}
+
+#[test]
+fn entry_stays_deleted_when_its_page_or_heading_returns() {
+    for without in [&FIRST[1..], &[("/a", "F=1"), FIRST[1], FIRST[2]][..]] {
+        let mut desk = Desk::with(FIRST);
+        desk.change("A", None);
+        desk.run(without).unwrap();
+        desk.change("B", None);
+        desk.run(FIRST).unwrap();
+        assert_eq!(desk.answers(), "C=1 D=1 E=1");
+    }
+}
+
+#[test]
+fn detached_entry_is_not_added_again() {
+    let mut desk = Desk::with(&[("/a", "A=1")]);
+    desk.change("A", Some(entry("A=mine").1));
+    desk.run(&[("/a", "A=2")]).unwrap();
+    assert_eq!(desk.answers(), "A=mine");
+}
+
+#[test]
+fn edits_renames_and_entries_of_removed_sources_need_no_record() {
+    let mut desk = Desk::with(FIRST);
+    let edited = Entry { answer: "edited".into(), ..desk.entries["A"].clone() };
+    desk.change("A", Some(edited.clone()));
+    desk.change("Renamed", Some(edited));
+    desk.change("A", None);
+    assert!(desk.deleted.is_empty());
+    assert!(records(&desk.entries, &[("B".to_owned(), None)], &[]).is_empty());
 }
 
 #[test]
