@@ -21,6 +21,7 @@ chat::row_kinds! {
     QueuedAudit = b'Q': erase Never, expire Automatic, export No, restore Adjusted;
     Erasure = b'e': erase Never, expire Automatic, export No, restore Copied;
     ErasedSite = b'E': erase Never, expire Never, export No, restore Adjusted;
+    PrunedAudit = b'd': erase Never, expire Never, export No, restore Copied;
     VisitorAccess = b'z': erase Never, expire Automatic, export No, restore Copied;
     Amendment = b'n': erase Never, expire Automatic, export No, restore Copied;
     BackupLocations = b'B': erase Never, expire Never, export No, restore Adjusted;

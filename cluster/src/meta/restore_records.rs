@@ -1,5 +1,5 @@
-//! Records the backup locations, erased sites, sign-outs, blocks, recalls, edits and merges. Nodes write these records
-//! next to the backups, so that a restore can repeat them.
+//! Records the backup locations, erased sites, pruned audit chains, sign-outs, blocks, recalls, edits and merges.
+//! Nodes write these records next to the backups, so that a restore can repeat them.
 //! Invariant: locations, visitors and amendments are bounded. Above the limit, the oldest ones are removed.
 
 use super::kinds::Kind;
@@ -62,6 +62,10 @@ impl MetaState {
                 self.erased_sites.insert(site, ErasureRow { at_ms: now_ms });
                 self.changed(Kind::ErasedSite, &site.0.to_be_bytes());
                 self.forget_removed_agents(site);
+            }
+            RestoreRecord::AuditPruned { site } => {
+                self.pruned_audits.insert(site, ErasureRow { at_ms: now_ms });
+                self.changed(Kind::PrunedAudit, &site.0.to_be_bytes());
             }
             RestoreRecord::SignedOut { session } => {
                 self.change_visitor_access(now_ms, session, |row| row.signed_out_ms = now_ms);
@@ -158,6 +162,7 @@ mod tests {
         assert_eq!(state.backup_locations().len(), BACKUP_LOCATIONS_MAX - 1);
         assert_eq!(state.backup_locations()[0].0, "/b2");
         record(&mut state, 1, RestoreRecord::SiteErased { site: SiteId(1) });
+        record(&mut state, 2, RestoreRecord::AuditPruned { site: SiteId(0) });
         assert_eq!(state.visitors_dropped_until_ms(), 0);
         for n in 0..=VISITORS_MAX as u64 {
             record(&mut state, 10 + n, RestoreRecord::SignedOut { session: SessionId(n.into()) });
@@ -168,6 +173,7 @@ mod tests {
             reloaded.load(&key, &row.unwrap()).unwrap();
         }
         assert_eq!(reloaded.backup_locations(), state.backup_locations());
+        assert_eq!(reloaded.pruned_audits.get(&SiteId(0)), Some(&ErasureRow { at_ms: 2 }));
         assert_eq!((reloaded.erased_sites, reloaded.visitor_access), (state.erased_sites, state.visitor_access));
     }
 

@@ -232,7 +232,8 @@ pub struct VisitorAccessRow {
     pub blocked_until_ms: u64,
 }
 
-/// The time at which a session or a site was erased, a session was amended, or a site's keys were replaced.
+/// The time at which a session or a site was erased, a session was amended, a site's keys were replaced, or an audit
+/// chain was pruned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ErasureRow {
     /// Milliseconds since 1970.

@@ -84,6 +84,8 @@ pub struct MetaState {
     /// Sessions that were erased completely.
     pub erasures: BTreeMap<SessionId, ErasureRow>,
     pub erased_sites: BTreeMap<SiteId, ErasureRow>,
+    /// When each audit chain was last pruned.
+    pub pruned_audits: BTreeMap<SiteId, ErasureRow>,
     pub visitor_access: BTreeMap<SessionId, VisitorAccessRow>,
     /// When each recall, edit and merge was recorded.
     pub amendments: BTreeMap<(SessionId, Amendment), ErasureRow>,

@@ -58,6 +58,7 @@ impl MetaState {
             Kind::Founder => put(self.founder.as_ref()),
             Kind::Erasure => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             Kind::ErasedSite => put(self.erased_sites.get(&SiteId(number(id)?))),
+            Kind::PrunedAudit => put(self.pruned_audits.get(&SiteId(number(id)?))),
             Kind::KeysReplaced => put(self.keys_replaced.get(&SiteId(number(id)?))),
             Kind::VisitorAccess => put(self.visitor_access.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             Kind::Amendment => put(self.amendments.get(&amendment_key(id)?)),
@@ -112,6 +113,7 @@ impl MetaState {
         let erasures = self.erasures.keys().map(|id| key(Kind::Erasure, &id.0.to_be_bytes()));
         let erasures = erasures
             .chain(self.erased_sites.keys().map(|id| per_site(Kind::ErasedSite, id)))
+            .chain(self.pruned_audits.keys().map(|id| per_site(Kind::PrunedAudit, id)))
             .chain(self.keys_replaced.keys().map(|id| per_site(Kind::KeysReplaced, id)))
             .chain(self.amendments.keys().map(|id| key(Kind::Amendment, &amendment_id(*id))))
             .chain([key(Kind::BackupLocations, &[])]);
@@ -174,6 +176,7 @@ impl MetaState {
             Kind::Founder => self.founder = Some(get(value)?),
             Kind::Erasure => drop(self.erasures.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
             Kind::ErasedSite => drop(self.erased_sites.insert(SiteId(number(id)?), get(value)?)),
+            Kind::PrunedAudit => drop(self.pruned_audits.insert(SiteId(number(id)?), get(value)?)),
             Kind::KeysReplaced => drop(self.keys_replaced.insert(SiteId(number(id)?), get(value)?)),
             Kind::VisitorAccess => drop(self.visitor_access.insert(session_id(id).ok_or_else(unknown)?, get(value)?)),
             Kind::Amendment => drop(self.amendments.insert(amendment_key(id).ok_or_else(unknown)?, get(value)?)),

@@ -1,14 +1,18 @@
-//! Repeats sign-outs, blocks, resets, recalls, merges and the erasure of a site in shards that are being restored.
+//! Repeats sign-outs, blocks, resets, recalls, merges, audit pruning and the erasure of a site in shards that are being
+//! restored.
 //! Invariant: nothing here gives anyone access that they did not have in the original cluster.
 
 use super::{Erasure, OfflineError, ShardBuilder};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
+use proto::model::audit::has_customer_data;
 use proto::model::desk::SiteRules;
 use proto::model::resources::{Item, ItemKind};
 
 /// The number of sessions that are read at once.
 const SESSIONS_PER_PAGE: usize = 1_000;
+/// The number of audit entries that are read at once.
+const ENTRIES_PER_PAGE: usize = 1_000;
 
 /// What a restore did with a merge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,6 +115,34 @@ impl ShardBuilder {
                 state.apply(rows, now_ms, Command::PutResource { site, kind, name: item.name, text: None })?;
             }
             Ok(is_found)
+        })
+    }
+
+    /// Deletes an audit chain's entries up to the last one with customers' data, and returns their number. That entry is
+    /// searched for, because seqs are reused after a restore. Call it for the shard of the chain.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn prune_audit(&mut self, site: SiteId, now_ms: u64) -> Result<u64, OfflineError> {
+        self.with_state(|state, rows| {
+            let cut = state.audit(rows, site, 0, 0, 0)?.cut.seq;
+            let (mut after, mut upto) = (cut, cut);
+            loop {
+                let lines = state.audit(rows, site, after, ENTRIES_PER_PAGE, usize::MAX)?.lines;
+                if lines.is_empty() {
+                    break;
+                }
+                for line in lines {
+                    after = line.entry.seq;
+                    let act = line.entry.act;
+                    if has_customer_data(act.phase.name(), &act.route, &act.target) {
+                        upto = after;
+                    }
+                }
+            }
+            while state.audit(rows, site, 0, 0, 0)?.cut.seq < upto {
+                state.apply(rows, now_ms, Command::PruneAudit { site, upto })?;
+            }
+            Ok(upto - cut)
         })
     }
 

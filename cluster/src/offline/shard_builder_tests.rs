@@ -70,6 +70,31 @@ fn details_of_an_erased_session_are_removed_without_its_link() {
 }
 
 #[test]
+fn audit_chain_is_pruned_up_to_its_last_entry_with_customer_data() {
+    use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
+    let dir = tempfile::tempdir().unwrap();
+    let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
+    let (table, _) = StateTable::open(engine, ReplicaId(1)).unwrap();
+    let mut draft = ShardBuilder::new(ShardId(1), 1, table);
+    // This takes more than one page and more than one command.
+    let commands = (1..=1_003_u128).map(|act| {
+        let target = if matches!(act, 5 | 1_001) { "/v1/search?q=mia@home.example" } else { "/v1/search" }.to_owned();
+        let [who, role, address, node, method, route]: [String; 6] = Default::default();
+        let phase = AuditPhase::Refused { status: 403 };
+        let act = AuditAction { act, phase, who, role, address, node, method, route, target, body: None };
+        Command::Audit { site: OPERATORS, act: Box::new(act) }
+    });
+    draft.replay(&codec::encode(&Batch { now_ms: 100, commands: commands.collect() })).unwrap();
+    draft.flush().unwrap();
+    for deleted in [1_001, 0] {
+        assert_eq!(draft.prune_audit(OPERATORS, 200).unwrap(), deleted);
+        draft.flush().unwrap();
+    }
+    let page = draft.with_state(|state, rows| state.audit(rows, OPERATORS, 0, 10, usize::MAX)).unwrap();
+    assert_eq!((page.cut.seq, page.lines.len()), (1_001, 2));
+}
+
+#[test]
 fn erasure_is_reapplied_only_up_to_its_timestamp() {
     use ErasureOutcome::{Erased, Kept};
     for (is_applied, erasure, outcome, left) in [

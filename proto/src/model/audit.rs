@@ -15,6 +15,15 @@ pub const OPERATORS: SiteId = SiteId(0);
 pub const AUDIT_QUEUE_SINCE: u16 = 5;
 /// The first format version with `Command::PruneAudit`.
 pub const AUDIT_PRUNING_SINCE: u16 = 5;
+/// The route in the audit entry of a transcript.
+pub const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
+
+/// Whether an entry has the query of a denied request or a transcript's full recipient, as releases before 0.4.0
+/// logged them.
+pub fn has_customer_data(phase: &str, route: &str, target: &str) -> bool {
+    let has_recipient = route == TRANSCRIPT_ROUTE && target.contains(" to ") && !target.contains("***@");
+    has_recipient || (phase == "refused" && target.contains('?'))
+}
 
 /// The stage of an act that an entry records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -41,6 +41,10 @@ pub enum RestoreRecord {
         sessions: Vec<SessionId>,
         sealed_ms: u64,
     },
+    /// The entries with customers' data are being deleted from the audit chain of a site or of the operators.
+    AuditPruned {
+        site: SiteId,
+    },
 }
 
 /// A change to what a session already had. It holds no content. A restore reuses seqs, so a message or note is also

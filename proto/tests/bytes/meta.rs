@@ -70,6 +70,7 @@ pub fn restore_samples() -> Vec<(&'static str, MetaCommand)> {
         ("visitor signed out", RestoreRecord::SignedOut { session: SESSION }),
         ("visitor blocked", RestoreRecord::Blocked { session: SESSION, until_ms: NOW_MS }),
         ("erased under seal", RestoreRecord::Erased { sessions: vec![SESSION], sealed_ms: NOW_MS }),
+        ("audit pruned", RestoreRecord::AuditPruned { site: SITE }),
         ("message recalled", amended(Amendment::Recalled { seq: 7, sent_ms: NOW_MS })),
         ("message edited", amended(Amendment::Edited { seq: 7, sent_ms: NOW_MS })),
         ("visitor merged", amended(Amendment::Merged { into: SESSION })),

@@ -195,7 +195,13 @@ async fn run(mut cluster: Cluster) -> anyhow::Result<Cluster> {
 /// Restores the folder's backup, and starts a node on the result.
 async fn restore(folder: &Path) -> anyhow::Result<Cluster> {
     let cluster = unpack_cluster(folder)?;
-    let [backups, data] = ["backups", "data"].map(|name| cluster.dir().join(name).display().to_string());
+    let backups = cluster.dir().join("backups");
+    restore_into(cluster, &backups).await
+}
+
+/// Replaces an unpacked cluster's data with the newest backup in `backups`, and starts a node.
+async fn restore_into(cluster: Cluster, backups: &Path) -> anyhow::Result<Cluster> {
+    let (backups, data) = (backups.display().to_string(), cluster.dir().join("data").display().to_string());
     std::fs::remove_dir_all(&data)?;
     let mut args = vec!["backup", "restore", &backups, "--data-dir", &data, "--keep-credentials"];
     let key_flag = cluster.args.chunks(2).find(|flag| flag[0] == "--encryption-key-file");
@@ -322,20 +328,29 @@ async fn third_release_customers_are_found_by_address_after_the_upgrade() -> any
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_audit_log_loses_addresses_only_on_request() -> anyhow::Result<()> {
-    let cluster = start(4).await?;
+    let mut cluster = start(4).await?;
     let audit = async |args: &[&str]| cluster.command(&[&["audit"], args, &["--site", "shop"]].concat(), "").await;
     let prune = async |dry_run: bool| {
         admin_call(&cluster, "POST", "/admin/v1/audit/prune", &json!({ "site": "shop", "dry_run": dry_run })).await
     };
     let verified = wait::until("the log verifies", WAIT_TIMEOUT, async || audit(&["verify"]).await.ok()).await?;
     let head = verified.lines().last().context("no head")?;
+    record::back_up(&cluster).await?;
     ensure!(prune(false).await.is_err(), "the upgrade is not finalized");
     finalize(&cluster).await?;
     let planned = prune(true).await?;
     ensure!(audit(&["export"]).await?.contains("ada@example.org"), "{planned}");
     ensure!(prune(false).await? == planned && prune(false).await?["entries"] == 0, "{planned}");
     ensure!(!audit(&["export"]).await?.contains("ada@example.org"));
-    audit(&["verify", "--head", head]).await.map(drop)
+    audit(&["verify", "--head", head]).await?;
+
+    cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
+    let restored = Box::pin(restore_into(unpack_cluster(&released(4))?, &cluster.dir().join("backups"))).await?;
+    let verify = ["audit", "verify", "--site", "shop", "--head", head];
+    wait::until("the restored log verifies", WAIT_TIMEOUT, async || restored.command(&verify, "").await.ok()).await?;
+    let exported = restored.command(&["audit", "export", "--site", "shop"], "").await?;
+    ensure!(!exported.contains("ada@example.org"), "the restore brought the address back");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -23,16 +23,13 @@ use node_sockets::calls::shards::{call_session, call_shard};
 use proto::codec;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
-use proto::model::audit::{AuditAction, AuditPhase};
+use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use url::Url;
 use utoipa::ToSchema;
-
-/// The route in the audit entry of a transcript.
-const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
 
 /// Default time after which an unread message counts as missed, in seconds.
 const MISSED_AFTER_S: u32 = 600;
@@ -297,11 +294,6 @@ pub async fn transcript(
 /// Keeps the first character and the domain, because erasing a customer cannot change the audit log.
 fn masked(address: &Address) -> String {
     format!("{:.1}***@{}", address.user(), address.domain())
-}
-
-/// Whether the audit entry has a transcript's full recipient, as releases before 0.4.0 logged it.
-pub(crate) fn has_unmasked_recipient(route: &str, target: &str) -> bool {
-    route == TRANSCRIPT_ROUTE && target.contains(" to ") && !target.contains("***@")
 }
 
 /// Records the transcript's masked recipient in the site's audit log before it is sent.

@@ -3,7 +3,6 @@
 //! earlier releases logged customers' data.
 //! Invariant: a page contains every field that its hashes are computed from.
 
-use crate::integrations::mail::has_unmasked_recipient;
 use actix_web::web::{Data, Json, Query};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::paging;
@@ -13,11 +12,12 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::audit::verify::{EntryView, PointView};
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::unexpected;
+use node_sockets::calls::meta::{propose, unexpected};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SiteId;
-use proto::log::command::{Command, Target};
-use proto::model::audit::{AUDIT_PRUNING_SINCE, AuditPage, ChainPosition, OPERATORS, chain_name};
+use proto::log::command::{Command, MetaCommand, Target};
+use proto::model::audit::{AUDIT_PRUNING_SINCE, AuditPage, ChainPosition, OPERATORS, chain_name, has_customer_data};
+use proto::model::restore_record::RestoreRecord;
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -113,8 +113,12 @@ pub async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAud
     while after < head.seq {
         let query = AuditQuery { after: Some(after), limit: Some(SCAN_ENTRIES) };
         let entries = page(&app, site, query).await?.into_inner().entries;
-        upto = entries.iter().rfind(|entry| has_customer_data(entry)).map_or(upto, |entry| entry.seq);
+        upto = entries.iter().rfind(|entry| must_prune(entry)).map_or(upto, |entry| entry.seq);
         after = entries.last().map_or(head.seq, |entry| entry.seq);
+    }
+    // A backup can have such entries even if the log no longer does.
+    if !dry_run {
+        propose(&app, MetaCommand::RecordForRestore { record: RestoreRecord::AuditPruned { site } }).await?;
     }
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     let mut deleted = cut.seq;
@@ -126,9 +130,8 @@ pub async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAud
     Ok(Json(PrunedAudit { entries: upto - cut.seq, cut: upto }))
 }
 
-/// Whether the entry has the query of a denied request or a transcript's full recipient.
-fn has_customer_data(entry: &EntryView) -> bool {
-    (entry.phase == "refused" && entry.target.contains('?')) || has_unmasked_recipient(&entry.route, &entry.target)
+fn must_prune(entry: &EntryView) -> bool {
+    has_customer_data(&entry.phase, &entry.route, &entry.target)
 }
 
 #[cfg(test)]
@@ -154,7 +157,7 @@ mod tests {
             let (route, target) = (route.to_owned(), target.to_owned());
             let act = AuditAction { act: 1, phase, who, role, address, node, method, route, target, body: None };
             let entry = EntryView::from(AuditLine { entry: AuditEntry { seq: 1, ts_ms: 1, act }, hash: [0; 32] });
-            assert_eq!(has_customer_data(&entry), expected, "{}", entry.target);
+            assert_eq!(must_prune(&entry), expected, "{}", entry.target);
         }
     }
 

@@ -66,6 +66,9 @@ pub struct Access {
     /// The recalls, edits and merges in ascending order, each with the time of its record.
     #[serde(default)]
     pub amendments: Vec<((SessionId, Amendment), u64)>,
+    /// The audit chains that were pruned.
+    #[serde(default)]
+    pub pruned_audits: BTreeSet<SiteId>,
 }
 
 impl Access {
@@ -280,6 +283,7 @@ impl CurrentState {
             visitors: visitors.collect(),
             visitors_dropped_until_ms: state.visitors_dropped_until_ms(),
             amendments: state.amendments.iter().map(|(id, row)| (*id, row.at_ms)).collect(),
+            pruned_audits: state.pruned_audits.keys().copied().collect(),
         };
         let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
         CurrentState {
@@ -401,7 +405,11 @@ mod tests {
             [("n1", 0, 9, Some(50)), ("n2", 0, 8, None), ("n3", 40, 20, None)]
         {
             let agents = AgentAccess { removed: [AgentId(index)].into(), ..AgentAccess::default() };
-            let access = Access { erased_sites: [(SiteId(2), 30)].into(), ..Access::default() };
+            let access = Access {
+                erased_sites: [(SiteId(2), 30)].into(),
+                pruned_audits: [SiteId(0)].into(),
+                ..Access::default()
+            };
             let now = CurrentState { lineage_ms, agents, access, ..CurrentState::default() };
             write(&place, &list_path(MINE, node), &now, index, confirmed_ms).await.unwrap();
         }

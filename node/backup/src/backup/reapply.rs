@@ -1,4 +1,4 @@
-//! Repeats the revocations and site erasures from after a backup in the cluster that is being restored.
+//! Repeats the revocations, site erasures and audit pruning from after a backup in the cluster that is being restored.
 //! Invariant: the operator learns what was repeated, what could not be, and how old the erasure list is.
 
 use super::BackupError;
@@ -10,6 +10,7 @@ use node_base::util::secrets;
 use node_base::util::time::format_time;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Target;
+use proto::model::audit::OPERATORS;
 use proto::model::resources::{Item, ItemKind};
 use proto::model::restore_record::RESTORE_RECORDS_SINCE;
 use proto::model::sign_in::SignInOwner;
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Revocations {
     erased_sites: BTreeSet<SiteId>,
     sites: Vec<SiteId>,
+    pruned_audits: BTreeSet<SiteId>,
     /// The time of each visitor's last erasure, in milliseconds since 1970.
     erased_visitors: BTreeMap<SessionId, u64>,
     signed_out: BTreeSet<SessionId>,
@@ -31,6 +33,7 @@ pub struct Revocations {
     removed_addresses: Vec<String>,
     signed_out_count: u64,
     blocked_count: u64,
+    pruned_count: u64,
     lines: Vec<String>,
 }
 
@@ -74,9 +77,14 @@ impl Revocations {
         // The meta group is read last, so it can have changes that the shards lack.
         let during_backup = state.erased_sites.iter().filter(|(_, row)| row.at_ms >= backup.started_ms);
         found.erased_sites.extend(during_backup.map(|(id, _)| *id));
+        found.pruned_audits.extend(state.pruned_audits.keys().copied());
         let mut visitors: BTreeMap<SessionId, (u64, u64)> =
             state.visitor_access.iter().map(|(id, row)| (*id, (row.signed_out_ms, row.blocked_until_ms))).collect();
         for access in since.snapshots.iter().map(|snapshot| &snapshot.access) {
+            let pruned = access.pruned_audits.iter().copied();
+            found
+                .pruned_audits
+                .extend(pruned.filter(|site| *site == OPERATORS || access.grants.has_site(state, *site)));
             for (site, at_ms) in &access.erased_sites {
                 let known_ms = state.erased_sites.get(site).map_or(0, |row| row.at_ms);
                 if *at_ms > known_ms && access.grants.has_site(state, *site) {
@@ -119,6 +127,9 @@ impl Revocations {
                 builder.clear_desk(*site, now_ms)?;
             }
         }
+        for site in self.pruned_audits.iter().filter(|site| is_local(Target::Desk(**site))) {
+            self.pruned_count += builder.prune_audit(*site, now_ms)?;
+        }
         if let Some(&latest_ms) = self.erased_visitors.values().max() {
             for site in self.sites.iter().filter(|site| is_local(Target::Desk(**site))) {
                 let is_erased = |item: &Item| is_erased_status(item, &self.erased_visitors, latest_ms);
@@ -146,6 +157,9 @@ impl Revocations {
             if count > 0 {
                 self.lines.push(format!("Reapplied (visitors {change}): {count}"));
             }
+        }
+        if self.pruned_count > 0 {
+            self.lines.push(format!("Reapplied (audit entries pruned): {}", self.pruned_count));
         }
         if !self.removed_addresses.is_empty() {
             let names = self.removed_addresses.join(", ");
@@ -249,6 +263,17 @@ mod tests {
         since.snapshots.push(Snapshot::default());
         (since.snapshots[0].access.visitors_dropped_until_ms, since.is_from_older_build) = (100, true);
         assert!(text(&since).contains("was full") && text(&since).contains("an older release"), "{}", text(&since));
+    }
+
+    #[test]
+    fn pruning_is_repeated_for_the_backups_own_chains() {
+        let (mut state, mut snapshot) = (MetaState::default(), Snapshot::default());
+        state.pruned_audits.insert(SiteId(1), cluster::meta::ErasureRow { at_ms: 110 });
+        // The backup does not have the second site.
+        snapshot.access.pruned_audits = [OPERATORS, SiteId(2)].into();
+        let since = ChangesSinceBackup { snapshots: vec![snapshot], ..ChangesSinceBackup::default() };
+        let found = Revocations::find(&state, &since, &BACKUP, 200);
+        assert_eq!(found.pruned_audits, BTreeSet::from([OPERATORS, SiteId(1)]));
     }
 
     #[test]
