@@ -65,12 +65,29 @@ async fn check_only_failures_count(cluster: &Cluster, provider: &Provider) -> an
     let result = provider.authorize(cluster, json!({ "sub": "u1" })).await?;
     let at_once = (0..20).map(|_| call_ok(cluster, "", "POST", FINISH_PATH, Some(result.clone())));
     futures_util::future::try_join_all(at_once).await?;
+    // This causes the first failure.
+    Box::pin(check_redirects(cluster, provider, &result)).await?;
     provider.mock.state().pages.insert("/token", (400, json!({ "error": "invalid_grant" })));
-    for number in 0..=10 {
+    for number in 1..=10 {
         let refused = call(&cluster.node(1).client, "", "POST", FINISH_PATH, Some(&result)).await?;
         let expected = if number < 10 { 422 } else { 429 };
         ensure!(refused.status == expected, "attempt {number}: {}", refused.text());
     }
+    Ok(())
+}
+
+/// The token request has the client secret, so it follows a 307 only within the provider's origin.
+async fn check_redirects(cluster: &Cluster, provider: &Provider, result: &Value) -> anyhow::Result<()> {
+    // Only the port differs, so the node is allowed to call this address.
+    let other = Mock::start_at(Kind::Api, "127.0.4.1:0").await?;
+    let tokens = provider.mock.state().pages.insert("/token", (307, json!({}))).context("no tokens")?;
+    for (mock, expected) in [(&provider.mock, 200), (&other, 422)] {
+        mock.state().pages.insert("/moved", tokens.clone());
+        provider.mock.state().location = Some(format!("{}/moved", mock.url));
+        let answer = call(&cluster.node(1).client, "", "POST", FINISH_PATH, Some(result)).await?;
+        ensure!(answer.status == expected, "redirect to {}: {}", mock.url, answer.text());
+    }
+    ensure!(other.state().requests.is_empty(), "the token request went to another origin");
     Ok(())
 }
 

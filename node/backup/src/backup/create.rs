@@ -144,6 +144,17 @@ async fn referenced(place: &BackupLocation) -> Result<HashSet<String>, BackupErr
     Ok(HashSet::new())
 }
 
+/// The order in which groups are read. Those in one batch are read concurrently.
+fn batches(shards: u32, options: BackupOptions) -> Vec<Vec<ShardId>> {
+    let data: Vec<ShardId> = (1..=shards).map(ShardId).collect();
+    // With a rate limit, concurrent reads would only keep more snapshots open.
+    let at_once = if options.bytes_per_s_max.is_some() { 1 } else { SHARDS_MAX };
+    let mut batches: Vec<Vec<ShardId>> = data.chunks(at_once).map(<[ShardId]>::to_vec).collect();
+    // The meta group comes last, so that it has every site and account that the shards refer to.
+    batches.push(vec![META_SHARD]);
+    batches
+}
+
 pub(super) struct BackupWriter {
     pub node: Arc<ClusterNode>,
     pub place: BackupLocation,
@@ -170,14 +181,8 @@ impl BackupWriter {
 
     /// Stores all groups. Also returns the chunks whose rows refer to archive objects.
     async fn groups(&mut self) -> Result<(Vec<Group>, Vec<ShardChunk>), BackupError> {
-        let data: Vec<ShardId> = (1..=self.node.shards).map(ShardId).collect();
-        // With a rate limit, concurrent reads would only keep more snapshots open.
-        let at_once = if self.options.bytes_per_s_max.is_some() { 1 } else { SHARDS_MAX };
-        let mut batches: Vec<Vec<ShardId>> = data.chunks(at_once).map(<[ShardId]>::to_vec).collect();
-        // The meta group comes last, so that it has every site and account that the shards refer to.
-        batches.push(vec![META_SHARD]);
         let (mut groups, mut with_objects) = (Vec::new(), Vec::new());
-        for batch in batches {
+        for batch in batches(self.node.shards, self.options) {
             if let Some(tail) = &mut self.audit_tail {
                 for shard in &batch {
                     tail.mark(&self.node, *shard).await?;
@@ -382,5 +387,18 @@ impl Packer {
             self.with_objects.push(name.clone());
         }
         self.chunks.push(ChunkRef { name, rows, bytes });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shards_are_read_three_at_a_time_and_the_meta_group_last() {
+        let ([a, b, c, d], meta) = ([1, 2, 3, 4].map(ShardId), vec![META_SHARD]);
+        assert_eq!(batches(4, BackupOptions::default()), [vec![a, b, c], vec![d], meta.clone()]);
+        let limited = BackupOptions { bytes_per_s_max: Some(1), ..BackupOptions::default() };
+        assert_eq!(batches(2, limited), [vec![a], vec![b], meta]);
     }
 }

@@ -186,11 +186,19 @@ async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupErro
 /// # Errors
 /// `Location`, `Damaged`.
 pub async fn since(place: &BackupLocation, backup: &BackupPoint) -> Result<ChangesSinceBackup, BackupError> {
+    merge(place, backup, || list_paths(place, backup.name)).await
+}
+
+async fn merge<P: Future<Output = Result<Vec<String>, BackupError>>>(
+    place: &BackupLocation,
+    backup: &BackupPoint,
+    paths: impl Fn() -> P,
+) -> Result<ChangesSinceBackup, BackupError> {
     let (mut since, mut older, mut snapshot_written_ms) = (ChangesSinceBackup::default(), Vec::new(), None::<u64>);
     let mut newest: BTreeMap<u64, (Snapshot, AgentAccess)> = BTreeMap::new();
     // A running node may move sessions to a new part meanwhile, so the folder is listed again after each read.
     let mut seen = BTreeSet::new();
-    while let Some(path) = list_paths(place, backup.name).await?.into_iter().find(|path| seen.insert(path.clone())) {
+    while let Some(path) = paths().await?.into_iter().find(|path| seen.insert(path.clone())) {
         let list = read(place, &path).await?;
         since.lists += 1;
         since.unrecorded.extend(list.unrecorded.iter().filter(|change| backup.may_lack(change)));
@@ -375,6 +383,23 @@ mod tests {
         assert_eq!(times, [None, Some(40), Some(9), Some(20)]);
         assert_eq!((changes.lists, changes.snapshots.len(), changes.updated_ms), (3, 1, 50));
         assert!(!changes.is_from_older_build);
+    }
+
+    #[tokio::test]
+    async fn a_split_during_a_restore_loses_no_erasure() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = &BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let sessions = (0..SESSIONS_PER_PART as u128).map(SessionId).collect();
+        let full = Erasures { format: FORMAT, sessions, ..Erasures::default() };
+        place.put(&list_path(MINE, "n1"), serde_json::to_vec(&full).unwrap()).await.unwrap();
+        // The node splits its list after the restore has listed the folder, and before it reads the list.
+        let outdated_paths = move || async move {
+            let paths = list_paths(place, MINE).await;
+            write(place, &list_path(MINE, "n1"), &CurrentState::default(), 5, None).await.unwrap();
+            paths
+        };
+        let changes = Box::pin(merge(place, &backup(0, 0, 0), outdated_paths)).await.unwrap();
+        assert_eq!((changes.lists, changes.erased.len()), (2, SESSIONS_PER_PART));
     }
 
     #[tokio::test]

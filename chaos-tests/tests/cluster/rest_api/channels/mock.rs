@@ -46,6 +46,8 @@ pub struct State {
     pub history: Vec<Value>,
     /// Fixed responses, by path.
     pub pages: BTreeMap<&'static str, (u16, Value)>,
+    /// The `Location` header of every response.
+    pub location: Option<String>,
     keys: BTreeSet<String>,
     token: u32,
 }
@@ -148,7 +150,9 @@ impl Shared {
         if is_stalled {
             released.changed().await?;
         }
-        let head = format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len());
+        let location = self.state.lock().location.as_ref().map_or_else(String::new, |to| format!("Location: {to}\r\n"));
+        let head =
+            format!("HTTP/1.1 {status} X\r\n{location}Connection: close\r\nContent-Length: {}\r\n\r\n", body.len());
         for chunk in [head.as_bytes(), &body].concat().chunks(chunk_bytes) {
             if bytes_per_s.is_some() {
                 seconds.tick().await;
