@@ -124,7 +124,7 @@ function Navigation({ sectionId, onPick }: { sectionId: string; onPick: () => vo
               aria-current={id === sectionId ? 'page' : undefined}
               onClick={onPick}
             >
-              <span>{t(name)}</span>
+              <span data-name={t(name)}>{t(name)}</span>
             </a>
           ))}
         </div>

@@ -47,6 +47,16 @@ it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale 
   )
 })
 
+it('the navigation keeps its width when its longest entry is selected', async () => {
+  const { page } = await screens.window({ viewport: { width: 1200, height: 720 } })
+  await screens.show(page, { state: 'people', locale: 'en-GB' })
+  const navigation = page.getByRole('navigation', { name: 'Admin settings' })
+  const before = await navigation.boundingBox()
+  await navigation.getByRole('link', { name: 'Export or erase a customer', exact: true }).click()
+  await navigation.locator('[href="#visitors"][aria-current]').waitFor()
+  expect(await navigation.boundingBox()).toEqual(before)
+})
+
 it('every page has a screen', () => {
   const shown = Object.values(states).map(({ section }) => section)
   expect(sections.map(({ id }) => id).filter(id => !shown.includes(id))).toEqual([])
