@@ -155,7 +155,7 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
               <Trends rows={rows} zone={zone} interval={interval} count={countMetricOf(dimension)} />
             ) : (
-              <EmptyState title={t('reports.empty')} />
+              <EmptyState title={t('reports.empty')} text={t('reports.empty_hint')} />
             )}
           </>
         )}

@@ -56,6 +56,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           {t('routing.new_rule')}
         </button>
       </SectionTitle>
+      <p class="description">{t('routing.description')}</p>
       <ErrorMessage problem={problem} onLoadLatest={loadLatest} />
       <RouteList
         routes={rules.routes}

@@ -334,7 +334,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'bots.text_cancel': '按钮：取消',
   'flow.title': '引导流程',
   'flow.ask': '先询问',
-  'flow.ask_hint': '回复会保存为会话属性。访客已经提供的信息不会再问。',
+  'flow.ask_hint': '回复会保存为对话属性。访客已经提供的信息不会再问。',
   'flow.ask_add': '添加询问',
   'flow.prompt': '提示语',
   'flow.attribute': '保存到属性',

@@ -288,6 +288,8 @@ export const adminEn = {
   'team.remove_warning': 'Its members keep their accounts. Conversations in its queue become available to all agents.',
 
   'routing.title': 'Routing rules',
+  'routing.description':
+    'Send new conversations to a team, for example by language or page. The first rule that matches applies.',
   'routing.new_rule': 'New rule',
   'routing.edit_rule': 'Edit rule',
   'routing.rule_number': 'rule {n}',

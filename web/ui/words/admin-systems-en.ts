@@ -147,8 +147,8 @@ export const adminSystemsEn = {
   'retention.warning':
     "Erasing starts in 24 hours, and you can extend the retention period until then. Erased conversations can't be recovered.",
 
-  'erase.description': "Export or permanently erase a visitor's data when they request it.",
-  'erase.visitor': 'Visitor',
+  'erase.description': "Export or permanently erase a customer's data when they request it.",
+  'erase.visitor': 'Customer',
   'erase.visitor_hint': 'Search by name, email address, or attribute.',
   'erase.export': 'Export',
   'erase.submit': 'Erase',
@@ -185,6 +185,7 @@ export const adminSystemsEn = {
   'reports.period': 'Date range',
   'reports.days': 'Last {n} days',
   'reports.export_csv': 'Export CSV',
+  'reports.empty_hint': 'Charts appear here when customers write to you. Try a longer period or another filter.',
   'reports.empty': 'No data for this period',
   'reports.partial': 'Some data is temporarily unavailable.',
   'reports.opened': 'Conversations',

@@ -4,7 +4,7 @@ import type { adminSystemsEn } from './admin-systems-en.ts'
 export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word>> = {
   'tab.imports': '导入历史记录',
   'imports.description':
-    '从其他系统导入客户和会话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
+    '从其他系统导入客户和对话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
   'imports.directory': '导入目录',
   'imports.directory_hint':
     '请使用具有 imports:write、messages:write、desk:read 和 desk:write 权限的 API 密钥。加上 --dry-run 可先检查目录。',
@@ -134,8 +134,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'retention.confirm': '确定删除 {n} 天前的对话吗？',
   'retention.warning': '删除将在 24 小时后开始，在此之前你仍可延长保留时长。删除后无法恢复',
 
-  'erase.description': '应访客要求，导出或永久删除其个人数据',
-  'erase.visitor': '访客',
+  'erase.description': '应客户要求，导出或永久删除其个人数据',
+  'erase.visitor': '客户',
   'erase.visitor_hint': '按称呼、邮箱或属性搜索',
   'erase.export': '导出',
   'erase.submit': '删除',
@@ -171,6 +171,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.period': '时间范围',
   'reports.days': '最近 {n} 天',
   'reports.export_csv': '导出 CSV',
+  'reports.empty_hint': '有客户发起对话后，这里会显示图表。可以试试更长的时间范围或其他筛选条件',
   'reports.empty': '暂无数据',
   'reports.partial': '部分数据暂时无法获取',
   'reports.opened': '对话数',

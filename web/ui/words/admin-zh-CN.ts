@@ -274,6 +274,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'team.remove_warning': '团队成员的账号不受影响，该团队排队中的对话将在所有客服之间分配',
 
   'routing.title': '分配规则',
+  'routing.description': '按语言、页面等条件把新对话分配给团队，以第一条匹配的规则为准',
   'routing.new_rule': '新建规则',
   'routing.edit_rule': '编辑规则',
   'routing.rule_number': '规则 {n}',
