@@ -21,6 +21,12 @@ it.each([
   ['PUT /v1/knowledge-sources/a?dry_run=true', {}, 'Fern previewed the knowledge source “a”', 'Fern 预览了知识来源“a”'],
   ['POST /v1/knowledge?dry_run=true', {}, 'Fern changed knowledge base entries', 'Fern 修改了知识库条目'],
   ['PUT /v1/bots/b?dry_run=true', {}, 'Fern saved the bot “b”', 'Fern 保存了机器人“b”'],
+  [
+    '',
+    { who: 'system', target: 'review customer 1f, who may have details of an erased visitor' },
+    'Review the customer 1f, who may have details of an erased visitor',
+    '请检查客户 1f，其资料可能含有已删除访客的信息',
+  ],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {
   const [method, target] = request.split(' ')

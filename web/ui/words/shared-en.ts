@@ -34,6 +34,7 @@ export const sharedEn = {
   'audit.did': '{who} {action} {subject}',
   'audit.tried': '{who} tried to {action} {subject}',
   'audit.other': '{who} sent the request {request}',
+  'audit.review_merge': 'Review the customer {session}, who may have details of an erased visitor',
   'audit.on_site': '{subject} on the site {site}',
   'audit.who_agent': 'Teammate {name}',
   'audit.who_key': 'API key {name}',
