@@ -141,13 +141,13 @@ impl<H: Host> Intake<'_, H> {
             });
         };
         let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
-        if host.takeover(visitor.session).has_erased(email.received_ms) {
-            let reason = "the sender was erased after this email arrived";
-            return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
-        }
         let state = host.find_message(visitor.session, &cid).await?;
         let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
         let placement = Placement::new(account, &contact.address, &email, own.clone());
+        if Box::pin(placement.skip_if_erased(host, &contact.address)).await? {
+            let reason = "the sender or the thread was erased after this email arrived";
+            return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
+        }
         let stored = async {
             let place = if self.has_headers { placement.locate(host, &contact.address).await? } else { own.clone() };
             match Box::pin(self.admit(email, &sender, (&own, &place))).await? {

@@ -4,9 +4,10 @@
 
 use super::contact::Contact;
 use super::delivery::message_cid;
+use super::identity::short_hash;
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
-use crate::admission::visitor_of;
+use crate::admission::{unless_final, visitor_of};
 use crate::inbound::propose;
 use crate::{Account, Reference};
 use host::{Error, Host, Visitor};
@@ -14,7 +15,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::channel::InboundState;
 use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota, Tree};
-use proto::model::thread::{EmailAddress, NewThread, ThreadChange};
+use proto::model::thread::{EmailAddress, EmailThread, NewThread, ThreadChange};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 
@@ -44,13 +45,37 @@ pub(super) struct Placement<'a> {
     pub pins: [u128; 2],
     references: Vec<String>,
     bytes: u64,
+    /// When the mailbox received the email, in milliseconds since 1970. 0: unknown.
+    received_ms: u64,
 }
 
 impl<'a> Placement<'a> {
     pub fn new(account: &'a Account, author: &str, email: &Incoming, sender: Place) -> Placement<'a> {
         let pins = [pin_of(account, "email", &format!("{author}\n{}", email.id)), pin_of(account, "id", &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
-        Placement { account, sender, cid: message_cid(&email.id, 0), pins, references, bytes: email.raw.len() as u64 }
+        let (cid, bytes) = (message_cid(&email.id, 0), email.raw.len() as u64);
+        Placement { account, sender, cid, pins, references, bytes, received_ms: email.received_ms }
+    }
+
+    /// Whether the email is from before a restore, and was erased with its sender or its thread. The backup may lack
+    /// the thread's pins, so the email is pinned again: its replies follow it.
+    pub async fn skip_if_erased(&self, host: &impl Host, author: &str) -> Result<bool, Error> {
+        let sender = self.sender.visitor.session;
+        if !self.sender.is_pinned
+            && host.takeover(sender).follows(self.received_ms)
+            && let Some(place) = unless_final(self.locate(host, author).await)?
+            && self.is_erased(host, place.visitor.session)
+        {
+            let (email, message_id, thread) = (self.pins[0], Some(self.pins[1]), place.visitor.session);
+            put_pin(host, self.account, Pin { email, message_id, thread, parent: None, quota: None }).await?;
+            return Ok(true);
+        }
+        Ok(self.is_erased(host, sender))
+    }
+
+    /// Whether the email is from before both a restore and the erasure that is listed under this ID.
+    fn is_erased(&self, host: &impl Host, id: SessionId) -> bool {
+        host.takeover(id).has_erased(self.received_ms)
     }
 
     /// The session that has the email, or else the one that it belongs in. It writes nothing.
@@ -77,6 +102,11 @@ impl<'a> Placement<'a> {
                 return Ok(sender.clone());
             }
             let state = host.find_message(session, &self.cid).await?;
+            let author_ids = [sender.visitor.session, participant_id(session, author)];
+            if self.is_erased(host, session) && author_ids.into_iter().any(|id| self.is_erased(host, id)) {
+                let visitor = Visitor { session, ..sender.visitor };
+                return Ok(Place { visitor, state, is_thread: true, is_pinned: false });
+            }
             let thread = state.email.as_ref().filter(|email| email.site == account.site).and_then(|email| {
                 let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
                 let is_participant = thread.participants.iter().any(|known| known == author);
@@ -130,7 +160,8 @@ impl<'a> Placement<'a> {
         if session != own.session && state.earlier.is_none() {
             // A restore can keep a pin without its thread. The email then starts its own, and stays there.
             let own_state = host.find_message(own.session, &self.cid).await?;
-            if own_state.earlier.is_some() || state.email.is_none() && state.head == 0 {
+            let is_missing = state.email.is_none() && state.head == 0 && !self.is_erased(host, session);
+            if own_state.earlier.is_some() || is_missing {
                 return Ok(Place { visitor: own, state: own_state, is_thread: true, is_pinned: true });
             }
         }
@@ -197,6 +228,19 @@ pub(super) async fn relink(
     let email = pin_of(account, "link", &format!("{thread} {}", host.now_ms()));
     put_pin(host, account, Pin { email, message_id: (!is_filtered).then_some(email), thread, parent, quota: None })
         .await
+}
+
+/// The IDs to add to the cluster's erasure list with a thread, so that a restore brings back none of its replies. The
+/// parent needs none, because its own session is listed.
+pub fn erased_participant_ids(account: Option<&Account>, session: SessionId, thread: &EmailThread) -> Vec<SessionId> {
+    let is_parent = |address: &str| account.is_some_and(|one| Some(visitor_of(one, address).session) == thread.parent);
+    let others = thread.participants.iter().filter(|address| !is_parent(address.as_str()));
+    others.map(|address| participant_id(session, address)).collect()
+}
+
+/// No session has this ID. It is stored, so it must never change.
+fn participant_id(thread: SessionId, address: &str) -> SessionId {
+    SessionId(short_hash(format!("participant\n{thread}\n{address}").as_bytes()))
 }
 
 /// A hash that identifies something at a mailbox. It is stored, so it must never change.

@@ -22,6 +22,8 @@ pub(super) struct ShardHost {
     pub hides_deliveries: Mutex<bool>,
     /// The cluster's erasure list, with times in milliseconds since 1970.
     pub erasures: Mutex<BTreeMap<SessionId, u64>>,
+    /// When the cluster was restored, in milliseconds since 1970. 0: never.
+    pub restored_ms: u64,
 }
 
 impl ShardHost {
@@ -34,6 +36,7 @@ impl ShardHost {
             commands_left: Mutex::new(None),
             hides_deliveries: Mutex::new(false),
             erasures: Mutex::default(),
+            restored_ms: 0,
         };
         host.set_version(version);
         host
@@ -155,6 +158,6 @@ impl Host for ShardHost {
     }
 
     fn takeover(&self, session: SessionId) -> Takeover {
-        Takeover { at_ms: 0, erased_ms: self.erasures.lock().get(&session).copied().unwrap_or(0) }
+        Takeover { at_ms: self.restored_ms, erased_ms: self.erasures.lock().get(&session).copied().unwrap_or(0) }
     }
 }

@@ -7,6 +7,7 @@ use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
+use channels::email::erased_participant_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -17,6 +18,7 @@ use node_services::auth::access::Caller;
 use node_services::auth::restore_record::record_for_restore;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
+use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::meta::propose;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
 use node_sockets::calls::shards::{call_session, call_shard, done};
@@ -28,6 +30,7 @@ use proto::log::command::{Command, MetaCommand, Party, Target};
 use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
+use proto::model::thread::THREADS_SINCE;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -274,11 +277,13 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
 /// Like [`erase_all_sessions`], but stops once another node has completed the erasure that `seal` belongs to.
 pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let earlier = earlier_sessions(app, view).await?;
+    let mut listed = Box::pin(participant_ids(app, view)).await?;
+    listed.extend(earlier.iter().chain([view]).map(|view| view.session));
     if is_lifted(app, seal).await? {
         return Ok(());
     }
     // Record the erasure first, so that restoring a backup does not bring the sessions back.
-    record_erasures(app, earlier.iter().chain([view]).map(|view| view.session).collect(), seal).await?;
+    record_erasures(app, listed, seal).await?;
     for earlier in &earlier {
         erase_session(app, earlier, seal).await?;
     }
@@ -290,6 +295,20 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     }
     erase_session(app, view, seal).await?;
     forget_status().await
+}
+
+/// The IDs under which the erasure list names the other participants, if the session is an email thread.
+async fn participant_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
+    let Some(link) = view.link.as_ref().filter(|_| app.cluster.version() >= THREADS_SINCE) else {
+        return Ok(Vec::new());
+    };
+    let request = InboundRequest { session: view.session, cid: String::new() };
+    let Some(thread) = inbound::find(app, &request).await?.email.and_then(|email| email.thread) else {
+        return Ok(Vec::new());
+    };
+    let live = node_channels::channels::accounts::find(app, view.site, &link.account);
+    let account = live.as_deref().map(|live| &**live);
+    Ok(erased_participant_ids(account, view.session, &thread))
 }
 
 /// Adds these IDs to the cluster's erasure list.

@@ -1,0 +1,73 @@
+//! Tests the emails that a mailbox delivers again after a restore, when the backup lacks their erased thread.
+
+use super::*;
+use crate::email::erased_participant_ids;
+
+const EVE: &str = "eve@example.org";
+
+/// An email from before the erasure and the restore.
+fn old(from: &str, id: u32, headers: &str) -> Incoming {
+    Incoming { received_ms: 100, ..email(from, id, headers, "Text") }
+}
+
+impl Desk {
+    /// An empty desk that was restored after these erasures.
+    fn restored(erased: impl IntoIterator<Item = SessionId>) -> Desk {
+        let mut desk = Desk::new();
+        desk.host.restored_ms = 900;
+        desk.host.erasures.lock().extend(erased.into_iter().map(|id| (id, 500)));
+        desk
+    }
+
+    fn skips(&self, email: Incoming) -> bool {
+        matches!(self.try_accept(email).unwrap(), Arrival::Ignored(LeftOut { code: Reason::Erased, .. }))
+    }
+
+    fn participant_ids(&self, session: SessionId) -> Vec<SessionId> {
+        let thread = ready(self.host.find_message(session, "")).unwrap().email.unwrap().thread.unwrap();
+        erased_participant_ids(Some(&self.account), session, &thread)
+    }
+}
+
+#[test]
+fn erased_thread_stays_erased_after_a_restore_whoever_wrote_in_it() {
+    let before = Desk::new();
+    let emails =
+        [old(MIA, 1, WITH_NOA), old(NOA, 2, &answering(1)), old(MIA, 3, &answering(2)), old(NOA, 4, &answering(3))];
+    let [thread, replies @ ..] = emails.clone().map(|email| before.receive(email));
+    let participants = before.participant_ids(thread);
+    assert_eq!((replies, participants.len()), ([thread; 3], 1));
+    let desk = Desk::restored(participants.into_iter().chain([thread, before.sender(MIA)]));
+    for _ in 0..2 {
+        assert!(emails.iter().all(|email| desk.skips(email.clone())));
+    }
+    assert!(desk.host.events(thread).is_empty() && desk.filtered().is_empty());
+
+    // These were never in the thread.
+    let eves = desk.receive(old(EVE, 5, &format!("{WITH_NOA}{}", answering(1))));
+    assert_eq!(desk.receive(old(NOA, 6, "References: <1@example.org> <5@example.org>\r\n")), eves);
+    let later = Incoming { received_ms: 600, ..old(NOA, 7, &answering(4)) };
+    for email in [later, old(NOA, 8, "")] {
+        assert_eq!(desk.texts(desk.receive(email)), ["Text"]);
+    }
+}
+
+#[test]
+fn first_email_and_pinned_reply_are_skipped_if_only_their_thread_is_listed() {
+    let thread = Desk::new().receive(old(MIA, 1, ""));
+    let desk = Desk::restored([thread]);
+    let email = pin_of(&desk.account, "email", &format!("{NOA}\n2@example.org"));
+    let restored = Pin { email, message_id: None, thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, restored)).unwrap();
+    assert!(desk.skips(old(NOA, 2, &answering(1))) && desk.skips(old(MIA, 1, "")));
+    assert_eq!(desk.texts(desk.receive(old(MIA, 3, ""))), ["Text"]);
+}
+
+#[test]
+fn erased_filtered_email_is_not_listed_again_after_a_restore() {
+    let before = Desk::new();
+    before.try_accept(old(MIA, 1, AWAY)).unwrap();
+    let desk = Desk::restored([before.filtered()[0].session]);
+    desk.try_accept(old(MIA, 1, AWAY)).unwrap();
+    assert_eq!(desk.filtered(), []);
+}
