@@ -78,13 +78,20 @@ impl Shard {
         mut copied: CopiedDetails,
     ) -> Result<(), ApplyError> {
         let check = |session: &Session| {
-            if session.merged_into != Some(into) && (session.erased > 0 || session.is_forgotten()) {
+            let is_merged = session.merged_into == Some(into);
+            if !is_merged && (session.erased > 0 || session.is_forgotten()) {
                 copied.erased = Some(id);
             } else {
                 copied.hashes.retain(|(name, hash)| session.hash_of(name) != *hash);
             }
+            is_merged
         };
-        self.with_session(rows, id, check)?;
+        // A source that is missing or has lost its link may have been erased. One that has its link is not reported
+        // for its erased events, because retention leaves the same.
+        let is_merged = self.with_session(rows, id, check)? == Some(true);
+        if !is_merged && std::mem::take(&mut copied.has_unknown) {
+            self.work.mail(Mail::ReviewMerge { site: copied.site, session: into });
+        }
         self.continue_merge_check(into, copied);
         Ok(())
     }

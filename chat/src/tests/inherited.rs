@@ -154,7 +154,19 @@ fn details_of_unknown_origin_are_kept_and_named_for_review() {
         (vec![open(2), erase(1), version(5)], true),
         (vec![expire(), version(5), change_phone(1), erase(1)], true),
         (vec![change_phone(1), version(5)], true),
+        (
+            vec![
+                expire(),
+                erase(1),
+                set(3, &[("city", Some("Oslo"))]),
+                set(1, &[("city", Some("Rome"))]),
+                merge(1, 3),
+                version(5),
+            ],
+            true,
+        ),
         (vec![expire(), version(5)], false),
+        (vec![expire(), Command::Erase { session: session(1), upto: u64::MAX, forget: false }, version(5)], false),
         (vec![erase(1), version(5)], false),
         (vec![version(5), erase(1)], false),
     ] {
@@ -163,6 +175,20 @@ fn details_of_unknown_origin_are_kept_and_named_for_review() {
         assert_eq!(needs_review(&world, 2), is_named, "{case}");
         assert!(!is_named || values(&world, 2).iter().any(|value| value.starts_with("secret")), "{case}");
     }
+}
+
+#[test]
+fn details_of_unknown_origin_are_named_once_if_their_sources_are_missing() {
+    let mut world = merged_at(4);
+    let expire = Command::Erase { session: session(2), upto: 1, forget: false };
+    run(&mut world, [set(3, &[("city", Some("Oslo"))]), merge(3, 2), expire, open(2)]);
+    for id in [1, 3] {
+        assert!(world.rows.map.remove(&keys::session(session(id))).is_some());
+    }
+    world.shard = crate::Shard::open(ONE, 1, &world.rows).unwrap();
+    run(&mut world, [version(5)]);
+    assert!(needs_review(&world, 2) && values(&world, 2).contains(&"secret phone".to_owned()));
+    assert_eq!(world.shard.audit(&world.rows, SITE, 0, 9, usize::MAX).unwrap().lines.len(), 1);
 }
 
 #[test]
