@@ -31,6 +31,8 @@ const SIGNING_KEY: [u8; 32] = [7; 32];
 const WAYS: [Way; 4] = [Way::Channel, Way::Channel, Way::Mailbox, Way::Mailbox];
 /// Each task writes as this many users in turn, which keeps every user far below the limit per sender.
 const USERS_PER_TASK: u64 = 12;
+/// A user starts a new topic after this many emails.
+const EMAILS_PER_THREAD: u64 = 8;
 /// One in this many attempts to send something new is preceded by a copy of an earlier message.
 const REDELIVERS_ONCE_IN: u64 = 4;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -72,8 +74,10 @@ impl Inbound {
         let host = testbed.network.as_ref().map(|network| network.address(Endpoint::Harness).to_string());
         let platform = runtime.block_on(Receiver::start(host.as_deref().unwrap_or("127.0.0.1")))?;
         let mut last = String::new();
+        // The seed's lowest bit already selects how agents accept conversations.
+        let threading = if testbed.settings.seed & 2 == 0 { "threads" } else { "sender" };
         let key = testbed.until("the site has a channel and a mailbox", TIMEOUT, |_| {
-            let key = runtime.block_on(set_up(&admin, &machines, &platform.url()));
+            let key = runtime.block_on(set_up(&admin, &machines, &platform.url(), threading));
             key.inspect_err(|error| last = format!("{error:#}")).ok()
         });
         let nodes = machines.into_iter().map(|machine| machine.client).collect();
@@ -110,7 +114,7 @@ impl Inbound {
 }
 
 /// Returns the API key. It can be repeated after a failure.
-async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str) -> anyhow::Result<String> {
+async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str, threading: &str) -> anyhow::Result<String> {
     let first = machines.first().context("there is no machine")?;
     admin.request_ok(&first.admin, "POST", "/admin/v1/sites", Some(&json!({ "name": SITE }))).await?;
     // The account exists already if an earlier attempt failed after this step.
@@ -122,7 +126,7 @@ async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str) -> anyh
     let (owner, secret) = (Admin::new(login.token), format!("whsec_{}", Base64::encode_string(&SIGNING_KEY)));
     for (name, body) in [
         ("app", json!({ "platform": "api", "fields": { "url": platform_url, "secret": secret } })),
-        ("support", json!({ "platform": "email", "fields": { "address": MAILBOX } })),
+        ("support", json!({ "platform": "email", "fields": { "address": MAILBOX, "threading": threading } })),
     ] {
         owner.request_ok(&first.client, "PUT", &format!("/v1/channel-accounts/{name}"), Some(&body)).await?;
     }
@@ -151,10 +155,13 @@ impl Shared {
     /// Tries random nodes until one accepts the message or refuses it for good.
     async fn deliver(&self, way: Way, (task, number): (u64, u64), rng: &mut Rng) {
         let (user, text) = (format!("u{task}x{}", number % USERS_PER_TASK), format!("{way:?}x{task}x{number}"));
+        let answers = (number / USERS_PER_TASK % EMAILS_PER_THREAD > 0).then(|| number - USERS_PER_TASK);
+        let answers = answers.map(|earlier| format!("In-Reply-To: <{way:?}x{task}x{earlier}@example.org>\r\n"));
         self.sent.lock().entry(text.clone()).or_insert(Delivery::Unknown);
         let delivery = loop {
             let node = &self.nodes[rng.below(self.nodes.len())];
-            if let Ok(Ok(answer)) = tokio::time::timeout(ATTEMPT_TIMEOUT, self.post(way, node, &user, &text)).await {
+            let attempt = self.post(way, node, &user, &text, answers.as_deref().unwrap_or_default());
+            if let Ok(Ok(answer)) = tokio::time::timeout(ATTEMPT_TIMEOUT, attempt).await {
                 match (answer.status, way) {
                     (200, _) => break Delivery::Accepted,
                     // A node whose clock has jumped refuses the signature's timestamp.
@@ -170,8 +177,8 @@ impl Shared {
         }
     }
 
-    /// The text is also the message's ID.
-    async fn post(&self, way: Way, node: &str, user: &str, text: &str) -> anyhow::Result<Answer> {
+    /// The text is also the message's ID. `extra` has further headers of an email.
+    async fn post(&self, way: Way, node: &str, user: &str, text: &str, extra: &str) -> anyhow::Result<Answer> {
         let mut connection = Connection::open(node).await?;
         match way {
             Way::Channel => {
@@ -190,7 +197,7 @@ impl Shared {
             Way::Mailbox => {
                 let head = format!("From: {user}@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <{text}@example.org>");
                 let (email, bearer) =
-                    (format!("{head}\r\nSubject: Order\r\n\r\n{text}\r\n"), format!("Bearer {}", self.key));
+                    (format!("{head}\r\n{extra}Subject: Order\r\n\r\n{text}\r\n"), format!("Bearer {}", self.key));
                 let headers = [("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
                 connection.request("POST", "/v1/mail/inbound/mime", &headers, email.as_bytes()).await
             }
