@@ -4,8 +4,8 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 
-# The build cache lies outside the checkout, so that a fresh clone does not compile RocksDB again. Where
-# that directory cannot be made, ./target serves.
+# The build cache is outside the checkout, so that a fresh clone does not compile RocksDB again.
+# If that directory cannot be created, ./target is used.
 EVERDESK_CACHE ?= $(or $(XDG_CACHE_HOME),$(or $(HOME),/tmp)/.cache)/everdesk
 export EVERDESK_CACHE
 ifeq ($(strip $(CARGO_TARGET_DIR)),)
@@ -25,8 +25,8 @@ GIVEN_BIN := $(abspath $(EVERDESK_BIN))
 export EVERDESK_BIN := $(BIN_DIR)/everdesk
 export EVERDESK_BENCH_BIN := $(BIN_DIR)/everdesk-bench
 
-# Compiling RocksDB is most of a clean build. What runs here links the one that `setup` may have installed; packages compile it.
-# By hand: eval "$(make env)" first, or cargo compiles it.
+# Compiling RocksDB is most of a clean build. Local builds link the prebuilt one if `setup` installed it; packages compile it.
+# Before running cargo directly, run eval "$(make env)", or cargo compiles RocksDB.
 ROCKSDB_DIR = $(if $(COMPILE_ROCKSDB),,$(shell test -e '$(EVERDESK_CACHE)/rocksdb/.version' && echo '$(EVERDESK_CACHE)/rocksdb/lib'))
 ROCKSDB_ENV = $(if $(COMPILE_ROCKSDB),env -u ROCKSDB_LIB_DIR,$(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)'))
 CARGO = $(ROCKSDB_ENV) cargo
@@ -53,35 +53,35 @@ help: ## list the targets
 ##@ Build and run
 
 .PHONY: env
-env: ## print what cargo by hand needs, so that it uses the same build cache: eval "$$(make env)"
+env: ## print the variables that let cargo use the same build cache: eval "$$(make env)"
 	@echo "export CARGO_TARGET_DIR='$(CARGO_TARGET_DIR)' PATH='$(EVERDESK_CACHE)/tools/bin':\"\$$PATH\"$(if $(ROCKSDB_DIR), ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)')"
 
 .PHONY: setup
-setup: ## install what building and testing needs; says what and why, does nothing when it is there
+setup: ## install any missing build and test tools
 	@scripts/setup.sh tools
 
 .PHONY: setup-build
 setup-build:
 	@scripts/setup.sh build
 
-# keep_binaries DIRECTORY [BINARY]. A running binary cannot be written over, so the copy is made anew.
+# keep_binaries DIRECTORY [BINARY]. A running binary cannot be overwritten, so `install` replaces the file.
 define keep_binaries
 @mkdir -p '$(1)'
 @for bin in everdesk everdesk-bench everdesk-chaos everdesk-delayer $(2); do if [ -f "$(CARGO_TARGET_DIR)/release/$$bin" ]; then install -m 755 "$(CARGO_TARGET_DIR)/release/$$bin" '$(1)/'; fi; done
 endef
 
-# A build leaves gigabytes of binaries to be written. During a test or a measurement, that would stall the nodes' syncs.
+# Flushes the gigabytes that a build writes. Otherwise the writeback would stall the nodes' fsyncs during a test or benchmark.
 SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: build
-build: setup-build ## build the release binaries for this machine; with PGO=1 a faster one, which takes half an hour more
+build: setup-build ## build the release binaries for this machine; PGO=1 makes a faster server and adds half an hour
 	@$(CARGO) build $(CARGO_FLAGS) --features bench/search --bins
 	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
 	@$(if $(ROCKSDB_DIR),echo 'note: this binary needs libraries from $(ROCKSDB_DIR); for other machines use `make dist`' >&2)
 
-# `--workspace` keeps the features, and so the cache, of the other targets.
+# `--workspace` selects the same features as the other targets, so their compiled dependencies are reused.
 .PHONY: build-server
 build-server: setup-build ## build only `everdesk`, without the benchmark and the chaos tools
 	@$(if $(filter 1,$(PGO)),$(MAKE) build,$(CARGO) build $(CARGO_FLAGS) --bin everdesk)
@@ -97,7 +97,7 @@ run3: build-server ## start three nodes on 127.0.0.1:8081-8083 with their data i
 	@exec scripts/run3.sh all
 
 .PHONY: node
-node: build-server ## bring node N of run3 back: make node N=2
+node: build-server ## restart node N of run3: make node N=2
 	@exec scripts/run3.sh node '$(N)'
 
 .PHONY: clean-data
@@ -112,7 +112,7 @@ TEST_FLAGS := $(CARGO_FLAGS) --config scripts/test-build.toml --features in-proc
 TEST_BIN_DIR := $(BIN_DIR)/tests
 NEXTEST = EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' $(CARGO) nextest run $(TEST_FLAGS)
 
-# In one call: crates that only tests use switch on features, and building in two steps builds twice.
+# Uses one cargo call, because test-only crates enable extra features and two calls would compile everything twice.
 .PHONY: build-tests
 build-tests: setup
 	@$(CARGO) build $(TEST_FLAGS) --bins --tests
@@ -152,15 +152,15 @@ test-browser:
 
 SEEDS ?= 30
 .PHONY: sim
-sim: build-tests simulate ## simulate SEEDS runs of a minute with faults, and check them; default: 30 (ARGS goes to everdesk-sim)
+sim: build-tests simulate ## run and check SEEDS one-minute simulations with injected faults; default: 30 (ARGS goes to everdesk-sim)
 
 .PHONY: simulate
 simulate:
 	@'$(TEST_BIN_DIR)/everdesk-sim' --seeds '$(SEEDS)' --out '$(CARGO_TARGET_DIR)/sim' $(ARGS)
 
-# Not in CI: about two hours on two cores, after the builds. As root, because the lab breaks networks, disks and clocks of its own.
+# Not in CI: about two hours on two cores, after the builds. Needs root, to inject network, disk and clock faults into isolated nodes.
 .PHONY: test-long
-test-long: build-tests ## run what takes too long for every change: the lab's tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
+test-long: build-tests ## run the slow suites: fault-injection tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
 	@$(NEXTEST) --test lab
 	@cd web && EVERDESK_LONG=1 npx vitest run --config e2e/vitest.config.ts screens.e2e
 	@$(MAKE) simulate SEEDS=1000
@@ -168,7 +168,7 @@ test-long: build-tests ## run what takes too long for every change: the lab's te
 	@$(MAKE) upgrade-test
 
 .PHONY: verify
-verify: setup ## check format, lints, licences and tidiness; writes nothing in the checkout; CI is this and `make test`
+verify: setup ## check formatting, lints, licenses and project rules without changing files (CI runs this and `make test`)
 	cargo fmt --all --check
 	python3 scripts/tidy.py
 	python3 scripts/limits_tables.py --check
@@ -209,22 +209,22 @@ fix: setup ## format the code, generate the tables of limits and lower the numbe
 
 SEED ?= 1
 MINUTES ?= 10
-# As root it has networks, disks and clocks of its own to break; else kills and stops on the loopback address are left.
+# With root, it also injects network, disk and clock faults. Without root, it only kills and pauses nodes on loopback.
 .PHONY: chaos
-chaos: build ## break real nodes by a seed while people talk, and judge: make chaos SEED=1 MINUTES=10 (ARGS: everdesk-chaos --help)
+chaos: build ## inject seeded faults into real nodes during chats, and check the results: make chaos SEED=1 MINUTES=10 (ARGS: everdesk-chaos --help)
 	@'$(BIN_DIR)/everdesk-chaos' --seed '$(SEED)' --minutes '$(MINUTES)' $(ARGS)
 
 SECONDS ?= 60
 .PHONY: fuzz
-fuzz: setup-build ## fuzz each parser for SECONDS, 60 if not said: make fuzz SECONDS=600 TARGET=client_frame (needs cargo-fuzz; ARGS goes to libFuzzer)
+fuzz: setup-build ## fuzz each parser for SECONDS (default: 60): make fuzz SECONDS=600 TARGET=client_frame (needs cargo-fuzz; ARGS goes to libFuzzer)
 	@SECONDS_EACH='$(SECONDS)' TARGET='$(TARGET)' scripts/fuzz.sh $(ARGS)
 
 .PHONY: api-test
-api-test: build ## ask one node whatever its OpenAPI document allows and does not (ARGS goes to schemathesis)
+api-test: build ## test a node with valid and invalid requests generated from its OpenAPI documents (ARGS goes to schemathesis)
 	@scripts/api-test.sh $(ARGS)
 
 .PHONY: s3
-s3: build-tests ## back up to an S3-compatible store and restore from it, and move old conversations there; the store is moto, from PyPI
+s3: build-tests ## test backup, restore and archiving against moto, an S3-compatible store (installs Python packages)
 	@$(ROCKSDB_ENV) EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/s3.sh cargo nextest run $(TEST_FLAGS) -E 'test(s3_compatible_store)' --no-capture $(ARGS)
 
 .PHONY: files-test
@@ -246,7 +246,7 @@ llm-test: build-tests ## test the LLM client and a bot against llama.cpp and a s
 	@scripts/llm.sh env $(NEXTEST) --run-ignored only -E 'test(/^bots::services::real_llm/)'
 
 .PHONY: channel-oracles
-channel-oracles: ## record again what other libraries sign, encrypt and parse for the channels' tests (ARGS: platforms)
+channel-oracles: ## regenerate the channels' test fixtures with third-party SDKs (ARGS: platforms)
 	@scripts/channel-oracles.sh $(ARGS)
 
 .PHONY: channel-samples
@@ -260,7 +260,7 @@ channel-samples: build-tests ## post other projects' message samples and a slow 
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
 
-# Not in CI. If EVERDESK_BIN is set, the stories run that server and build nothing.
+# Not in CI. If EVERDESK_BIN is set, these end-to-end scenarios run that server and build nothing.
 STORY_BUILD := $(if $(GIVEN_BIN),,build-tests)
 STORY = env -C web EVERDESK_BIN='$(or $(GIVEN_BIN),$(TEST_BIN_DIR)/everdesk)' npx vitest run --config e2e/stories/vitest.config.ts
 
@@ -285,7 +285,7 @@ proxy-test: build-tests ## send the channels' HTTP and HTTPS through tinyproxy t
 	@scripts/tinyproxy.sh env $(NEXTEST) --run-ignored only -E 'test(/channels::proxy::/)'
 
 .PHONY: acme-test
-acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
+acme-test: build-tests ## order and renew HTTPS certificates from Pebble, with three nodes and a killed leader (needs Debian's pebble)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)
 
 .PHONY: zone-test
@@ -305,7 +305,7 @@ decrypt-test: build-tests ## decrypt a node's files, archive and backup with a P
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/decrypt-test.sh
 
 .PHONY: hpke-test
-hpke-test: build-tests setup ## decrypt with pyhpke what Chromium encrypted end to end (installs Python packages)
+hpke-test: build-tests setup ## check that pyhpke can decrypt Chromium's end-to-end encrypted messages (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/hpke-test.sh
 
 .PHONY: grpc-test
@@ -313,14 +313,14 @@ grpc-test: build-tests ## read, write and watch settings over TLS with grpcurl, 
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::grpcurl::/)' $(ARGS)
 
 .PHONY: upgrade-test
-upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 7 minutes after the builds)
+upgrade-test: build-tests ## test a rolling upgrade from this build to a simulated next release while visitors chat (about 7 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --test upgrade --no-capture $(ARGS)
 
 RELEASE ?= ec086bab
 .PHONY: upgrade-release-test
-upgrade-release-test: setup ## upgrade a cluster of the commit RELEASE to this build while visitors talk (builds that commit once, unless RELEASE_BIN is its binary)
+upgrade-release-test: setup ## test an upgrade from the commit RELEASE to this build while visitors chat (builds that commit once, unless RELEASE_BIN is its binary)
 	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
 	  $(MAKE) build-tests; \
 	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --test upgrade --run-ignored only --no-capture $(ARGS)
@@ -333,16 +333,16 @@ bench: build ## measure three nodes end to end over WebSockets (ARGS goes to eve
 	@'$(EVERDESK_BENCH_BIN)' $(ARGS)
 
 .PHONY: compare
-compare: build ## the same beside NATS JetStream with fsync, and the ratios (built with PGO, unless PGO=0)
+compare: build ## benchmark against NATS JetStream with fsync, and print the ratios (built with PGO, unless PGO=0)
 	@$(SYNC_BINARIES)
 	@bash bench/compare.sh $(ARGS)
 
 .PHONY: bench-guard
-bench-guard: build ## the same beside the baseline build, or that of the commit BASE; fails when this one is more than 5% slower
+bench-guard: build ## benchmark against the baseline build or the commit BASE; fails if this build is more than 5% slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
 
 .PHONY: bench-guard-work
-bench-guard-work: build ## the same for real work, which has its own baseline: compares the answers per CPU second
+bench-guard-work: build ## like bench-guard, with a realistic workload and its own baseline; compares responses per CPU second
 	@bash bench/guard.sh '$(BASE)' --work $(ARGS)
 
 .PHONY: bench-scenarios
@@ -351,7 +351,7 @@ bench-scenarios: build ## measure thousands of connected visitors who chat with 
 	@'$(EVERDESK_BENCH_BIN)' scenarios $(ARGS)
 
 .PHONY: bench-capacity
-bench-capacity: build ## find the highest load with a mean response under 50 ms, for this build and that of BASE, a commit
+bench-capacity: build ## find the highest load with a mean response under 50 ms, for this build and the commit BASE
 	@$(SYNC_BINARIES)
 	@test -n '$(BASE)' || { echo 'name a commit: make bench-capacity BASE=HEAD~1' >&2; exit 1; }
 	@other=$$(scripts/build-commit.sh "$$(git rev-parse --verify '$(BASE)^{commit}')") && sync --file-system "$$other" && \
@@ -368,12 +368,12 @@ bench-heal: build ## add, restart and replace the nodes of a 6 GB shard under lo
 	@'$(EVERDESK_BENCH_BIN)' heal $(ARGS)
 
 .PHONY: bench-erasure
-bench-erasure: build-tests ## measure the bytes and seconds that 1 and 1,000 erasures take on the disk (ARGS: GiB of rows, default 3)
+bench-erasure: build-tests ## measure the disk I/O and time of 1 and 1,000 erasures (ARGS: GiB of rows, default 3)
 	@$(CARGO) build $(TEST_FLAGS) --example erasure
 	@TMPDIR='$(CARGO_TARGET_DIR)' '$(CARGO_TARGET_DIR)/release/examples/erasure' $(ARGS)
 
 .PHONY: soak
-soak: build ## run mixed work for an hour while nodes are killed; fails if memory, tasks or open files keep growing
+soak: build ## run a mixed workload for an hour while nodes are killed; fails if memory, tasks or open files keep growing
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' soak $(ARGS)
 
@@ -444,11 +444,11 @@ test-packages: ## render and check the Helm chart, and check the systemd unit
 	@bash docker/systemd/test.sh
 
 .PHONY: docker-test
-docker-test: build ## build the image, compose three nodes, chat, kill one (root; ARGS="--compile" builds all stages)
+docker-test: build ## build the image, start three nodes with Compose, and kill one during a chat (needs root; ARGS="--compile" builds all stages)
 	@bash docker/test.sh $(ARGS)
 
 .PHONY: deb
-deb: build ## make the .deb of this machine's architecture (built with PGO, unless PGO=0)
+deb: build ## build the .deb for this machine's architecture (built with PGO, unless PGO=0)
 	@bash docker/deb/build.sh
 
 .PHONY: dist
@@ -456,7 +456,7 @@ dist: build ## make a tarball with a stripped binary for other machines, the sys
 	@bash docker/dist.sh '$(EVERDESK_BIN)' '$(CARGO_TARGET_DIR)/dist'
 
 .PHONY: dist-test
-dist-test: dist deb ## install the tarball and the .deb on a clean Debian 12, and use them over HTTPS with curl and h2load (root)
+dist-test: dist deb ## install the tarball and the .deb on a clean Debian 12, and use them over HTTPS with curl and h2load (needs root)
 	@bash docker/dist-test.sh '$(CARGO_TARGET_DIR)'/dist/*.tar.gz '$(CARGO_TARGET_DIR)'/debian/*.deb
 
 .PHONY: cross

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Measures this build and that of another commit in turns, in one run, and fails when this one is more than 5% slower.
+# Benchmarks this build and another commit in alternating rounds, and fails if this build is more than 5% slower.
 # The first argument names the commit (empty for the baseline), the others go to `everdesk-bench guard`: --levels 64,512, --rounds 9, ...
 set -euo pipefail
 
-# Move this only to a build that is faster at every level, so that small losses cannot add up.
+# Move this only to a build that is faster at every level, so that small regressions cannot add up.
 baseline=130bfd1d
-# The same for real work, which `--work` measures.
+# The baseline for the realistic workload of `--work`.
 work_baseline=7bf60333
 
 case " ${*:2} " in *" --work "*) baseline=$work_baseline ;; esac

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds `everdesk` for aarch64 and runs it under qemu-user: run it through `make cross`.
 #
-# zig compiles and links the C++ (RocksDB, jemalloc) against glibc 2.28, so that the binary runs on Debian 10, Kylin V10 and all
-# that is newer; zig's C++ library is linked in. Rust's standard library for aarch64 comes from rustup where rustup can get it,
-# else from Debian's packages, with the compiler that it was built by. Nothing is installed into the system; everything lies
-# below the cache directory. EVERDESK_CROSS_TEST=no only builds.
+# zig compiles and links the C and C++ code (RocksDB, jemalloc) against glibc 2.28, so that the binary runs on Debian 10,
+# Kylin V10 and newer systems. zig's C++ library is linked statically. Rust's standard library for aarch64 comes from rustup
+# if possible, or else from Debian's packages, together with the matching compiler. Everything is installed in the cache
+# directory, not in the system. Set EVERDESK_CROSS_TEST=no to build without running.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -25,7 +25,7 @@ install_zig() {
   export PATH=$cache/venv/bin:$PATH
 }
 
-# Debian's package lists for both architectures, kept beside the system's own.
+# Debian's package lists for both architectures, separate from the system's lists.
 apt_lists() {
   local apt=$cache/apt
   [ ! -e "$apt/ready" ] || return 0
@@ -44,7 +44,7 @@ CONF
   touch "$apt/ready"
 }
 
-# Unpacks packages of Debian below a directory: unpack DIRECTORY PACKAGE...
+# Unpacks Debian packages into a directory: unpack DIRECTORY PACKAGE...
 unpack() {
   local root=$1 debs
   shift
@@ -53,11 +53,11 @@ unpack() {
   rm -rf "$debs"
 }
 
-# Debian's compiler for this machine and its standard library for both, unpacked beside the system.
+# Unpacks Debian's rustc, with the standard library for both architectures, into the cache directory.
 debian_rust() {
   local root=$cache/rust std driver llvm
   if [ ! -x "$cache/rustc" ]; then
-    say "takes Debian's rustc and its standard library for aarch64"
+    say "downloading Debian's rustc and its standard library for aarch64"
     apt_lists
     rm -rf "$root"
     depends() { APT_CONFIG=$cache/apt/apt.conf apt-cache depends "$1" | sed -n "s/.*Depends: \\($2\\).*/\\1/p"; }
@@ -70,7 +70,7 @@ debian_rust() {
     chmod +x "$cache/rustc.new"
     mv "$cache/rustc.new" "$cache/rustc"
   fi
-  "$cache/rustc" --version >&2 || fail "Debian's rustc does not run here: it wants libz3, libxml2 and libedit, as libclang-dev does"
+  "$cache/rustc" --version >&2 || fail "Debian's rustc does not run here: it needs libz3, libxml2 and libedit, as libclang-dev does"
   export RUSTC=$cache/rustc
 }
 
@@ -78,9 +78,9 @@ build() {
   local sysroot
   sysroot=$(rustc --print sysroot)
   if [ ! -d "$sysroot/lib/rustlib/$target" ] && ! rustup target add "$target" >/dev/null 2>&1; then debian_rust; fi
-  # Pages of 64 KiB, as Kunpeng's kernels may have: jemalloc built for 4 KiB aborts there.
+  # Kunpeng kernels may use 64 KiB pages, on which a jemalloc built for 4 KiB pages aborts.
   export JEMALLOC_SYS_WITH_LG_PAGE=16
-  # By the linker: strip of this machine does not know aarch64, and zig's objcopy cannot.
+  # The linker strips the binary, because neither the host's strip nor zig's objcopy can.
   export CARGO_PROFILE_RELEASE_STRIP=debuginfo
   cargo zigbuild --release --locked --workspace --bin everdesk --target "$target.$glibc"
   mkdir -p "$cache/out"
@@ -88,7 +88,7 @@ build() {
   say "built $cache/out/everdesk: $(du -h "$cache/out/everdesk" | cut -f1)"
 }
 
-# Debian's arm64 C library, unpacked: qemu-user looks for the loader there.
+# Unpacks Debian's arm64 C library, where qemu-user finds the dynamic loader.
 qemu_root() {
   [ ! -e "$cache/arm64/lib/ld-linux-aarch64.so.1" ] || return 0
   apt_lists
@@ -97,19 +97,19 @@ qemu_root() {
 
 run_under_qemu() {
   local qemu port deadline=$((SECONDS + 180))
-  qemu=$(command -v qemu-aarch64-static || command -v qemu-aarch64) || { say "no qemu-user: not run"; return 0; }
+  qemu=$(command -v qemu-aarch64-static || command -v qemu-aarch64) || { say "qemu-user is not installed; skipping the test"; return 0; }
   qemu_root
   "$qemu" -L "$cache/arm64" "$cache/out/everdesk" --version
   data=$(mktemp -d "$cache/node.XXXXXX")
   port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
   # With a key, the run also covers the C++ adapter for encrypted files.
   "$qemu" -L "$cache/arm64" "$cache/out/everdesk" encryption keygen >"$data.key"
-  # Emulation is slow: a leader gets more time.
+  # Emulation is slow, so the election timeouts are longer.
   "$qemu" -L "$cache/arm64" "$cache/out/everdesk" start --data-dir "$data" --listen "127.0.0.1:$port" --peer-listen 127.0.0.1:0 \
     --encryption-key-file "$data.key" \
     --admin-listen 127.0.0.1:0 --heartbeat-ms 500 --election-min-ms 2000 --election-max-ms 4000 >"$data.log" 2>&1 &
   node=$!
-  # Runs after this function's own variables are gone: these two are not local.
+  # The trap runs after this function returns, so `node` and `data` are global.
   trap 'kill -KILL "$node" 2>/dev/null || true; rm -rf "$data" "$data.log" "$data.key"' EXIT
   until "$qemu" -L "$cache/arm64" "$cache/out/everdesk" health --listen "127.0.0.1:$port" 2>/dev/null; do
     kill -0 "$node" 2>/dev/null && [ $SECONDS -lt $deadline ] || { tail -n 5 "$data.log" >&2; fail "the node is not ready under qemu"; }
@@ -117,8 +117,8 @@ run_under_qemu() {
   done
   printf 'hello from qemu\n' | "$qemu" -L "$cache/arm64" "$cache/out/everdesk" chat --as visitor --node "127.0.0.1:$port"
   kill -TERM "$node"
-  wait "$node" || fail "the node under qemu ended with status $?"
-  say "a node ran under qemu-user: ready, one message acked, ended with status 0"
+  wait "$node" || fail "the node under qemu exited with status $?"
+  say "a node ran under qemu-user: ready, one message acked, exited with status 0"
 }
 
 install_zig

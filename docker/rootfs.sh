@@ -1,10 +1,10 @@
 #!/bin/sh
-# Completes the file system of the image: rootfs.sh ROOT OWNED. ROOT holds the binary and becomes root's; OWNED becomes
-# the node's own.
+# Completes the image's file system: rootfs.sh ROOT OWNED.
+# ROOT contains the binary and will be owned by root. OWNED will be owned by the node's user.
 set -eu
 root=$1 owned=$2
 
-# The libraries under the names by which the loader finds them.
+# Copy the shared libraries to the paths where the dynamic loader looks for them.
 libraries=$(ldd "$root/usr/local/bin/everdesk" | awk '$2 == "=>" { print $3 } $1 ~ /^\// { print $1 }')
 for library in $libraries; do
   mkdir -p "$root$(dirname "$library")"
@@ -16,14 +16,14 @@ cp /bin/busybox "$root/bin/busybox"
 for tool in sh cat head ln ls mkdir mv ps rm sleep tr wget; do ln -s busybox "$root/bin/$tool"; done
 echo 'everdesk:x:10001:10001::/data:/bin/sh' >"$root/etc/passwd"
 echo 'everdesk:x:10001:' >"$root/etc/group"
-# Whom webhooks and S3-compatible stores are believed.
+# Root certificates, to verify webhook endpoints and S3-compatible stores.
 mkdir -p "$root/etc/ssl/certs"
 cp -L /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
-# Without it the C library asks only for DNS, and a name of /etc/hosts is not found.
+# Without this file, the C library uses only DNS and ignores /etc/hosts.
 echo 'hosts: files dns' >"$root/etc/nsswitch.conf"
 rm "$root/usr/local/lib/everdesk/rootfs.sh"
 chmod 755 "$root/usr/local/lib/everdesk/start.sh" "$root/usr/local/bin/everdesk"
 
-# A fresh volume takes owner and mode of the directory on which it is mounted.
+# A new volume inherits the owner and mode of its mount point.
 mkdir -p "$owned/data" "$owned/run/everdesk"
 chmod 700 "$owned/data" "$owned/run/everdesk"

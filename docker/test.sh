@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Tests the image, the Compose files, the alert rules and the dashboard with a real engine, from nothing but the checkout:
+# Tests the image, the Compose files, the alert rules and the dashboard with a real Docker daemon:
 #     docker/test.sh              the image's last two stages, with the binary of `make build`
 #     docker/test.sh --compile    all stages: compiles in the container, from vendored sources (half an hour on two cores)
 #
-# Needs root, and Debian's packages docker.io, docker-compose, debootstrap, curl and jq, which it installs when they are missing. Pulls
-# no image: Debian's base image is made by debootstrap under the name that the Dockerfile uses. Starts an engine of its own
-# below the cache directory when none runs, and ends it. Prints what it checked and `N passed, N failed`.
+# Needs root. Installs Debian's docker.io, docker-compose, debootstrap, curl and jq if they are missing.
+# Pulls no images: debootstrap builds the Debian base image under the name that the Dockerfile uses. If no daemon is running,
+# starts a temporary one in the cache directory. Prints each check and `N passed, N failed`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-if [ ! -x "${EVERDESK_BIN:-}" ]; then exec make docker-test ARGS="$*"; fi # which builds it and comes back
+if [ ! -x "${EVERDESK_BIN:-}" ]; then exec make docker-test ARGS="$*"; fi # builds the binary and reruns this script
 compile=
 [ "${1:-}" != --compile ] || compile=yes
 cache=${EVERDESK_CACHE:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/everdesk}
@@ -54,19 +54,19 @@ clean_up() {
 }
 trap clean_up EXIT
 
-# until_true SECONDS WHAT COMMAND...: the deadline is a failure.
+# until_true SECONDS WHAT COMMAND...: repeats the command until it succeeds, and fails after SECONDS.
 until_true() {
   local deadline=$((SECONDS + $1)) what=$2
   shift 2
   until "$@" >/dev/null 2>&1; do
-    [ $SECONDS -lt $deadline ] || fail "not in time: $what"
+    [ $SECONDS -lt $deadline ] || fail "timed out waiting for: $what"
     sleep 0.3
   done
 }
 
 free_port() { python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])'; }
 
-# --- what it stands on -----------------------------------------------------------------------------------------------
+# --- prerequisites ---------------------------------------------------------------------------------------------------
 
 install_tools() {
   local missing=()
@@ -77,31 +77,31 @@ install_tools() {
   command -v jq >/dev/null || missing+=(jq)
   [ ${#missing[@]} -gt 0 ] || return 0
   [ "$(id -u)" -eq 0 ] || fail "run this as root, or install ${missing[*]}"
-  say "installs ${missing[*]}"
+  say "installing ${missing[*]}"
   DEBIAN_FRONTEND=noninteractive apt-get update -qq
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}" iptables ca-certificates >/dev/null
 }
 
 start_engine() {
   if docker info >/dev/null 2>&1; then return 0; fi
-  say "starts an engine of its own"
+  say "starting a temporary Docker daemon"
   export DOCKER_HOST=unix://$work/docker.sock
   dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/dockerd.pid" --host "$DOCKER_HOST" \
     >"$work/dockerd.log" 2>&1 &
   engine_pid=$!
   local deadline=$((SECONDS + 60))
   until docker info >/dev/null 2>&1; do
-    kill -0 "$engine_pid" 2>/dev/null && [ $SECONDS -lt $deadline ] || { tail -n 5 "$work/dockerd.log" >&2; fail "the engine does not start"; }
+    kill -0 "$engine_pid" 2>/dev/null && [ $SECONDS -lt $deadline ] || { tail -n 5 "$work/dockerd.log" >&2; fail "the Docker daemon did not start"; }
     sleep 0.3
   done
 }
 
 make_base_image() {
   docker image inspect "$debian_image" >/dev/null 2>&1 && return 0
-  say "makes $debian_image with debootstrap"
+  say "building $debian_image with debootstrap"
   debootstrap --variant=minbase --include=ca-certificates bookworm "$work/debian" >"$work/debootstrap.log" 2>&1 \
     || { tail -n 5 "$work/debootstrap.log" >&2; fail "debootstrap"; }
-  # Where this machine gets Debian's packages, updates among them, the container gets them too.
+  # Use the host's package sources, including updates, in the container.
   cp /etc/apt/sources.list.d/debian.sources "$work/debian/etc/apt/sources.list.d/" 2>/dev/null && : >"$work/debian/etc/apt/sources.list"
   tar -C "$work/debian" -c . | docker import - "$debian_image" >/dev/null
   made_images+=("$debian_image")
@@ -122,12 +122,12 @@ build_with_host_binary() {
   docker build --file "$work/Dockerfile" --tag "$image" . >"$work/build.log" 2>&1 || { tail -n 20 "$work/build.log" >&2; fail "docker build"; }
 }
 
-# All stages. The toolchain of this machine stands in for the image that cannot be pulled.
+# All stages. The host's toolchain replaces the Rust image, so that nothing is pulled.
 build_all_stages() {
   local rust_image root=$work/rust
   rust_image=$(sed -n 's/^ARG RUST_IMAGE=//p' docker/Dockerfile)
   if ! docker image inspect "$rust_image" >/dev/null 2>&1; then
-    say "makes $rust_image of debootstrap, this machine's toolchain and vendored sources"
+    say "building $rust_image from debootstrap, this machine's toolchain and vendored sources"
     command -v cargo-chef >/dev/null || cargo install --quiet --locked --version 0.1.78 --root "$work/chef" cargo-chef
     debootstrap --variant=minbase --include=ca-certificates,g++,clang,libclang-dev,make bookworm "$root" >"$work/debootstrap.log" 2>&1 || fail "debootstrap"
     mkdir -p "$root/usr/local/rustup/toolchains" "$root/usr/local/cargo/bin" "$root/usr/local/vendor"
@@ -141,7 +141,7 @@ build_all_stages() {
     made_images+=("$rust_image")
     rm -rf "$root"
   fi
-  say "compiles in the container"
+  say "compiling in the container"
   docker build --file docker/Dockerfile --tag "$image" . >"$work/build.log" 2>&1 || { tail -n 20 "$work/build.log" >&2; fail "docker build"; }
 }
 
@@ -154,15 +154,15 @@ check_image() {
   docker run --rm --read-only "$image" --version | grep -q '^everdesk ' || fail "the binary does not run"
   docker run --rm --entrypoint cat "$image" /usr/share/doc/everdesk/common.LICENSE | cmp -s - node/services/src/passwords/common.LICENSE \
     || fail "the image lacks the license of the password list"
-  ok "the binary runs as a user without rights, with a read-only root"
+  ok "the binary runs as an unprivileged user, with a read-only root"
 }
 
 # --- three nodes -----------------------------------------------------------------------------------------------------
 
 is_healthy() { [ "$(docker inspect --format '{{.State.Health.Status}}' "$(container "$1")")" = healthy ]; }
 wait_healthy() { for n in "$@"; do until_true 120 "node $n is healthy" is_healthy "$n"; done; }
-# Every shard has a leader and three voters near it, as node $1 sees it; leads them or not.
-is_whole() {
+# Succeeds if node $1 reports at least $2 active nodes, a leader for every shard, and three voters wherever it lists replicas.
+is_replicated() {
   in_node "$1" status --json | python3 -c '
 import json, sys
 status = json.load(sys.stdin)
@@ -179,12 +179,12 @@ start_three() {
   export EVERDESK_PORT_1 EVERDESK_PORT_2 EVERDESK_PORT_3 PROMETHEUS_PORT
   compose up --no-build -d everdesk-1 everdesk-2 everdesk-3 || { tail -n 20 "$work/compose.log" >&2; fail "docker-compose up"; }
   wait_healthy 1 2 3
-  until_true 60 "three voters everywhere" is_whole 1 3
+  until_true 60 "three voters everywhere" is_replicated 1 3
   ok "docker-compose up: three healthy nodes, three voters of every shard"
   local id
   id=$(container 1)
   docker exec "$id" sh -c 'id -u' | grep -qx 10001 || fail "a node runs as root"
-  if docker exec "$id" sh -c 'echo x >/usr/x' 2>/dev/null; then fail "the root of a node can be written"; fi
+  if docker exec "$id" sh -c 'echo x >/usr/x' 2>/dev/null; then fail "a node's root file system is writable"; fi
   docker inspect --format '{{.HostConfig.CapDrop}}' "$id" | grep -qi all || fail "a node has capabilities"
   ok "nodes run as 10001, without capabilities, with a read-only root"
 }
@@ -211,13 +211,13 @@ chat_across() {
   done
   exec 7>&-
   wait "$visitor" || fail "the visitor's chat ended with an error: $(tail -n 3 "$work/visitor.err")"
-  all_heard() { [ "$(grep -c 'visitor: line' "$work/agent.out")" -ge "$lines" ]; }
-  until_true 30 "the agent has all $lines lines" all_heard
-  grep -o 'visitor: line [0-9]*' "$work/agent.out" | grep -o '[0-9]*$' >"$work/heard"
-  seq 1 "$lines" | cmp -s - "$work/heard" || fail "the agent did not get $lines lines once and in order: $(tr '\n' ' ' <"$work/heard")"
+  all_received() { [ "$(grep -c 'visitor: line' "$work/agent.out")" -ge "$lines" ]; }
+  until_true 30 "the agent has all $lines lines" all_received
+  grep -o 'visitor: line [0-9]*' "$work/agent.out" | grep -o '[0-9]*$' >"$work/received"
+  seq 1 "$lines" | cmp -s - "$work/received" || fail "the agent did not get $lines lines once and in order: $(tr '\n' ' ' <"$work/received")"
   grep -q disconnected "$work/visitor.err" || fail "the visitor was not connected to the node that was killed"
   exec 8>&-
-  ok "a visitor and an agent at different nodes; the visitor's was killed; all $lines lines came once and in order"
+  ok "the visitor's node was killed; the agent on another node received all $lines lines once and in order"
 }
 
 import_document() {
@@ -225,11 +225,11 @@ import_document() {
   ok "a node in a container imports a document"
 }
 
-bring_back() {
+restart_killed_node() {
   docker start "$(container 1)" >/dev/null
   wait_healthy 1
-  until_true 60 "the cluster is whole again" is_whole 1 3
-  ok "the killed container came back as the node that it was"
+  until_true 60 "the cluster is fully replicated again" is_replicated 1 3
+  ok "the killed container rejoined with the same identity"
 }
 
 stop_one() {
@@ -240,26 +240,26 @@ stop_one() {
   [ "$code" -eq 0 ] && [ $((SECONDS - started)) -le 15 ] || fail "SIGTERM: status $code after $((SECONDS - started)) s"
   docker start "$id" >/dev/null
   wait_healthy 3
-  until_true 60 "the cluster is whole after a stop" is_whole 1 3
-  ok "docker stop: status 0 after $((SECONDS - started)) s with the start"
+  until_true 60 "the cluster is fully replicated after a stop" is_replicated 1 3
+  ok "docker stop: status 0 after $((SECONDS - started)) s, including the restart"
 }
 
-# The founder's volume is lost: it must join as a new node, not found a second cluster.
-lose_the_founder() {
+# After losing its volume, the first node must join as a new node instead of creating a second cluster.
+lose_first_volume() {
   compose rm --stop --force everdesk-1 >/dev/null
   docker volume rm "${COMPOSE_PROJECT_NAME}_data-1" >/dev/null
   compose up --no-build -d everdesk-1 || fail "docker-compose up after a lost volume"
   wait_healthy 1
-  # Three are up, and the one that is gone is known by name.
-  until_true 60 "the founder came back as a fourth node" in_node 1 admin remove n1
-  docker logs "$(container 1)" 2>&1 | grep -q 'joining the cluster through' || fail "the founder did not join"
-  ok "the founder lost its volume, joined its own cluster, and its old self was removed"
+  # The lost node is still listed as n1, beside the three running ones.
+  until_true 60 "the first node has joined as a fourth node" in_node 1 admin remove n1
+  docker logs "$(container 1)" 2>&1 | grep -q 'joining the cluster through' || fail "the first node did not join"
+  ok "the first node lost its volume and rejoined, and its old identity was removed"
 }
 
 # --- monitoring ------------------------------------------------------------------------------------------------------
 
 make_prometheus_image() {
-  # Debian's Prometheus under the name that Compose is given; Grafana is nowhere to be had, its dashboard is checked by its queries.
+  # Builds Debian's Prometheus under the image name that Compose uses. Debian has no Grafana, so only the dashboard's queries are checked.
   printf '%s\n' "FROM $debian_image" \
     'RUN apt-get update && apt-get install -y --no-install-recommends prometheus && install -d -o nobody /prometheus' \
     'USER nobody' 'ENTRYPOINT ["/usr/bin/prometheus"]' \
@@ -274,10 +274,10 @@ check_monitoring() {
   promtool check config --syntax-only prometheus.yml || fail "prometheus.yml: $(cat "$work/promtool.log")"
   promtool check rules alerts.yml || fail "alerts.yml: $(cat "$work/promtool.log")"
   promtool test rules alerts_test.yml || fail "alerts_test.yml: $(cat "$work/promtool.log")"
-  ok "promtool takes the configuration and the alert rules, and the rules fire when they should"
+  ok "promtool accepts the configuration and the alert rules, and the rules fire when they should"
   compose up --no-build -d prometheus || fail "docker-compose up prometheus"
   python3 docker/monitoring/check.py "http://127.0.0.1:$PROMETHEUS_PORT" 3 || fail "the dashboard's queries"
-  ok "Prometheus scrapes three nodes, every query of the dashboard has an answer, no rule is broken"
+  ok "Prometheus scrapes three nodes, every dashboard query returns data, and every rule evaluates"
 }
 
 install_tools
@@ -288,9 +288,9 @@ check_image
 start_three
 import_document
 chat_across
-bring_back
+restart_killed_node
 stop_one
 check_monitoring
-lose_the_founder
+lose_first_volume
 say "took $SECONDS s; $([ -n "$compile" ] && echo 'all stages were built in the container' || echo "the image's last two stages, with the host's binary")"
 printf '%s passed, 0 failed\n' "$passed"

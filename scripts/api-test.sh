@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Asks one fresh node everything that its two OpenAPI documents allow, of operators and of a site, and what they do not: no answer may be
-# a 5xx, undocumented, or of another form than documented. Needs the binary in EVERDESK_BIN; further arguments go to schemathesis.
-# ONLY=admin or ONLY=site asks one of them.
+# Sends a new node valid and invalid requests, generated from the OpenAPI documents of the admin API and the site API.
+# Fails if a response is a 5xx or does not match the document. Needs the binary in EVERDESK_BIN; arguments go to schemathesis.
+# Set ONLY=admin or ONLY=site to test one API.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,7 +11,7 @@ venv=$cache/tools/venv-api
 say() { printf 'api-test: %s\n' "$*" >&2; }
 
 if ! "$venv/bin/schemathesis" --version 2>/dev/null | grep -q "$version"; then
-  say "installs schemathesis $version under the cache directory"
+  say "installing schemathesis $version in the cache directory"
   python3 -m venv "$venv"
   "$venv/bin/pip" install --quiet --disable-pip-version-check "schemathesis==$version"
 fi
@@ -34,36 +34,36 @@ for _ in $(seq 300); do
   if [ -s "$dir/data/admin.json" ] && "$EVERDESK_BIN" admin cluster show --json --data-dir "$dir/data" 2>/dev/null | grep -q '"ready":true'; then
     break
   fi
-  kill -0 "$node" 2>/dev/null || { cat "$dir/log" >&2; say 'the node ended'; exit 1; }
+  kill -0 "$node" 2>/dev/null || { cat "$dir/log" >&2; say 'the node exited'; exit 1; }
   sleep 0.1
 done
 
-# $1: the document; $2: a token; then arguments of its own. Notes are left in the directory in which this runs.
-ask() {
+# test_api DOCUMENT TOKEN [ARGUMENT...]. Runs in the temporary directory, because schemathesis writes files where it runs.
+test_api() {
   local document=$1 token=$2 status=0
   shift 2
-  # Whoever asks whether this failed has `set -e` off in here: each status is taken by hand.
+  # Callers use `||`, which disables `set -e` in this function, so each status is checked explicitly.
   (cd "$dir" && "$venv/bin/schemathesis" run "$document" \
     --header "Authorization: Bearer $token" \
     --checks all --exclude-checks positive_data_acceptance \
     --phases examples,coverage,fuzzing --max-examples "${EXAMPLES:-20}" --seed 1 --no-color --continue-on-failure \
     --generation-database none --request-timeout 20 "$@") || status=$?
-  kill -0 "$node" 2>/dev/null || { tail -20 "$dir/log" >&2; say 'the node did not survive'; exit 1; }
+  kill -0 "$node" 2>/dev/null || { tail -20 "$dir/log" >&2; say 'the node exited during the test'; exit 1; }
   return "$status"
 }
 
 failed=0
 if [ "${ONLY:-admin}" = admin ]; then
-  say 'asks the API of operators'
-  # A stream has no end, and a profile takes its time: tests with real processes have those.
-  # Backups are left out too: they go into whatever directory is named.
-  ask "$(field url)/openapi.json" "$(field token)" \
+  say 'testing the admin API'
+  # Skips streams, which never end, and profiles, which are slow. The cluster tests cover both.
+  # Also skips backups, which would write to arbitrary directories.
+  test_api "$(field url)/openapi.json" "$(field token)" \
     --exclude-path-regex '/settings/watch$|/profiles/' --exclude-operation-id backups_create "$@" || failed=1
 fi
 
 if [ "${ONLY:-site}" = site ]; then
-  say 'asks the API of a site, as its owner'
-  # A site of its own: the operators' API has been at the others.
+  say 'testing the site API as the owner'
+  # Uses a new site, because the admin API test may have changed the existing ones.
   word='correct horse battery staple'
   "$EVERDESK_BIN" site add api-test --data-dir "$dir/data" >/dev/null
   printf %s "$word" | "$EVERDESK_BIN" agent add --site api-test --name olga --password-stdin --data-dir "$dir/data" >/dev/null
@@ -72,8 +72,8 @@ if [ "${ONLY:-site}" = site ]; then
       -d "{\"site\":\"api-test\",\"name\":\"olga\",\"password\":\"$word\"}"
   }
   "$EVERDESK_BIN" admin agents set-role "$(login | answer agent)" --role owner --data-dir "$dir/data" >/dev/null
-  # Events are a stream if the request says so, and an agent who gets another role here is whoever asks.
-  ask "http://127.0.0.1:$port/v1/openapi.json" "$(login | answer token)" --exclude-operation-id agents_set_role \
+  # Skips events, which can be an endless stream, and role changes, which could demote the agent that runs the test.
+  test_api "http://127.0.0.1:$port/v1/openapi.json" "$(login | answer token)" --exclude-operation-id agents_set_role \
     --exclude-operation-id events_list "$@" || failed=1
 fi
 exit "$failed"

@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# Builds the fuzz targets of chaos-tests/fuzz and runs each for some time, one after the other. Status 1: one of them found
-# something; it says which input, and how to run it again. Writes nothing into the checkout.
+# Builds the fuzz targets in chaos-tests/fuzz and runs them one at a time. Writes nothing into the checkout.
+# If a target fails, prints the input and the command to reproduce it, and exits with status 1.
 #
-#   SECONDS_EACH=60       how long each runs
-#   TARGET=client_frame   only this one
-#   FUZZ_SANITIZER=none   without AddressSanitizer; without a word, it is used where the toolchain has it
+#   SECONDS_EACH=60       seconds per target
+#   TARGET=client_frame   run only this target
+#   FUZZ_SANITIZER=none   disable AddressSanitizer (default: enabled if the toolchain has it)
 #   fuzz.sh [-FLAG=...]   more flags for libFuzzer
 #
-# cargo-fuzz wants flags that only a nightly compiler takes. RUSTC_BOOTSTRAP=1 makes the pinned stable one take them, so that what is
-# fuzzed is compiled by the compiler that builds the product, and no second toolchain is needed.
+# cargo-fuzz needs nightly compiler flags. RUSTC_BOOTSTRAP=1 enables them on the pinned stable compiler, so fuzzing uses
+# the same compiler as releases and needs no second toolchain.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 seconds=${SECONDS_EACH:-60}
 cache=${EVERDESK_CACHE:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/everdesk}
-# Apart from other builds: RUSTC_BOOTSTRAP would make cargo build them anew.
+# A separate directory, because RUSTC_BOOTSTRAP would invalidate the other builds.
 target_dir=${FUZZ_TARGET_DIR:-${CARGO_TARGET_DIR:-$PWD/target}/fuzz}
 out=${FUZZ_OUT:-$target_dir/runs}
 
@@ -27,24 +27,24 @@ command -v c++ >/dev/null || command -v g++ >/dev/null || fail "a C++ compiler i
 host=$(rustc -vV | sed -n 's/^host: //p')
 export RUSTC_BOOTSTRAP=1
 rustc -Zhelp >/dev/null 2>&1 ||
-  fail "$(rustc --version) takes no flags of a nightly, not even with RUSTC_BOOTSTRAP=1. Install one and call RUSTUP_TOOLCHAIN=nightly make fuzz"
+  fail "$(rustc --version) rejects nightly flags, even with RUSTC_BOOTSTRAP=1. Install a nightly toolchain and run RUSTUP_TOOLCHAIN=nightly make fuzz"
 
 sanitizer=${FUZZ_SANITIZER:-}
 if [ -z "$sanitizer" ]; then
   sanitizer=address
   if ! compgen -G "$(rustc --print sysroot)/lib/rustlib/$host/lib/librustc-*rt.asan.a" >/dev/null; then
-    say "this toolchain has no AddressSanitizer for $host: it is left out"
+    say "this toolchain has no AddressSanitizer for $host; continuing without it"
     sanitizer=none
   fi
 fi
 
 names=$(sed -n 's/^path = "fuzz_targets\/\(.*\)\.rs"$/\1/p' chaos-tests/fuzz/Cargo.toml)
 if [ -n "${TARGET:-}" ]; then
-  grep -qxF "$TARGET" <<<"$names" || fail "there is no target $TARGET; there are: $(tr '\n' ' ' <<<"$names")"
+  grep -qxF "$TARGET" <<<"$names" || fail "unknown target $TARGET; available targets: $(tr '\n' ' ' <<<"$names")"
   names=$TARGET
 fi
 
-# As it is shipped: without `cfg(fuzzing)`, which some crates take for leave to skip checks.
+# Builds without `cfg(fuzzing)`, as in a release, because some crates skip checks when it is set.
 export CARGO_TARGET_DIR=$target_dir
 cargo fuzz build --fuzz-dir chaos-tests/fuzz --sanitizer "$sanitizer" --no-cfg-fuzzing ${TARGET:+"$TARGET"}
 
@@ -68,10 +68,10 @@ for name in $names; do
     "$(last corp)" "$(stat peak_rss_mb)" "$status" | tee -a "$figures" >&2
   if [ "$status" -ne 0 ]; then
     found_any=1
-    say "$name found something:"
+    say "$name failed:"
     grep -aE 'panicked|ERROR|SUMMARY|Test unit written|limit' "$log" | head -8 >&2 || true
-    say "again: $target_dir/$host/release/$name $out/found/$name/INPUT; the whole log: $log"
+    say "to reproduce: $target_dir/$host/release/$name $out/found/$name/INPUT; full log: $log"
   fi
 done
-say "figures: $figures"
+say "statistics: $figures"
 exit "$found_any"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Replaces the `everdesk` that `make build` has just left by one with profile-guided and link-time optimisation (docs/adr/0038-optimise-the-whole-program.md):
-# builds it with counters, lets `everdesk-bench train` use it, and builds it again with what was counted. The result is kept until the plain build changes.
+# Rebuilds the `everdesk` from `make build` with profile-guided and link-time optimization (docs/adr/0038-optimise-the-whole-program.md).
+# It builds an instrumented binary, runs `everdesk-bench train` on it, and rebuilds with the profile. The result is cached until the plain build changes.
 # The arguments go to `cargo build`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -13,14 +13,14 @@ cargo_args=("$@")
 
 say() { printf 'pgo: %s\n' "$*" >&2; }
 
-# Prints the path of llvm-profdata. The format of profiles changes between versions, so it must be of rustc's LLVM.
+# Prints the path of llvm-profdata. The format of profiles changes between versions, so it must match rustc's LLVM version.
 find_profdata() {
   local of_rustup major of_conda
   of_rustup=$(dirname "$(rustc --print target-libdir)")/bin/llvm-profdata
   major=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
   of_conda=$EVERDESK_CACHE/llvm-$major
   if [ ! -x "$of_rustup" ] && [ ! -x "$of_conda/bin/llvm-profdata" ]; then
-    say "installs the tools of LLVM $major: llvm-profdata merges what was counted"
+    say "installing the LLVM $major tools, to merge profiles with llvm-profdata"
     if command -v micromamba >/dev/null; then
       micromamba create -y -q -p "$of_conda" --override-channels -c conda-forge "llvm-tools=$major" >&2
     else
@@ -32,7 +32,7 @@ find_profdata() {
 
 # build_with FLAG. With RUSTFLAGS in place of a wrapper, each step would compile the C libraries again.
 build_with() {
-  # Cargo does not see the flag, but builds again what is missing.
+  # Cargo does not see the flag, so delete the outputs to force a rebuild.
   rm -rf "$built/deps"
   EVERDESK_PGO_FLAG=$1 RUSTC_WRAPPER=$PWD/scripts/pgo-rustc.sh cargo build "${cargo_args[@]}" --bin everdesk \
     --target "$host" --target-dir "$dir/target" --config 'profile.release.lto="thin"'
@@ -44,13 +44,13 @@ optimise() {
   [ -x "$profdata" ] || { say "no llvm-profdata: install it with 'rustup component add llvm-tools', or build with PGO=0"; exit 1; }
   rm -rf "$dir"
   mkdir -p "$dir"
-  say "1 of 3: builds with counters"
+  say "1 of 3: building with instrumentation"
   build_with "-Cprofile-generate=$dir/counts"
-  say "2 of 3: runs three nodes under load"
+  say "2 of 3: running three nodes under load"
   EVERDESK_BIN=$built/everdesk "$release/everdesk-bench" train >&2
   # Sparse: functions that never ran get no profile. With counts of zero they would be made small and slow.
   "$profdata" merge --sparse --output "$dir/merged.profdata" "$dir/counts"
-  say "3 of 3: builds with the profile"
+  say "3 of 3: building with the profile"
   build_with "-Cprofile-use=$dir/merged.profdata"
   install -m 755 "$built/everdesk" "$1"
   rm -rf "$dir/target"

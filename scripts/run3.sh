@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# A cluster of three nodes on this machine, to be tried and killed.
+# Runs a three-node cluster on this machine, for trying out failover.
 #
 #   run3.sh all      starts nodes 1, 2 and 3, prints their process ids, and stops them by id on Ctrl-C
 #   run3.sh node N   starts node N in the foreground, as after a kill -9
 #
-# Node N listens on 127.0.0.1:808N for clients, 708N for peers and 908N for administration; its data lies in ./data/N,
-# its log in ./data/N.log. The first node of a fresh cluster founds it; the others join with a token each. A node that
-# was a member before comes back without a token.
+# Node N listens on 127.0.0.1:808N for clients, 708N for peers and 908N for administration; its data is in ./data/N,
+# its log in ./data/N.log. The first node of a fresh cluster creates it, and the others join with a token.
+# An existing member restarts without a token.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -27,7 +27,7 @@ client() { echo "127.0.0.1:808$1"; }
 peer() { echo "127.0.0.1:708$1"; }
 admin() { echo "127.0.0.1:908$1"; }
 
-# Written by this script into the data directory once the node has answered as ready: with it goes what it says.
+# Marks a node that has been ready at least once. It is in the data directory, so it is deleted with the data.
 member_mark() { echo "$(data_dir "$1")/.member"; }
 is_member() { [ -e "$(member_mark "$1")" ]; }
 
@@ -54,8 +54,8 @@ wait_ready() {
   : >"$(member_mark "$n")"
 }
 
-# The node whose cluster N shall join: any member that answers.
-founder_for() {
+# Prints a ready member through which node N can join.
+ready_member_for() {
   local n=$1 other
   for other in "${nodes[@]}"; do
     if [ "$other" != "$n" ] && is_member "$other" && is_ready "$other"; then
@@ -72,13 +72,13 @@ start_args_of() {
   start_args=(start --data-dir "$(data_dir "$n")" --listen "$(client "$n")" --peer-listen "$(peer "$n")"
     --admin-listen "$(admin "$n")")
   is_member "$n" && return 0
-  if other=$(founder_for "$n"); then
+  if other=$(ready_member_for "$n"); then
     token=$("$bin" token create --data-dir "$(data_dir "$other")" --admin "http://$(admin "$other")" | tail -n 1)
     [ -n "$token" ] || fail "failed to get a join token from node $other"
     start_args+=(--join "$(peer "$other")" --token "$token")
     return 0
   fi
-  # Nobody answers. Founding a second cluster beside the data of the first would lose it from sight.
+  # No member is ready. Do not create a second cluster while the data of the first one exists.
   for other in "${nodes[@]}"; do
     is_member "$other" && fail "$(data_dir "$n") is empty and no cluster member is running: start node $other first (make node N=$other)"
   done
@@ -89,8 +89,8 @@ start_in_background() {
   local n=$1
   (echo >"/dev/tcp/127.0.0.1/808$n") 2>/dev/null && fail "$(client "$n") is already in use"
   start_args_of "$n"
-  # What a node prints (the first start's admin password) is for the user; what it logs goes to the file. The printer
-  # outlives Ctrl-C, so that a node which is stopping still finds its standard output.
+  # Standard output (the admin password at the first start) goes to the terminal, and logs go to the file. The loop that
+  # prints it ignores Ctrl-C, so that a stopping node can still write to standard output.
   (umask 077 && : >>"$(data_dir "$n").log")
   "$bin" "${start_args[@]}" 2>>"$(data_dir "$n").log" \
     > >(trap '' INT; while IFS= read -r line; do printf '[node %s] %s\n' "$n" "$line"; done) &
@@ -121,7 +121,7 @@ explain() {
     for other in "${nodes[@]}"; do
       [ "$other" = "$n" ] || others+=,$(client "$other")
     done
-    # With the other nodes in its address, the page goes on when its own is killed.
+    # The URL lists the other nodes, so that the page can fail over to them.
     say "node $n: process ${pid_of[$n]}, log $(data_dir "$n").log, http://$(client "$n")/demo?nodes=${others#,}"
   done
   say "kill a node during a conversation:  kill -9 ${pid_of[1]}"
@@ -131,7 +131,7 @@ explain() {
   echo
 }
 
-# Says once when a node has ended; returns when none of ours is left.
+# Reports each node that exits, and returns when all have exited.
 watch_nodes() {
   local n code left
   while :; do
@@ -156,7 +156,7 @@ start_all() {
   trap stop_all EXIT
   local n
   mkdir -p ./data/1 ./data/2 ./data/3
-  # Members first and together: none of them is ready before a quorum is up.
+  # Start existing members together, because none is ready until a quorum is up.
   for n in "${nodes[@]}"; do if is_member "$n"; then start_in_background "$n"; fi; done
   for n in "${!pid_of[@]}"; do wait_ready "$n"; done
   for n in "${nodes[@]}"; do
@@ -165,7 +165,7 @@ start_all() {
     wait_ready "$n"
   done
   explain
-  watch_nodes 2>/dev/null # bash reports killed children there, and we do so ourselves
+  watch_nodes 2>/dev/null # hides bash's own message about killed children
 }
 
 start_one() {
@@ -174,7 +174,7 @@ start_one() {
   mkdir -p "$(data_dir "$n")"
   start_args_of "$n"
   if ! is_member "$n"; then
-    # The mark belongs to a node that was ready; in the foreground somebody else has to see that.
+    # `exec` replaces this shell, so a background job writes the member mark once the node is ready.
     (wait_ready "$n") &
   fi
   exec "$bin" "${start_args[@]}"

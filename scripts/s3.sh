@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Runs a command beside moto, an S3-compatible store for tests, with a bucket in it:
+# Runs a command while moto, an S3-compatible test server, serves an empty bucket:
 #
 #     scripts/s3.sh COMMAND...
 #
-# moto comes from PyPI into an environment of its own below the build cache. EVERDESK_TEST_S3 names the place.
+# moto is installed from PyPI into the build cache. The command finds the backup location in EVERDESK_TEST_S3.
 set -euo pipefail
 
 version=5.2.5
@@ -30,7 +30,7 @@ PYTHON
   sleep 0.2
 done
 if [ -z "${ready:-}" ]; then
-  echo "moto does not answer:" >&2
+  echo "moto did not start:" >&2
   cat "$log" >&2
   exit 1
 fi

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes node/testdata/places.mmdb: a tiny file in the MaxMind DB format, for tests.
 
-All of it is made up here out of networks for documentation (RFC 5737, RFC 3849), so it is under this repository's licence.
+The data is fictional and uses the networks reserved for documentation (RFC 5737, RFC 3849), so it is under this repository's licence.
 The format: https://maxmind.github.io/MaxMind-DB/ (a binary tree over the bits of an address, then data, then metadata).
 """
 import ipaddress
@@ -9,12 +9,12 @@ import pathlib
 import struct
 
 MARK = b"\xab\xcd\xefMaxMind.com"
-# The ways in which such files say where an address is: as MaxMind does, and flat.
+# Covers both record layouts: MaxMind's nested one, and a flat one.
 PLACES = {
     "192.0.2.0/24": {"country": {"iso_code": "NZ"}, "city": {"names": {"en": "Wellington", "fr": "Wellington"}}},
     "198.51.100.0/25": {"country": {"iso_code": "CN"}, "city": {"names": {"zh-CN": "北京"}}},
     "203.0.113.0/24": {"country_code": "PT", "city": "Porto"},
-    # As IPinfo Lite has it.
+    # The layout of IPinfo Lite.
     "198.51.100.128/26": {"country": "Canada", "country_code": "CA", "continent": "North America"},
     "2001:db8::/32": {"country": {"iso_code": "IS"}},
 }
@@ -29,7 +29,7 @@ def value(what):
     if isinstance(what, str):
         text = what.encode()
         return control(2, len(text)) + text
-    if isinstance(what, tuple):  # A number and how many bits it may have.
+    if isinstance(what, tuple):  # An integer and its width in bits.
         number, kind = what[0], {16: 5, 32: 6, 64: 9}[what[1]]
         digits = number.to_bytes(8, "big").lstrip(b"\0")
         return control(kind, len(digits)) + digits
@@ -41,7 +41,7 @@ def value(what):
 def bits(network):
     network = ipaddress.ip_network(network)
     number, length = int(network.network_address), network.prefixlen
-    if network.version == 4:  # In a tree of IPv6, IPv4 stands under ::/96.
+    if network.version == 4:  # An IPv6 tree stores IPv4 addresses under ::/96.
         length += 96
     return [number >> (127 - at) & 1 for at in range(length)]
 

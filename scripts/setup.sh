@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Brings a machine that has git, make and rustup's toolchain to the point where Everdesk builds and its tests run.
-# Does nothing, quickly, when all is there. Writes nothing into the checkout but web/node_modules, which git ignores.
+# Installs any missing tools for building and testing Everdesk. Requires git, make and rustup.
+# In the checkout, it creates only web/node_modules, which git ignores.
 #
 #   setup.sh build   what `make run` needs: system packages and the pinned toolchain
 #   setup.sh tools   that, and what `make verify` and `make test` need: cargo-nextest, cargo-deny, linters, Node with the
@@ -13,7 +13,7 @@ want=${1:-tools}
 cache=${EVERDESK_CACHE:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/everdesk}
 tools_dir=$cache/tools
 
-# Versions that the project was last checked with. A tool that is already on the PATH is taken as it is.
+# Versions that the project was last checked with. A tool that is already on the PATH is used regardless of its version.
 nextest_version=0.9.148
 deny_version=0.20.2
 node_version=24.19.0
@@ -25,7 +25,7 @@ schemas_version=1.37.0
 say() { printf 'setup: %s\n' "$*" >&2; }
 fail() { say "$*"; exit 1; }
 
-# Package and the reason for it. Nothing here runs in production: the binary needs only libc and libstdc++.
+# Prints each package and why it is needed. None is needed in production: the binary needs only libc and libstdc++.
 system_packages() {
   cat <<'LIST'
 g++ compiles and links RocksDB, which is C++
@@ -78,12 +78,12 @@ install_system_packages() {
 
 install_toolchain() {
   command -v cargo >/dev/null || fail "cargo was not found: install rustup (rustup.rs), then try again"
-  # Some versions of rustup fetch the toolchain of rust-toolchain.toml by themselves, others want to be told.
+  # Some versions of rustup fetch the toolchain of rust-toolchain.toml automatically, and others need an explicit install.
   cargo --version >/dev/null 2>&1 || rustup toolchain install >&2 || fail "failed to install the toolchain pinned in rust-toolchain.toml"
   rustc --version >/dev/null || fail "failed to run the rustc pinned in rust-toolchain.toml"
 }
 
-# Compiling RocksDB is most of a clean build: 12 to 20 minutes on two cores. Where micromamba is there, conda-forge's build of the
+# Compiling RocksDB is most of a clean build: 12 to 20 minutes on two cores. If micromamba is installed, conda-forge's build of the
 # same version is linked instead. Packages always compile their own.
 install_rocksdb() {
   local dir=$cache/rocksdb version
@@ -151,7 +151,7 @@ install_node() {
   has_node || fail "the Node build from PyPI does not run on this machine; install Node 20.19 or newer manually"
 }
 
-# Only when the lock file has changed since.
+# Reinstalls only if the lock file has changed since the last install.
 install_web_packages() {
   local installed=web/node_modules/.installed-lock.json
   if cmp -s web/package-lock.json "$installed"; then return 0; fi
@@ -169,7 +169,7 @@ install_python_packages() {
   "$venv/bin/pip" install --quiet --disable-pip-version-check "${want[@]}" >&2
 }
 
-# Clones share the build cache, and cargo sees only whether a file is newer than what was built. So after another clone's build, all files must look new.
+# Clones share the build cache, and cargo compares only modification times. After another clone's build, touch all sources to force a rebuild.
 renew_sources() {
   local last=${CARGO_TARGET_DIR:-}/last-checkout
   if [ -z "${CARGO_TARGET_DIR:-}" ] || [ "$(cat "$last" 2>/dev/null)" = "$PWD" ]; then return 0; fi

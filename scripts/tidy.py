@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Checks what rustfmt, clippy and cargo-deny do not: the rules of CONTRIBUTING.md that a machine can see.
+"""Checks the rules of CONTRIBUTING.md that rustfmt, clippy and cargo-deny do not cover.
 
     tidy.py                 all checks; exit status 1 when one fails
     tidy.py --only links    one check
     tidy.py --fix           lowers or drops the exceptions that are no longer needed, then checks
 
-Only Python's standard library. Reads the files that git knows or would add; writes nothing without --fix.
+Needs only Python's standard library. Reads all files that git does not ignore, and writes nothing without --fix.
 """
 
 import re
@@ -24,7 +24,7 @@ COUNTS = ROOT / "scripts" / "tidy-counts.txt"
 FILE_LINES_MAX = 500
 FUNCTION_LINES_MAX = 75  # "about 70"
 
-# A crate uses only the crates listed for it, and nothing uses those who may use all.
+# A crate may use only the crates listed for it. Nothing may depend on a crate that may use all others.
 LADDER = ["proto", "chat", "storage", "cluster", "node"]
 BESIDE = {
     "web": [],
@@ -142,7 +142,7 @@ def load_exceptions():
 
 
 def oversized():
-    """Where a file or a function is too long -> (lines, limit)."""
+    """Maps each file or function that is too long to (lines, limit)."""
     found = {}
     for path in project_files():
         if not path.endswith(".rs"):
@@ -163,13 +163,13 @@ def check_sizes():
     allowed, found = load_exceptions(), oversized()
     for where, (lines, limit, shown) in found.items():
         if where not in allowed:
-            yield f"{shown}: {lines} lines, the limit is {limit}: split it along its story"
+            yield f"{shown}: {lines} lines, the limit is {limit}: split it into smaller parts"
         elif lines > allowed[where]:
-            yield f"{shown}: {lines} lines, its exception ends at {allowed[where]}: exceptions only shrink"
+            yield f"{shown}: {lines} lines, but its exception allows {allowed[where]}: exceptions must not grow"
         elif lines < allowed[where]:
             yield f"{shown}: {lines} lines, its exception still says {allowed[where]}: `make fix` lowers it"
     for where in allowed.keys() - found.keys():
-        yield f"scripts/tidy-exceptions.txt: {where} needs no exception any more: `make fix` drops it"
+        yield f"scripts/tidy-exceptions.txt: {where} no longer needs an exception: `make fix` removes it"
 
 
 def fix_exceptions():
@@ -191,7 +191,7 @@ def check_headers():
         if path.endswith(".rs"):
             first = next((line for line in read(path).splitlines() if line.strip()), "")
             if not first.startswith("//! "):
-                yield f"{path}: opens without a `//!` line that says what it does"
+                yield f"{path}: must start with a `//!` comment that describes it"
 
 
 # --- Cargo ------------------------------------------------------------------------------------------------------------
@@ -204,7 +204,7 @@ def check_dependencies():
     for offset, line in enumerate(section.splitlines()):
         is_entry = re.match(r"[\w-]+(\.[\w-]+)*\s*=", line)
         if is_entry and "path =" not in line and not re.search(r"[\]}\"]\s*#\s*\S{2}", line):
-            yield f"Cargo.toml:{start + offset}: {line.split('=')[0].strip()} carries no one-line reason"
+            yield f"Cargo.toml:{start + offset}: {line.split('=')[0].strip()} needs a comment that explains why it is used"
 
     members = tomllib.loads(manifest)["workspace"]["members"]
     own = {crate_name(member) for member in members}
@@ -214,10 +214,10 @@ def check_dependencies():
             tables = [crate, *crate.get("target", {}).values()]
             for name, spec in (entry for table in tables for entry in table.get(kind, {}).items()):
                 if not (isinstance(spec, dict) and spec.get("workspace")):
-                    yield f"{member}/Cargo.toml: {name} names a version: versions live in [workspace.dependencies]"
+                    yield f"{member}/Cargo.toml: {name} has its own version: move it to [workspace.dependencies]"
                 name = name.removeprefix("everdesk-")
                 if name in own and name not in may_use(crate_name(member)):
-                    yield f"{member}/Cargo.toml: uses {name}: a crate uses only crates above it on the ladder"
+                    yield f"{member}/Cargo.toml: uses {name}: a crate may depend only on crates in lower layers"
                 if member.startswith("extensions/") and name.startswith(NOT_IN_EXTENSIONS):
                     yield f"{member}/Cargo.toml: uses {name}: an extension uses the Host trait instead"
 
@@ -237,7 +237,7 @@ def may_use(member):
 
 
 def node_sources():
-    """The src/ folder of each crate under node/ -> the path of each of its files -> its code."""
+    """Returns {src folder: {file path: code}} for the crates under node/."""
     folders = ["node/src/", *(f"node/{crate}/src/" for crate in node_layers.CRATES)]
     files = [path for path in project_files() if path.endswith(".rs")]
     return {at: {path[len(at):]: read(path) for path in files if path.startswith(at)} for at in folders}
@@ -264,7 +264,7 @@ def check_isolation():
 
 
 def counts():
-    """The name of each count that may only shrink -> the places that it counts."""
+    """Maps the name of each count that must not grow to the locations that it counts."""
     cycles = [
         folder + module
         for folder, sources in node_sources().items()
@@ -299,7 +299,7 @@ def without_code(text):
 
 
 def anchors(path):
-    """The anchors that a forge makes of headings: lower case, punctuation dropped, blanks to hyphens."""
+    """Returns the headings' anchors as on GitHub: lowercase, without punctuation, with hyphens for spaces."""
     seen, text = {}, re.sub(r"^(```|~~~).*?^\1", "", read(path), flags=re.M | re.S)
     for title in re.findall(r"^#{1,6}\s+(.+?)\s*#*$", text, flags=re.M):
         title = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", title).replace("`", "")
@@ -320,20 +320,20 @@ def check_links():
                 file, _, anchor = target.partition("#")
                 there = (ROOT / path).parent / file if file else ROOT / path
                 if file.startswith("/") or not there.exists():
-                    yield f"{path}:{number}: link to {target} leads nowhere"
+                    yield f"{path}:{number}: broken link to {target}"
                 elif anchor and there.suffix == ".md" and anchor not in set(anchors(there.resolve().relative_to(ROOT))):
                     yield f"{path}:{number}: {file or path} has no heading for #{anchor}"
 
 
 def check_paths():
-    """A source file that a document names is there, under that path or the end of it."""
+    """Every source path in a document must be the full path or a path suffix of an existing file."""
     sources = (".rs", ".ts", ".tsx", ".mjs", ".py", ".sh")
     known = {path[at:] for path in project_files() for at in range(len(path)) if at == 0 or path[at - 1] == "/"}
     for path in (p for p in project_files() if p.endswith(".md")):
         for number, line in enumerate(read(path).splitlines(), 1):
             for name in re.findall(r"`([\w./-]+)`", line):
                 if name.endswith(sources) and name.lstrip("./") not in known:
-                    yield f"{path}:{number}: there is no {name}"
+                    yield f"{path}:{number}: {name} does not exist"
 
 
 def table_rows(text):
@@ -343,17 +343,17 @@ def table_rows(text):
 
 
 def check_features():
-    """Whoever reads that something works finds its page."""
+    """Every feature that is listed as working must link to its documentation."""
     path = "docs/FEATURES.md"
     for number, cells in table_rows(read(path)):
         if len(cells) != 3 or cells[0] == "Feature":
             if len(cells) != 3:
-                yield f"{path}:{number}: a row has three cells: feature, state, page"
+                yield f"{path}:{number}: a row must have three cells: feature, state, page"
             continue
         if cells[1] not in FEATURE_STATES:
-            yield f"{path}:{number}: state `{cells[1]}` is none of {', '.join(FEATURE_STATES)}"
+            yield f"{path}:{number}: state `{cells[1]}` must be one of {', '.join(FEATURE_STATES)}"
         elif cells[1] == "works" and "](" not in cells[2]:
-            yield f"{path}:{number}: works, but links to no page"
+            yield f"{path}:{number}: a working feature must link to its documentation"
 
 
 def check_adrs():
@@ -364,10 +364,10 @@ def check_adrs():
         name = path.removeprefix("docs/adr/")
         found = re.fullmatch(r"(\d{4})-[a-z0-9]+(-[a-z0-9]+)*\.md", name)
         if not found:
-            yield f"{path}: want docs/adr/NNNN-title-in-lower-case.md"
+            yield f"{path}: the name must match docs/adr/NNNN-title-in-lower-case.md"
             continue
         if found.group(1) in numbers:
-            yield f"{path}: number {found.group(1)} belongs to {numbers[found.group(1)]}"
+            yield f"{path}: number {found.group(1)} is already used by {numbers[found.group(1)]}"
         numbers[found.group(1)] = name
         if f"]({name})" not in read(index):
             yield f"{path}: is not listed in {index}"
@@ -396,7 +396,7 @@ def check_places():
             continue
         for number, line in enumerate(text.splitlines(), 1):
             if pattern.search(line):
-                yield f"{path}:{number}: names a directory of one machine"
+                yield f"{path}:{number}: contains a machine-specific path"
             if re.search(r"^(<{7}|>{7}) ", line):
                 yield f"{path}:{number}: merge conflict marker"
 
@@ -404,18 +404,18 @@ def check_places():
 def check_make_help():
     makefile = read("Makefile")
     helped = set(re.findall(r"^([a-z0-9-]+):.*## \S", makefile, flags=re.M))
-    quiet = {"setup-build", "build-tests", "test-rust", "test-pages", "test-browser", "simulate"}  # parts of others, not for people
+    quiet = {"setup-build", "build-tests", "test-rust", "test-pages", "test-browser", "simulate"}  # internal steps of other targets
     for target in set(re.findall(r"^([a-z0-9-]+):(?!=)", makefile, flags=re.M)) - helped - quiet:
         yield f"Makefile: target {target} has no `## help`"
     for path in project_files():
         if path.endswith(".md") and not path.startswith("docs/adr/"):
             for target in re.findall(r"`make ([a-z0-9-]+)[^`]*`", read(path)):
                 if target not in helped:
-                    yield f"{path}: `make {target}` is no target of the Makefile"
+                    yield f"{path}: `make {target}` is not a Makefile target"
 
 
 def check_versions():
-    """What stands in two places is the same in both."""
+    """Values that are duplicated in two files must match."""
     toolchain = tomllib.loads(read("rust-toolchain.toml"))["toolchain"]["channel"]
     for found in re.findall(r"(?:rust:|RUSTUP_TOOLCHAIN=)(\d[\d.]*)", read("docker/Dockerfile")):
         if found != toolchain:
@@ -458,7 +458,7 @@ def main(args):
         print(failure, file=sys.stderr)
     if failures:
         raise SystemExit(f"tidy: {len(failures)} to put right")
-    print(f"tidy: {', '.join(chosen)} in order")
+    print(f"tidy: {', '.join(chosen)} passed")
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Installs the .deb into a fresh Debian in which systemd runs as process 1, starts the service and looks at it:
+# Installs the .deb in a fresh Debian container that runs systemd, then starts and checks the service:
 #     docker/deb/test.sh FILE.deb
 #
-# Needs root and an engine that runs (docker/test.sh says how one is made). Prints `N passed, N failed`.
+# Needs root and a running Docker daemon (docker/test.sh shows how to start one). Prints `N passed, N failed`.
 set -euo pipefail
 
 deb=$(realpath "${1:?usage: test.sh FILE.deb}")
@@ -31,7 +31,7 @@ until_true() {
   local deadline=$((SECONDS + $1)) what=$2
   shift 2
   until "$@" >/dev/null 2>&1; do
-    [ $SECONDS -lt $deadline ] || fail "not in time: $what"
+    [ $SECONDS -lt $deadline ] || fail "timed out waiting until $what"
     sleep 0.3
   done
 }
@@ -40,20 +40,20 @@ docker image inspect debian:bookworm-slim >/dev/null 2>&1 || { say "no image deb
 printf '%s\n' 'FROM debian:bookworm-slim' \
   'RUN apt-get update && apt-get install -y --no-install-recommends systemd systemd-sysv libstdc++6' \
   | DOCKER_BUILDKIT=0 docker build --quiet -t "$image" - >/dev/null
-# What systemd needs to set up a service; not `--privileged`, which some machines refuse.
+# Grants only the privileges that systemd needs, because some hosts refuse `--privileged`.
 docker run -d --name "$name" --cap-add SYS_ADMIN --cap-add SYS_PTRACE --security-opt seccomp=unconfined --security-opt apparmor=unconfined --tmpfs /run --tmpfs /run/lock -v /sys/fs/cgroup:/sys/fs/cgroup:rw "$image" /sbin/init >/dev/null
 until_true 60 "systemd is up" inside systemctl list-units
 docker cp "$deb" "$name:/tmp/everdesk.deb"
 inside dpkg -i /tmp/everdesk.deb >"$work/dpkg.log" 2>&1 || { cat "$work/dpkg.log" >&2; fail "dpkg -i"; }
 [ "$(inside systemctl is-enabled everdesk || true)" = disabled ] || fail "the installation enabled the service"
-[ "$(inside stat -c %a /etc/default/everdesk)" = 640 ] || fail "everybody may read the settings, and the secrets in them"
+[ "$(inside stat -c %a /etc/default/everdesk)" = 640 ] || fail "/etc/default/everdesk may contain secrets and must have mode 640"
 [ "$(inside stat -c %a:%G /etc/everdesk/everdesk.toml)" = 640:everdesk ] || fail "the configuration file has the wrong mode or group"
 ok "dpkg -i: installed, with its user, not started"
 
 inside systemctl start everdesk || fail "systemctl start"
 until_true 60 "the service is ready" inside everdesk health
 pid=$(inside systemctl show --property MainPID --value everdesk)
-# Where the machine itself allows less, as much as it allows.
+# If the host's limit is lower than the unit's, expect the host's limit.
 files=$(inside sed -n 's/^Max open files *[0-9]* *\([0-9]*\).*/\1/p' "/proc/$pid/limits")
 most=$(inside sed -n 's/^Max open files *[0-9]* *\([0-9]*\).*/\1/p' /proc/1/limits)
 [ "$files" = 1048576 ] || [ "$files" = "$most" ] || fail "LimitNOFILE: $files of $most"
@@ -65,15 +65,15 @@ ok "systemctl start: ready under the unit's hardening, with $files open files, n
 inside sh -c 'echo hello | everdesk chat --as visitor' >"$work/chat" 2>&1 || { cat "$work/chat" >&2; fail "chat"; }
 inside everdesk status --data-dir /var/lib/everdesk >"$work/status" || fail "status"
 inside sh -c "kill -KILL $pid"
-until_true 30 "systemd brought it back" inside everdesk health
-[ "$(inside systemctl show --property MainPID --value everdesk)" != "$pid" ] || fail "kill -KILL did not end it"
-ok "a message is acked; after kill -9 systemd brings it back"
+until_true 30 "systemd has restarted the service" inside everdesk health
+[ "$(inside systemctl show --property MainPID --value everdesk)" != "$pid" ] || fail "the process survived kill -KILL"
+ok "a message is acked; after kill -9 systemd restarts the service"
 
 inside systemctl stop everdesk
-[ "$(inside systemctl show --property ExecMainStatus --value everdesk)" = 0 ] || fail "it ended with another status than 0"
+[ "$(inside systemctl show --property ExecMainStatus --value everdesk)" = 0 ] || fail "the service exited with a nonzero status"
 inside dpkg --remove everdesk >/dev/null 2>&1
-inside test -e /var/lib/everdesk/identity || fail "remove took the data"
+inside test -e /var/lib/everdesk/identity || fail "remove deleted the data"
 inside dpkg --purge everdesk >/dev/null 2>&1
 if inside test -e /var/lib/everdesk; then fail "purge left the data"; fi
-ok "stop ends it with status 0; remove keeps the data, purge does not"
+ok "the service stops with status 0; remove keeps the data, purge does not"
 printf '%s passed, 0 failed\n' "$passed"

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Renders the chart with Helm's own engine and checks what comes out: `make test-packages`.
+"""Renders the chart with Helm's own engine and checks the result: `make test-packages`.
 
 Needs helm-python-sdk (Helm 4 as a library, no binary) and kubernetes-validate (the schemas of Kubernetes) from PyPI.
-Does not need a cluster. Invariant: what is rendered is what the API server takes, and says what docs/operate/install.md promises.
+Does not need a cluster. The rendered objects must match the Kubernetes schemas and docs/operate/install.md.
 """
 
 import functools
@@ -19,7 +19,7 @@ import yaml
 CHART = Path(__file__).resolve().parent / "everdesk"
 KUBERNETES = ["1.27", "1.30", "1.35"]
 NAMESPACE = "desk"
-# Kinds of the Prometheus operator and of the Gateway API are not Kubernetes' own.
+# The Prometheus Operator and the Gateway API use custom resources, which have no built-in schemas.
 WITHOUT_SCHEMA = {"ServiceMonitor", "PrometheusRule", "HTTPRoute"}
 
 
@@ -59,13 +59,13 @@ def env(objects):
     return {one["name"]: one.get("value") for one in container(objects)["env"]}
 
 
-def test_the_chart_is_free_of_lint():
+def test_the_chart_passes_lint():
     result = helm_python.lint(str(CHART))
     bad = [m for m in result.get("messages", []) if str(m.get("severity", "")).lower() in ("error", "warning", "2", "3")]
     assert not bad, bad
 
 
-def test_everything_fits_the_schemas_of_kubernetes():
+def test_all_objects_match_the_kubernetes_schemas():
     everything = {
         "ingress": {"enabled": True, "className": "nginx", "tlsSecret": "tls"},
         "httpRoute": {"enabled": True, "parentRefs": [{"name": "public"}]},
@@ -88,7 +88,7 @@ def test_everything_fits_the_schemas_of_kubernetes():
                     raise AssertionError(f"{kind} {name} for {version}: {error.message} at {list(error.path)}") from error
 
 
-def test_pods_are_spread_and_one_at_a_time_may_be_disturbed():
+def test_pods_are_spread_and_evicted_one_at_a_time():
     objects = render()
     stateful = of_kind(objects, "StatefulSet")[0]
     labels = pod(objects)["metadata"]["labels"]
@@ -101,7 +101,7 @@ def test_pods_are_spread_and_one_at_a_time_may_be_disturbed():
     selectors += [policy["spec"]["podSelector"] for policy in of_kind(objects, "NetworkPolicy")]
     for selector in selectors:
         assert selector["matchLabels"].items() <= labels.items(), selector
-    # All at once: after a power cut nobody is ready before a quorum is up.
+    # Pods start in parallel, because after a full outage none is ready until a quorum is up.
     assert stateful["spec"]["podManagementPolicy"] == "Parallel"
 
 
@@ -109,10 +109,10 @@ def test_a_pod_drains_before_it_is_killed():
     objects = render(preStopSeconds=7)
     hook = container(objects)["lifecycle"]["preStop"]["exec"]["command"]
     assert hook == ["sleep", "7"], hook
-    # A node that is told to stop ends within 10 seconds.
+    # After SIGTERM, a node exits within 10 seconds.
     assert pod(objects)["spec"]["terminationGracePeriodSeconds"] >= 7 + 10 + 5
     assert container(objects)["readinessProbe"]["httpGet"]["path"] == "/health/ready"
-    # The clients' port takes no more connections when the pod is full.
+    # The client port accepts no connections once the pod is at its limit.
     assert container(objects)["livenessProbe"]["httpGet"] == {"path": "/health/live", "port": "admin"}
 
 
@@ -134,7 +134,7 @@ def test_spreading_over_zones_can_be_required():
         assert (rule["topologyKey"], rule["whenUnsatisfiable"]) == ("topology.kubernetes.io/zone", wanted)
 
 
-def test_pods_know_one_another_by_names_that_exist():
+def test_peer_host_names_match_the_pods():
     objects = render(replicas=5)
     stateful = of_kind(objects, "StatefulSet")[0]
     headless = objects["Service", stateful["spec"]["serviceName"]]
@@ -143,13 +143,13 @@ def test_pods_know_one_another_by_names_that_exist():
     name = stateful["metadata"]["name"]
     assert hosts == [f"{name}-{i}.{headless['metadata']['name']}.{NAMESPACE}.svc" for i in range(3)], hosts
     me = env(objects)["EVERDESK_ADVERTISE_HOST"].replace("$(POD_NAME)", f"{name}-0")
-    assert me == hosts[0], "pod 0 finds itself first in the list, and founds"
+    assert me == hosts[0], "pod 0 must be first in the list, so that it creates the cluster"
     assert all(re.fullmatch(r"[a-z0-9.-]{1,253}", host) for host in hosts)
     listed = {port["containerPort"] for port in container(objects)["ports"]}
     assert {8080, 7080, 9080} == listed
 
 
-def test_nothing_runs_as_root_or_writes_beside_its_volume():
+def test_nothing_runs_as_root_or_writes_outside_its_volume():
     objects = render()
     assert pod(objects)["spec"]["securityContext"]["runAsNonRoot"] is True
     inside = container(objects)["securityContext"]
@@ -158,7 +158,7 @@ def test_nothing_runs_as_root_or_writes_beside_its_volume():
     assert pod(objects)["spec"]["automountServiceAccountToken"] is False
 
 
-def test_only_the_pods_themselves_reach_peers_and_administration():
+def test_only_the_pods_reach_the_peer_and_admin_ports():
     (policy,) = of_kind(render(), "NetworkPolicy")
     for rule in policy["spec"]["ingress"]:
         open_to_all = "from" not in rule
@@ -168,7 +168,7 @@ def test_only_the_pods_themselves_reach_peers_and_administration():
     assert [port["targetPort"] for port in clients["spec"]["ports"]] == ["clients"]
 
 
-def test_uploads_and_the_addresses_of_visitors_pass_the_ingress():
+def test_the_ingress_forwards_uploads_and_visitor_addresses():
     objects = render(ingress={"enabled": True})
     (ingress,) = of_kind(objects, "Ingress")
     limit = ingress["metadata"]["annotations"]["nginx.ingress.kubernetes.io/proxy-body-size"]
@@ -176,7 +176,7 @@ def test_uploads_and_the_addresses_of_visitors_pass_the_ingress():
     (upload,) = re.findall(r"LARGE_FILE_BYTES_MAX: u64 = (\d+) << 20", limits)
     assert limit == f"{int(upload) + 1}m", f"{limit} for files of {upload} MiB"
     assert "10.0.0.0/8" in env(objects)["EVERDESK_TRUSTED_PROXY"].split(",")
-    assert "EVERDESK_TRUSTED_PROXY" not in env(render()), "without a proxy a client could say where it is"
+    assert "EVERDESK_TRUSTED_PROXY" not in env(render()), "without a proxy, a client could spoof its address"
     assert env(render(trustedProxies=["10.42.0.0/16", "fd00::/8"]))["EVERDESK_TRUSTED_PROXY"] == "10.42.0.0/16,fd00::/8"
     own = [{"name": "EVERDESK_TRUSTED_PROXY", "value": "10.1.0.0/16"}]
     named = [one["name"] for one in container(render(ingress={"enabled": True}, extraEnv=own))["env"]]
@@ -200,13 +200,13 @@ def test_the_route_has_no_timeout_and_gke_can_check_readiness():
     assert policy["spec"]["targetRef"]["name"] == route["spec"]["rules"][0]["backendRefs"][0]["name"]
 
 
-def test_figures_are_for_the_networks_that_are_named():
+def test_metrics_are_limited_to_the_listed_networks():
     assert "EVERDESK_METRICS_ALLOW" not in env(render())
     allowed = env(render(monitoring={"allowedNetworks": ["10.42.0.0/16", "fd00::/8"]}))["EVERDESK_METRICS_ALLOW"]
     assert allowed == "10.42.0.0/16,fd00::/8"
 
 
-def test_the_admin_token_is_drawn_or_given():
+def test_the_admin_token_is_generated_or_supplied():
     import base64
 
     (secret,) = of_kind(render(), "Secret")
@@ -219,7 +219,7 @@ def test_the_admin_token_is_drawn_or_given():
     assert volumes["admin-token"]["secret"]["secretName"] == "mine"
 
 
-def test_the_alerts_and_the_dashboard_are_those_of_the_compose_file():
+def test_the_alerts_and_the_dashboard_match_the_compose_files():
     objects = render(monitoring={"operator": True, "dashboard": True})
     monitoring = CHART.parents[1] / "monitoring"
     assert of_kind(objects, "PrometheusRule")[0]["spec"] == yaml.safe_load((monitoring / "alerts.yml").read_text())
@@ -230,7 +230,7 @@ def test_the_alerts_and_the_dashboard_are_those_of_the_compose_file():
     assert len(services) == 1 and services[0]["metadata"]["labels"][monitor["spec"]["jobLabel"]] == "everdesk"
 
 
-def test_values_that_cannot_work_are_refused():
+def test_invalid_values_are_rejected():
     for values in ({"replicas": 0}, {"shards": 65}, {"founding": {"mode": "often"}}, {"antiAffinity": "none"}, {"zoneSpread": "none"}):
         try:
             render(**values)
@@ -238,7 +238,7 @@ def test_values_that_cannot_work_are_refused():
             (key,) = values
             assert key in str(error) and "schema" in str(error), error
             continue
-        raise AssertionError(f"{values} was taken")
+        raise AssertionError(f"{values} was accepted")
 
 
 def main():

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Asks a running Prometheus every question of the dashboard: check.py http://HOST:9090 NODES
+"""Runs every dashboard query against Prometheus: check.py http://HOST:9090 NODES
 
-Exits with 1 when a node is not scraped, when a rule cannot be evaluated, or when a query that has no reason to be empty is.
+Exits with status 1 if a node is not scraped, a rule cannot be evaluated, or a query is unexpectedly empty.
 """
 
 import json
@@ -12,7 +12,7 @@ import urllib.request
 from pathlib import Path
 
 WITHIN_S = 90
-# Only after a fault is there anything to show.
+# These have data only after a fault.
 MAY_BE_EMPTY = ["chat_errors_sent_total{"]
 
 
@@ -41,7 +41,7 @@ def problems(base, nodes):
         for target in panel["targets"]:
             found = ask(base, "query", query=target["expr"])["result"]
             if not found and not any(part in target["expr"] for part in MAY_BE_EMPTY):
-                yield f"{panel['title']}: nothing for {target['expr']}"
+                yield f"{panel['title']}: no data for {target['expr']}"
 
 
 def main():

@@ -33,7 +33,7 @@ export interface Command {
   key?: string
   /** The shortcut waits a moment, in case its letter is the start of a word. */
   isDelayed?: boolean
-  /** A delayed shortcut is ignored if its key was pressed right after this advanced. */
+  /** What the command advances. A delayed shortcut is ignored if its key was pressed right after such an advance. */
   advances?: Advance
   group: 'conversation' | 'list' | 'bulk' | 'go' | 'other'
   /** Whether the command is available. Default: always. */

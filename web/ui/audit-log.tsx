@@ -18,7 +18,7 @@ interface AuditLogProps {
   isCluster?: boolean
 }
 
-/** The entries that have been read for a value of the filter's `until`, and the seq before which older ones end. */
+/** The entries loaded for one value of the filter's `until`, and the seq at which to continue with older ones. */
 interface Loaded {
   until: string
   entries: readonly Entry[]

@@ -1,4 +1,4 @@
-// The rules of the retention form for the data that expires besides conversations.
+// The retention form's rules for data other than conversations.
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
 export const EXPIRY_SWITCHES = [
@@ -18,7 +18,7 @@ export function availableSwitches(settings: Expiry): ExpirySwitch[] {
 
 /**
  * The edits for a new retention period. Turning retention on preselects every switch, except those that the user has
- * set in this form. Turning it off again before saving takes that back.
+ * set in this form. Turning it off again before saving clears them.
  */
 export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
   const isTurnedOn = saved.retention_days === 0 && days > 0

@@ -20,7 +20,7 @@ it("continues with the report's period and filter, past empty pages", async () =
   expect(paths).toEqual([`${path}&after=p1`, `${path}&after=p2`])
 })
 
-it('counts what only a complete list lacks', () => {
+it('counts missing conversations only when the list is complete', () => {
   expect(countUnlisted(figure, { entries: entries(1, 2), next: null })).toBe(2)
   expect(countUnlisted(figure, { entries: entries(1, 2), next: 'p1' })).toBe(0)
   expect(countUnlisted(figure, { entries: entries(6), next: null })).toBe(0)

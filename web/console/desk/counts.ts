@@ -30,7 +30,7 @@ export const NO_COUNTS: CountsState = { site: null, siteAccuracy: 'exact', saved
 /** Changes trigger a refresh, but polling is still needed because conversations become at risk as time passes. */
 const POLL_MS = 15_000
 const POLL_MS_MIN = 4000
-/** The least delay between a change and its refresh. The refresh can share an answer of that age with other agents. */
+/** The minimum delay between a change and its refresh. The refresh accepts a cached response of up to that age. */
 const DELAY_MS = 300
 /** Counting takes one request for each saved view. */
 const SAVED_MAX = 20
@@ -52,7 +52,7 @@ export class Counts {
   /** The number of the site's agents. */
   agentCount = 0
   #requestId = 0
-  /** The request whose counts are shown. Answers can arrive out of order. */
+  /** The request whose counts are shown. Responses can arrive out of order. */
   #shownId = 0
 
   constructor(api: SiteApi, onChange: (viewCounts: CountsState) => void) {
@@ -97,7 +97,7 @@ export class Counts {
     this.#refreshedAt = Date.now()
     this.#dueAt = Number.POSITIVE_INFINITY
     const requestId = ++this.#requestId
-    // The answer must be newer than the last change. A change that is too recent for that gets another refresh.
+    // The response must be newer than the last change. A change that is too recent for that gets another refresh.
     const quiet_ms = Date.now() - this.#changedAt
     if (quiet_ms < DELAY_MS) this.#schedule(POLL_MS_MIN)
     const path = `inbox/counts?summary=true&max_age_ms=${Math.min(MAX_AGE_MS, Math.max(DELAY_MS, quiet_ms))}`

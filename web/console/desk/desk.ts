@@ -360,7 +360,7 @@ export class Desk extends Observable<DeskState> {
     return () => void this.#seatWatchers--
   }
 
-  /** Only a poll accepts a shared answer, which may predate the agent's last action. */
+  /** Only a poll accepts a cached response, which may predate the agent's last action. */
   async #loadSite(isPoll: boolean) {
     const request = ++this.#siteRequests.started
     const needsAll = this.#seatWatchers > 0 || this.#state.people.length <= PRELOADED_SEATS_MAX

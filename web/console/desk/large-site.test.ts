@@ -40,7 +40,7 @@ async function open() {
   site.urls = []
 }
 
-test('polls ask for small shared answers, and do not reload the people or the lists', async () => {
+test('polls request small cached responses, and do not reload the people or the lists', async () => {
   await open()
   await advanceTime(120_000)
   expect(new Set(queries('desk'))).toEqual(new Set(['?seats=mine&max_age_ms=1000']))
@@ -58,7 +58,7 @@ test('all seats are loaded only while something shows them', async () => {
   expect(desk.state.site?.seats).toHaveLength(1)
 })
 
-test("the agent's own action shows at once, from answers that are newer than it", async () => {
+test("the agent's own action shows at once, from responses newer than the action", async () => {
   site.visitor('s1', 'Hello')
   await open()
   void desk.take('s1', 1)

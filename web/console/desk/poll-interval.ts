@@ -4,7 +4,7 @@ const HIDDEN_FACTOR = 12
 export const pollInterval = (every_ms: number) =>
   typeof document !== 'undefined' && document.hidden ? every_ms * HIDDEN_FACTOR : every_ms
 
-/** The highest age of a shared answer that a poll accepts. */
+/** The maximum age of a cached response that a poll accepts. */
 export const MAX_AGE_MS = 1000
 const AGENTS_AT_FULL_RATE = 200
 

@@ -15,7 +15,7 @@ type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks'>
 
 /** Rows that appear together share a request. */
 const SETTLE_MS = 300
-/** The least time between two requests, if a row is new or has another state, and if it only has new activity. */
+/** The minimum request intervals: for a row that is new or changed state, and for one with only new activity. */
 const NEW_EVERY_MS = 5000
 const CHANGED_EVERY_MS = 30_000
 const SESSIONS_MAX = 100
@@ -70,7 +70,7 @@ export class Tickets extends Observable<object> {
     clearTimeout(this.#timer)
   }
 
-  /** The time between requests that this row needs. Infinite if its ticket is current. */
+  /** The request interval for this row. Infinite if its ticket is current. */
   #intervalFor(row: Row): number {
     const known = this.#cache.get(row.session)
     if (!known) return NEW_EVERY_MS
