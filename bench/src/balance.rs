@@ -1,7 +1,7 @@
 //! Measures how evenly a desk on real nodes spreads conversations.
 //! Agents have different shifts and capacities, and visitors arrive in waves.
-//! An agent's share is their load divided by the load of all agents who were online at the same time, as in the
-//! simulation of `chat`.
+//! An agent's share is their utilization divided by the overall utilization of the agents online at the same time.
+//! The simulation in the `chat` crate uses the same definition.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -37,7 +37,7 @@ impl BalanceArgs {
 
 /// How often the load of all agents is sampled.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// How long to wait for the conversations that are still open at the end of the day.
+/// How long to wait for the conversations that are still open at the end of the simulated day.
 const CLOSING_TIME: Duration = Duration::from_secs(10);
 
 /// An agent's shift and load statistics.
@@ -48,8 +48,11 @@ struct Worker {
     is_online: bool,
     open: u32,
     open_max: u32,
+    /// The number of conversations assigned to this agent.
     given: u64,
+    /// This agent's utilization (open conversations divided by capacity), integrated over their time online.
     own: f64,
+    /// The utilization of all online agents together, integrated over the same time.
     fair: f64,
 }
 
@@ -64,7 +67,7 @@ fn workers(count: usize, rng: &mut Rng) -> Vec<Worker> {
     let worker = |number: usize, rng: &mut Rng| {
         let from = random_between(rng, 0.0, 20.0 / 24.0);
         let shift = (from, from + random_between(rng, 4.0, 10.0) / 24.0);
-        // One in ten agents is online all day, so that somebody always is.
+        // One in ten agents is online all day, so that the desk is never empty.
         let shift = if number < count.div_ceil(10) { (0.0, 1.0) } else { shift };
         let capacity = 2 + rng.u64(..7) as u32;
         Worker { capacity, shift, is_online: false, open: 0, open_max: 0, given: 0, own: 0.0, fair: 0.0 }
@@ -102,7 +105,7 @@ fn report(workers: &[Worker], visitors: usize, day: Duration, as_json: bool) -> 
     for (number, worker) in workers.iter().enumerate() {
         anyhow::ensure!(
             worker.open_max <= worker.capacity,
-            "agent {number} had {} of {}",
+            "agent {number} had {} open conversations with a capacity of {}",
             worker.open_max,
             worker.capacity
         );
@@ -125,7 +128,7 @@ fn jain_fairness_index(shares: &[f64]) -> f64 {
     sum * sum / (shares.len() as f64 * squares)
 }
 
-/// Starts an agent who closes each conversation after a while: 19 of 20 within 1.5 s, and one of 20 after 5 s.
+/// Starts an agent who closes each conversation after a while: 95% within 1.5 s, and 5% after 5 s.
 async fn agent(
     cluster: &Cluster,
     number: usize,
@@ -153,8 +156,8 @@ async fn agent(
             let (client, workers) = (closer.clone(), workers.clone());
             closing.spawn_local(async move {
                 tokio::time::sleep(Duration::from_secs_f64(duration_s)).await;
-                // Counted before the close is sent: the desk may assign the next conversation before the close is
-                // answered.
+                // Decrement before sending the close, because the desk may assign the next conversation before the
+                // response arrives.
                 workers.borrow_mut()[number].open -= 1;
                 drop(client.close_seen(event.session, event.seq).await);
             });
@@ -192,19 +195,21 @@ async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began:
     let mut last = Instant::now();
     loop {
         let now = Instant::now();
-        let at = (now - began).as_secs_f64() / day.as_secs_f64();
+        let day_fraction = (now - began).as_secs_f64() / day.as_secs_f64();
         let mut changed = Vec::new();
         {
             let mut workers = workers.borrow_mut();
             let online = workers.iter().filter(|worker| worker.is_online);
-            let (busy, room) = online.fold((0, 0), |(busy, room), worker| (busy + worker.open, room + worker.capacity));
+            let (total_open, total_capacity) = online.fold((0, 0), |(total_open, total_capacity), worker| {
+                (total_open + worker.open, total_capacity + worker.capacity)
+            });
             for (number, worker) in workers.iter_mut().enumerate() {
                 if worker.is_online {
                     let seconds = (now - last).as_secs_f64();
                     worker.own += f64::from(worker.open) / f64::from(worker.capacity) * seconds;
-                    worker.fair += f64::from(busy) / f64::from(room) * seconds;
+                    worker.fair += f64::from(total_open) / f64::from(total_capacity) * seconds;
                 }
-                let is_on_shift = (worker.shift.0..worker.shift.1).contains(&at);
+                let is_on_shift = (worker.shift.0..worker.shift.1).contains(&day_fraction);
                 if is_on_shift != worker.is_online {
                     worker.is_online = is_on_shift;
                     changed.push((number, if is_on_shift { SeatState::Online } else { SeatState::Busy }));
@@ -215,7 +220,7 @@ async fn shifts(clients: &[ChatClient], workers: &Workers, day: Duration, began:
             clients[number].seat(state).await?;
         }
         last = now;
-        if at >= 1.0 {
+        if day_fraction >= 1.0 {
             return Ok(());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

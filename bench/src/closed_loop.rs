@@ -1,7 +1,7 @@
 //! The closed loop, which sends a new message for each ack and measures how long acks take.
 //! It drives any protocol that implements `Wire`.
-//! Invariant: exactly `in_flight` messages are in flight, or at most that many at a fixed rate, and each ack is counted
-//! once.
+//! Invariant: each ack is counted once, and exactly `in_flight` messages are in flight. With a fixed send rate,
+//! `in_flight` is only an upper limit.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -19,10 +19,11 @@ use crate::wire::{Answer, BufferedSocket, Wire};
 
 /// Time within which the messages still in flight at the end must be answered.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
-/// At a fixed rate, a lane sends its due messages together. A write for each would take the CPU from the nodes.
+/// At a fixed rate, a lane sends its due messages in batches, at least this far apart.
+/// One write per message would take CPU time away from the nodes.
 const SEND_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
-/// A socket and its messages in flight.
+/// A lane is one socket together with its messages in flight.
 pub struct Lane<W> {
     line: BufferedSocket,
     wire: W,
@@ -33,7 +34,7 @@ pub struct Lane<W> {
     /// Messages that were sent and not answered yet. Refused ones count again once they are sent again.
     unanswered: usize,
     refused_until: Option<Instant>,
-    /// Messages offered per second. `None`: each ack is followed by a send.
+    /// The fixed send rate, in messages per second. With `None`, each ack triggers the next send.
     rate: Option<f64>,
 }
 
@@ -65,7 +66,7 @@ impl<W: Wire> Lane<W> {
         }
     }
 
-    /// After a refusal: waits until every message is answered, then sends those without an ack again, in order.
+    /// Resends the unacked messages in order after a refusal. Does nothing until every message has a response.
     async fn resend(&mut self) {
         let Some(until) = self.refused_until.filter(|_| self.unanswered == 0) else { return };
         tokio::time::sleep_until(until.into()).await;
@@ -148,7 +149,7 @@ impl<W: Wire> Lane<W> {
     }
 }
 
-/// Keeps one message in flight, which is sent on each lane in turn.
+/// Keeps one message in flight at a time, using the lanes in turn.
 async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, totals: Rc<Totals>) -> anyhow::Result<Vec<Lane<W>>> {
     while !totals.stop.get() {
         for lane in &mut lanes {
@@ -163,7 +164,8 @@ async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, totals: Rc<Totals>) -> any
     Ok(lanes)
 }
 
-/// One level of load on one system. It can be paused, so that two systems take turns.
+/// Runs one load level (a number of messages in flight) against one system.
+/// It can be paused, so that two systems can be measured alternately.
 pub struct ClosedLoop<W> {
     in_flight: usize,
     /// Empty while the running tasks own the lanes.
@@ -201,7 +203,7 @@ impl<W: Wire + 'static> ClosedLoop<W> {
         Ok(self.level(before, after))
     }
 
-    /// Sends for `time`, and waits for the last acks, which count too.
+    /// Sends for `time`, then waits for the remaining acks and includes them in the results.
     /// # Errors
     /// The same as for [`ClosedLoop::run`].
     pub async fn turn(&mut self, time: Duration, is_measured: bool) -> anyhow::Result<()> {
@@ -267,7 +269,7 @@ impl<W: Wire + 'static> ClosedLoop<W> {
             }
             Ok(())
         };
-        tokio::time::timeout(DRAIN_TIMEOUT, drained).await.context("messages without an answer")?
+        tokio::time::timeout(DRAIN_TIMEOUT, drained).await.context("timed out waiting for the last acks")?
     }
 }
 

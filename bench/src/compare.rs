@@ -32,20 +32,21 @@ pub async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     let mut rounds = vec![Vec::new(); levels.len()];
     for round in 0..args.rounds.max(1) {
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
-            // The systems alternate in going first, so that a warm disk or a hot machine favours neither.
+            // The order alternates between rounds, so that neither system always benefits from running first or second.
             rounds.push(measure_both(args, *in_flight, round.is_multiple_of(2)).await?);
         }
     }
     for rounds in &rounds {
-        let (our, their, ratios) = (median(rounds, |pair| &pair.0), median(rounds, |pair| &pair.1), Ratios::of(rounds));
+        let (ours, theirs, ratios) =
+            (median(rounds, |pair| &pair.0), median(rounds, |pair| &pair.1), Ratios::of(rounds));
         if args.load.json {
-            let mut object = json!(our);
+            let mut object = json!(ours);
             object["ratio_vs_jetstream"] = json!(ratios.acked_per_s.median);
             object["ratios"] = json!(ratios);
-            object["jetstream"] = json!(their);
+            object["jetstream"] = json!(theirs);
             println!("{object}");
         } else {
-            println!("everdesk  {our}\njetstream {their}\n          ratio of {ratios}");
+            println!("everdesk  {ours}\njetstream {theirs}\n          ratio of {ratios}");
         }
     }
     Ok(())

@@ -43,8 +43,9 @@ impl DeskArgs {
 }
 
 pub const PASSWORD: &str = "correct horse battery staple";
-/// Length of the short queue, and how many conversations of a queue are assigned while it is measured.
+/// The length of the short queue.
 const SHORT_QUEUE_LEN: usize = 6_000;
+/// The number of assignments that each measurement counts.
 const MEASURED: u64 = 4_000;
 /// Conversations assigned before the measurement begins, while agents come online.
 const WARMUP: u64 = 500;
@@ -63,11 +64,11 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     if let Some(open) = args.desk_rule_scan {
         return rule_scan(&cluster, open, as_json).await;
     }
-    let long = args.desk_queue.unwrap_or_default().max(SHORT_QUEUE_LEN);
+    let long_queue_len = args.desk_queue.unwrap_or_default().max(SHORT_QUEUE_LEN);
     let assigned = Rc::new(Cell::new(0));
-    let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &assigned).await?;
+    let (agents, _readers) = agents(&cluster, args.desk_agents, args.desk_capacity, &assigned).await?;
     let mut rates = Vec::new();
-    for waiting in [SHORT_QUEUE_LEN, long, SHORT_QUEUE_LEN] {
+    for waiting in [SHORT_QUEUE_LEN, long_queue_len, SHORT_QUEUE_LEN] {
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")? as usize;
         let began = Instant::now();
         enqueue_visitors(&cluster, waiting.saturating_sub(queued)).await?;
@@ -127,7 +128,7 @@ async fn rule_scan(cluster: &Cluster, open: usize, as_json: bool) -> anyhow::Res
 /// # Errors
 /// A node refuses, or the desk assigns nothing.
 pub async fn serve_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
-    let (agents, _reading) = agents(cluster, 4, 8, &Rc::default()).await?;
+    let (agents, _readers) = agents(cluster, 4, 8, &Rc::default()).await?;
     enqueue_visitors(cluster, count).await?;
     empty(cluster, &agents).await
 }
@@ -147,14 +148,14 @@ async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
     Ok(serde_json::from_str(&cluster.command(&["admin", "desks", "show", SITE, "--json"], "").await?)?)
 }
 
-/// Starts agents who close each conversation that is assigned to them. They begin as busy.
+/// Starts agents who close each conversation that is assigned to them. Their initial state is `Busy`.
 pub async fn agents(
     cluster: &Cluster,
     count: usize,
     capacity: u32,
     assigned: &Rc<Cell<u64>>,
 ) -> anyhow::Result<(Vec<ChatClient>, JoinSet<()>)> {
-    let (mut agents, mut reading) = (Vec::new(), JoinSet::new());
+    let (mut agents, mut readers) = (Vec::new(), JoinSet::new());
     for number in 0..count.max(1) {
         let name = format!("agent-{number}");
         cluster.add_agent(&name, PASSWORD).await?;
@@ -165,7 +166,7 @@ pub async fn agents(
         let (client, mut items) = ChatClient::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
         client.seat(SeatState::Busy).await?;
         let (closer, assigned) = (client.clone(), assigned.clone());
-        reading.spawn_local(async move {
+        readers.spawn_local(async move {
             let mut closing = JoinSet::new();
             while let Some(item) = items.recv().await {
                 let Item::Event(event) = item else { continue };
@@ -180,10 +181,10 @@ pub async fn agents(
         });
         agents.push(client);
     }
-    Ok((agents, reading))
+    Ok((agents, readers))
 }
 
-/// Lets `count` visitors write one message each and leave.
+/// Queues `count` new visitors. Each sends one message and disconnects.
 pub async fn enqueue_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
     let mut lanes = JoinSet::new();
     for lane in 0..ARRIVAL_CONCURRENCY {
@@ -225,15 +226,15 @@ async fn set_state(agents: &[ChatClient], state: SeatState) -> anyhow::Result<()
 async fn drain(agents: &[ChatClient], assigned: &Cell<u64>) -> anyhow::Result<f64> {
     let before = assigned.get();
     set_state(agents, SeatState::Online).await?;
-    let reaches = async |count: u64| {
+    let wait_for_assignments = async |count: u64| {
         wait::until("the desk assigns conversations", TIMEOUT, async || {
             (assigned.get() >= before + count).then_some(())
         })
         .await
     };
-    reaches(WARMUP).await?;
+    wait_for_assignments(WARMUP).await?;
     let (from, began) = (assigned.get(), Instant::now());
-    reaches(WARMUP + MEASURED).await?;
+    wait_for_assignments(WARMUP + MEASURED).await?;
     let per_s = (assigned.get() - from) as f64 / began.elapsed().as_secs_f64();
     set_state(agents, SeatState::Busy).await?;
     Ok(per_s)

@@ -1,5 +1,5 @@
 //! Drains a node that holds many sockets while all sessions send, and measures how long each session waits.
-//! A session's pause is its longest wait for an ack, from whichever node the ack comes.
+//! A session's pause is its longest wait for an ack, regardless of which node sends the ack.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -50,7 +50,7 @@ pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow
     let waits: LongestWaits = Rc::new(RefCell::new(vec![Duration::ZERO; count]));
     let _senders = start_senders(&cluster, count, Duration::from_millis(args.drain_pace_ms), &waits).await?;
     tokio::time::sleep(MARGIN).await;
-    // The waits so far include the time in which sockets were opened.
+    // Discard the waits so far, because they include the time that it took to open the sockets.
     reset(&waits);
     tokio::time::sleep(MARGIN).await;
     let baseline = Gaps::of(reset(&waits));
@@ -75,6 +75,7 @@ pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow
     Ok(())
 }
 
+/// Returns each session's longest wait in milliseconds, and resets it to zero.
 fn reset(waits: &LongestWaits) -> Vec<f64> {
     waits.borrow_mut().iter_mut().map(|wait| std::mem::take(wait).as_secs_f64() * 1e3).collect()
 }

@@ -1,5 +1,5 @@
-//! A fast visitor client for the closed loop: it upgrades, says hello, and builds frames by hand.
-//! Invariant: the seqs of a session's acks have no gap. Anything else ends the run.
+//! A fast visitor client for the closed loop: it opens a WebSocket, sends `hello`, and encodes frames directly.
+//! Invariant: the seqs in a session's acks are consecutive. A gap aborts the run.
 
 use std::time::Duration;
 
@@ -72,7 +72,7 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
         match answer.status {
             200 => visitors.push(serde_json::from_slice(&answer.body)?),
             429 | 503 => tokio::time::sleep(RETRY_AFTER).await,
-            status => bail!("no visitor: status {status}: {}", answer.text()),
+            status => bail!("failed to create a visitor: status {status}: {}", answer.text()),
         }
     }
     Ok(visitors)
@@ -117,7 +117,7 @@ pub async fn connect_with(
         }
     };
     let status = String::from_utf8_lossy(&socket.unread()[..head]).lines().next().unwrap_or_default().to_owned();
-    ensure!(status.contains(" 101 "), "no upgrade: {status}");
+    ensure!(status.contains(" 101 "), "the WebSocket upgrade failed: {status}");
     socket.advance(head);
     let resume = vec![SessionSeq { session: visitor.session, seq: 0, watch: false }];
     let hello = Hello { token: visitor.token.as_str().into(), device: "bench".into(), resume };
@@ -125,7 +125,7 @@ pub async fn connect_with(
     socket.flush().await?;
     let answer = next_message(&mut socket).await?;
     let answer = format.parse_reply(&answer).map_err(anyhow::Error::msg)?;
-    ensure!(matches!(answer.body, Reply::Welcome(_)), "no welcome: {}", answer.to_json());
+    ensure!(matches!(answer.body, Reply::Welcome(_)), "expected a welcome, got {}", answer.to_json());
     Ok(socket)
 }
 
@@ -142,7 +142,7 @@ pub async fn next_message(socket: &mut BufferedSocket) -> anyhow::Result<Vec<u8>
         socket.advance(end);
         match opcode {
             1 | 2 => return Ok(body),
-            8 => bail!("the node closed: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
+            8 => bail!("the node closed the socket: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
             9 => {
                 socket.out.extend_from_slice(&PONG);
                 socket.flush().await?;
@@ -171,7 +171,7 @@ impl EverdeskWire {
         EverdeskWire { format: Format::Json, session, before_text, texts, seq_last: 0 }
     }
 
-    /// Parses a whole frame. Only plain JSON acks take the shortcut of `quick_ack`.
+    /// Parses a whole frame. This handles every frame that the fast path, `quick_ack`, does not recognize.
     fn parse_frame(&mut self, text: &[u8]) -> anyhow::Result<Option<Answer>> {
         let frame_text = || String::from_utf8_lossy(text).into_owned();
         let frame = self.format.parse_reply(text).map_err(anyhow::Error::msg).with_context(frame_text)?;
@@ -189,7 +189,7 @@ impl EverdeskWire {
                 let after = error.retry_after_ms.map_or(RETRY_AFTER, Duration::from_millis);
                 Ok(Some(Answer::Refused { n, after: if gap { Duration::ZERO } else { after } }))
             }
-            (Reply::Error(_), _) => bail!("refused for good: {}", frame_text()),
+            (Reply::Error(_), _) => bail!("the send was refused permanently: {}", frame_text()),
             _ => Ok(None),
         }
     }
@@ -209,7 +209,7 @@ impl Wire for EverdeskWire {
             let send = Send { session: self.session, cid: format!("c{n}").into(), content, n: Some(n) };
             return put_request(&ClientFrame { id: n, verb: Verb::Send(send) }, self.format, out);
         }
-        // Frame head with a 16-bit length, then a mask of zeros, which leaves the payload unchanged.
+        // The frame header has a 16-bit length and a mask of zeros, which leaves the payload unchanged.
         let start = out.len();
         out.extend_from_slice(&[0x81, 0x80 | 126, 0, 0, 0, 0, 0, 0]);
         out.extend_from_slice(b"{\"id\":");
@@ -237,7 +237,7 @@ impl Wire for EverdeskWire {
                 out.extend_from_slice(&PONG);
                 None
             }
-            8 => bail!("the node closed: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
+            8 => bail!("the node closed the socket: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
             _ => None,
         };
         Ok(Some((frame.end, answer)))
@@ -254,7 +254,7 @@ fn quick_ack(body: &[u8]) -> Option<(u64, u64)> {
     let rest = rest[len..].strip_prefix(ACK_SESSION_PREFIX)?.get(32..)?;
     let at = find(rest, SEQ)? + SEQ.len();
     let (seq, len) = take_number(&rest[at..])?;
-    // An ack with `dup` is rare and means something else, so `parse_frame` handles it.
+    // An ack with `dup` confirms an earlier send and may repeat a seq, so `parse_frame` handles it.
     (rest.get(at + len) == Some(&b',') && !body.ends_with(b"true}}")).then_some((n, seq))
 }
 
@@ -267,10 +267,10 @@ struct Frame {
 /// Returns the first frame in `input`, or `None` if it is not complete yet.
 fn frame(input: &[u8]) -> anyhow::Result<Option<Frame>> {
     let [first, second, ..] = *input else { return Ok(None) };
-    ensure!(first & 0x80 != 0 && second & 0x80 == 0, "a fragmented or masked frame");
+    ensure!(first & 0x80 != 0 && second & 0x80 == 0, "received a fragmented or masked frame");
     let (head, length) = match second {
         126 if input.len() >= 4 => (4, usize::from(u16::from_be_bytes([input[2], input[3]]))),
-        127 => bail!("a frame above 64 KiB"),
+        127 => bail!("a frame exceeds 64 KiB"),
         126 => return Ok(None),
         short => (2, usize::from(short)),
     };

@@ -1,6 +1,6 @@
-//! Measures fail-over: sessions in every shard send all the time, the node with most leaders fails, and the gap that
-//! clients see is printed.
-//! A gap is the time between two acks of one shard, whichever sessions got them.
+//! Measures how long a failover interrupts clients. Sessions in every shard send continuously while the node that leads
+//! the most shards fails.
+//! A gap is the time between two consecutive acks from one shard, to any of its sessions.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -111,9 +111,9 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
         if args.fault() == Fault::Transfer {
             shards.truncate(1);
         }
-        let lost_at = Instant::now();
+        let fault_at = Instant::now();
         inject(&mut cluster, args.fault(), victim, &shards).await?;
-        let gaps = gaps(&acks, lost_at).await;
+        let gaps = gaps(&acks, fault_at).await;
         let mut line = Vec::new();
         for (shard, gap) in &gaps {
             let ms = round(gap.as_secs_f64() * 1e3, 1);
@@ -127,15 +127,15 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
         bail!("no shard was affected");
     }
     let (affected, others) = (Gaps::of(affected), Gaps::of(others));
-    let what = args.fault().name();
+    let fault_name = args.fault().name();
     if as_json {
         println!(
             "{}",
-            json!({ "fault": what, "kills": args.kills, "gap_ms": affected.json(), "other_shards_gap_ms": others.json() })
+            json!({ "fault": fault_name, "kills": args.kills, "gap_ms": affected.json(), "other_shards_gap_ms": others.json() })
         );
     } else {
-        println!("{what}: gap of shards that lost their leader: {}", affected.text());
-        println!("{what}: gap of the other shards:             {}", others.text());
+        println!("{fault_name}: gap of shards that lost their leader: {}", affected.text());
+        println!("{fault_name}: gap of the other shards:             {}", others.text());
     }
     Ok(())
 }
@@ -171,7 +171,7 @@ async fn start_senders(cluster: &Cluster, args: &FailoverArgs, acks: &Acks) -> a
     Ok(senders)
 }
 
-/// Returns a node that leads the most shards, and those shards. Several such nodes take turns.
+/// Returns a node that leads the most shards, and those shards. If nodes are tied, `turn` rotates among them.
 async fn victim(cluster: &Cluster, turn: usize) -> anyhow::Result<(u64, Vec<u64>)> {
     let status = cluster.status(1).await?;
     let led: Vec<(u64, Vec<u64>)> =
@@ -204,19 +204,19 @@ async fn inject(cluster: &mut Cluster, fault: Fault, victim: u64, shards: &[u64]
 
 /// Returns the longest time between two acks of each shard since shortly before the fault.
 /// Waits for shards that are still silent.
-async fn gaps(acks: &Acks, lost_at: Instant) -> BTreeMap<u64, Duration> {
-    // A timeout means that a shard stays silent. Its gap shows that.
+async fn gaps(acks: &Acks, fault_at: Instant) -> BTreeMap<u64, Duration> {
+    // A timeout is not an error here: a shard that never acks again is reported with `UNRECOVERED_GAP`.
     let _ = wait::until("every shard acks again", RECOVERY_TIMEOUT, async || {
         let acks = acks.borrow();
         acks.values()
-            .all(|times| times.last().is_some_and(|&last| last > lost_at + Duration::from_secs(1)))
+            .all(|times| times.last().is_some_and(|&last| last > fault_at + Duration::from_secs(1)))
             .then_some(())
     })
     .await;
-    let from = lost_at.checked_sub(PRE_FAULT_WINDOW).unwrap_or(lost_at);
+    let from = fault_at.checked_sub(PRE_FAULT_WINDOW).unwrap_or(fault_at);
     let acks = acks.borrow();
     let largest = |times: &Vec<Instant>| {
-        let healed = times.last().is_some_and(|&last| last > lost_at + Duration::from_secs(1));
+        let healed = times.last().is_some_and(|&last| last > fault_at + Duration::from_secs(1));
         let pairs = times.windows(2).filter(|pair| pair[1] >= from).map(|pair| pair[1] - pair[0]);
         if healed { pairs.max().unwrap_or(UNRECOVERED_GAP) } else { UNRECOVERED_GAP }
     };
@@ -231,7 +231,7 @@ async fn recover(cluster: &mut Cluster, fault: Fault, victim: u64) -> anyhow::Re
         Fault::Transfer => return Ok(()),
         Fault::Drain => drop(cluster.command(&["admin", "drain", "--cancel", &format!("n{victim}")], "").await?),
     }
-    cluster.wait_settled().await.context("after a loss")
+    cluster.wait_settled().await.context("the cluster did not settle after the fault")
 }
 
 /// Gaps in milliseconds, in ascending order.

@@ -27,7 +27,7 @@ impl GrowthArgs {
 /// Time for flushes and indexes to catch up with new sessions.
 const SETTLE_TIME: Duration = Duration::from_secs(10);
 
-/// Runs the measurement and prints a line for each number.
+/// Runs the measurement and prints the results for each number of stored sessions.
 /// # Errors
 /// The cluster does not start, or violated the protocol.
 pub async fn run(args: &GrowthArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
@@ -46,9 +46,9 @@ pub async fn run(args: &GrowthArgs, target: &TargetArgs, load: &Load) -> anyhow:
         cluster.kill(1);
         let began = Instant::now();
         cluster.run(1).await?;
-        let start = began.elapsed().as_secs_f64();
-        let memory = cluster.process(1).map_or(0, |process| NodeProcess::rss_bytes(process)) >> 20;
-        println!("{stored:>9} sessions: a killed node serves again after {start:.1} s, with {memory} MiB");
+        let startup_s = began.elapsed().as_secs_f64();
+        let memory_mib = cluster.process(1).map_or(0, |process| NodeProcess::rss_bytes(process)) >> 20;
+        println!("{stored:>9} sessions: a killed node serves again after {startup_s:.1} s, with {memory_mib} MiB");
         cluster.wait_settled().await?;
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! Compares this build with another one: both run at the same time and get the closed loop in short turns, or
-//! real work at once.
+//! Detects performance regressions by comparing this build with another one. Both run at the same time.
+//! The closed loop alternates between them in short turns. With `--work`, both get a realistic workload simultaneously.
 //! Invariant: other load on the machine affects both builds equally, because it lasts longer than a turn.
 //! Each round has new clusters, because a single cluster may get a favorable layout of files and sessions.
 
@@ -17,13 +17,13 @@ use crate::target::Target;
 
 /// A level fails if its throughput is below this fraction of the other build's.
 const RATIO_MIN: f64 = 0.95;
-/// The same for real work with automation rules.
+/// The minimum ratio for `--work` with automation rules.
 const RULES_RATIO_MIN: f64 = 0.9;
-/// A noisy result gets up to this many times the requested rounds.
+/// If the result is noisy, the number of rounds may grow by up to this factor.
 const ROUNDS_FACTOR_MAX: usize = 3;
 /// How long one build gets the load before the other does.
 const TURN: Duration = Duration::from_millis(200);
-/// The real work of each build. Both together leave two cores partly idle.
+/// The size of each build's workload with `--work`. It is small enough that both builds do not saturate two cores.
 const WORK_AGENTS: usize = 20;
 const WORK_VISITORS: usize = 500;
 const WORK_MESSAGES_PER_S: f64 = 200.0;
@@ -118,8 +118,8 @@ async fn guard_work(args: &GuardArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the answers per CPU second of both builds. They get the load at once, because consoles poll and indexes
-/// work between turns too.
+/// Returns the responses per CPU second of both builds. The builds are measured simultaneously, because console polling
+/// and indexing would continue outside a build's turn.
 async fn measure_work(args: &GuardArgs) -> anyhow::Result<(f64, f64)> {
     let (ours, theirs) = start_both(args, &args.node_args).await?;
     let open = |cluster: Cluster| Box::pin(Site::start(cluster, WORK_AGENTS, WORK_VISITORS));
@@ -132,7 +132,7 @@ async fn measure_work(args: &GuardArgs) -> anyhow::Result<(f64, f64)> {
         Box::pin(theirs.answers_per_cpu_s(WORK_MESSAGES_PER_S, args.load.measured())),
     )?;
     let delay_ms = Box::pin(ours.search_delay_ms(tokio::time::Instant::now())).await;
-    ensure!(delay_ms.is_some(), "search is not current in this build");
+    ensure!(delay_ms.is_some(), "this build's search index did not catch up");
     if args.rules.is_some_and(|count| count > 0) {
         Box::pin(ours.check_rules_ran()).await?;
     }
@@ -144,7 +144,8 @@ fn is_level_undecided(rounds: &[Pair]) -> bool {
     is_undecided(Ratios::of(rounds).acked_per_s.median, &ratios, RATIO_MIN)
 }
 
-/// Whether the median of `ratios` is within two standard errors of the limit. A single round shows no noise.
+/// Whether the median of `ratios` is within two standard errors of the limit. Noise cannot be estimated from
+/// a single round, which therefore counts as decided.
 fn is_undecided(median: f64, ratios: &[f64], limit: f64) -> bool {
     if ratios.len() < 2 {
         return false;
@@ -165,7 +166,7 @@ async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Cluster> {
     Cluster::start_build(build, 3, &flags).await
 }
 
-/// Gives two clusters their load in turns. The first load sets the duration.
+/// Sends load to two clusters alternately. Both use the warmup and measurement times of the first `Load`.
 /// # Errors
 /// A node violated the protocol.
 pub async fn measure_in_turns(
@@ -194,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_noise_around_the_limit_asks_for_more_rounds() {
+    fn only_noisy_results_near_the_limit_are_undecided() {
         assert!(is_undecided(0.97, &[0.91, 0.94, 0.97, 1.02, 1.09], RATIO_MIN));
         assert!(is_undecided(0.93, &[0.87, 0.9, 0.93, 0.98, 1.03], RATIO_MIN));
         assert!(!is_undecided(1.0, &[0.98, 0.99, 1.0, 1.01, 1.02], RATIO_MIN));

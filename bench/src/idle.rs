@@ -38,11 +38,11 @@ impl IdleArgs {
 
 /// Connections that create visitors in parallel, and sockets that are opened in parallel.
 const PARALLEL: usize = 32;
-/// Time in which each socket pings once. The protocol asks for a ping every 15 s.
+/// The interval between two pings of one socket. The protocol asks for a ping every 15 s.
 const ROUND: Duration = Duration::from_secs(12);
 /// Time for allocators to return memory before it is read.
 const SETTLE_TIME: Duration = Duration::from_secs(15);
-/// A session's actor is passivated after 60 s without a call, and its memory is returned within 10 s more.
+/// A session's actor is passivated (unloaded) after 60 s without a call. Its memory is freed within another 10 s.
 const PASSIVATION_WAIT: Duration = Duration::from_secs(90);
 const SPARE_FILES: u64 = 200;
 
@@ -53,19 +53,19 @@ pub async fn run(args: &IdleArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     let mut target = target.clone();
     let _certificate = args.https.then(|| crate::tls::add_flags(&mut target.node_args)).transpose()?;
     let mut cluster = Target::own(&target).await?;
-    let mut object = json!({});
+    let mut results = json!({});
     if let Some(secs) = args.idle_cpu {
-        // A new cluster still moves leaders and flushes.
+        // Wait first, because a new cluster is still moving leaders and flushing data.
         tokio::time::sleep(Duration::from_secs(10)).await;
-        object["idle_cpu_percent"] = json!(cpu_percent(&cluster, Duration::from_secs(secs.max(1))).await);
+        results["idle_cpu_percent"] = json!(cpu_percent(&cluster, Duration::from_secs(secs.max(1))).await);
     }
     if let Some(count) = args.idle {
-        idle_sockets(&mut cluster, count, args, &mut object).await?;
+        idle_sockets(&mut cluster, count, args, &mut results).await?;
     }
     if as_json {
-        println!("{object}");
+        println!("{results}");
     } else {
-        for (key, value) in object.as_object().context("the result is a JSON object")? {
+        for (key, value) in results.as_object().context("the result is not a JSON object")? {
             println!("{key:<32} {value}");
         }
     }
@@ -91,9 +91,9 @@ struct Memory {
 
 impl Memory {
     fn of(cluster: &mut Cluster) -> anyhow::Result<Memory> {
-        let process = cluster.process(1).context("node 1 runs")?;
+        let process = cluster.process(1).context("node 1 is not running")?;
         let memory = Memory { resident: process.rss_bytes(), anonymous: process.anonymous_bytes() };
-        ensure!(memory.anonymous > 0, "node 1 has ended");
+        ensure!(memory.anonymous > 0, "node 1 has exited");
         Ok(memory)
     }
 }
@@ -102,7 +102,7 @@ async fn idle_sockets(
     cluster: &mut Cluster,
     count: usize,
     args: &IdleArgs,
-    object: &mut serde_json::Value,
+    results: &mut serde_json::Value,
 ) -> anyhow::Result<()> {
     let (_, files) = rlimit::getrlimit(rlimit::Resource::NOFILE)?;
     ensure!(count as u64 + SPARE_FILES <= files, "{count} sockets need more than {files} open files: raise the limit");
@@ -121,24 +121,24 @@ async fn idle_sockets(
     let with_fresh_sockets = Memory::of(cluster)?;
     keep_alive(&mut sockets, PASSIVATION_WAIT).await?;
     let with_sockets = Memory::of(cluster)?;
-    let before = cluster.process(1).context("node 1 runs")?.cpu();
+    let before = cluster.process(1).context("node 1 is not running")?.cpu();
     keep_alive(&mut sockets, ROUND * 2).await?;
-    let cpu = cluster.process(1).context("node 1 runs")?.cpu().saturating_sub(before);
+    let cpu = cluster.process(1).context("node 1 is not running")?.cpu().saturating_sub(before);
     let kib = |after: Memory, before: Memory| {
         round((after.anonymous as f64 - before.anonymous as f64) / 1024.0 / count as f64, 2)
     };
-    object["connections"] = json!(sockets.len());
-    object["rss_start_mib"] = json!(at_start.resident >> 20);
-    object["rss_with_connections_mib"] = json!(with_sockets.resident >> 20);
-    object["kib_per_new_visitor"] = json!(kib(with_new_visitors, at_start));
-    object["kib_per_fresh_connection"] = json!(kib(with_fresh_sockets, with_visitors));
-    object["kib_per_connection"] = json!(kib(with_sockets, with_visitors));
-    object["kib_per_connection_and_visitor"] = json!(kib(with_sockets, at_start));
-    object["cpu_percent_with_pings"] = json!(round(cpu.as_secs_f64() / (ROUND * 2).as_secs_f64() * 100.0, 2));
+    results["connections"] = json!(sockets.len());
+    results["rss_start_mib"] = json!(at_start.resident >> 20);
+    results["rss_with_connections_mib"] = json!(with_sockets.resident >> 20);
+    results["kib_per_new_visitor"] = json!(kib(with_new_visitors, at_start));
+    results["kib_per_fresh_connection"] = json!(kib(with_fresh_sockets, with_visitors));
+    results["kib_per_connection"] = json!(kib(with_sockets, with_visitors));
+    results["kib_per_connection_and_visitor"] = json!(kib(with_sockets, at_start));
+    results["cpu_percent_with_pings"] = json!(round(cpu.as_secs_f64() / (ROUND * 2).as_secs_f64() * 100.0, 2));
     drop(sockets);
     if let Some(secs) = args.hibernate {
         tokio::time::sleep(Duration::from_secs(secs)).await;
-        object["kib_per_hibernated_session"] = json!(kib(Memory::of(cluster)?, at_start));
+        results["kib_per_hibernated_session"] = json!(kib(Memory::of(cluster)?, at_start));
     }
     Ok(())
 }
@@ -157,7 +157,7 @@ pub async fn create_idle_visitors(addr: &str, count: usize) -> anyhow::Result<Ve
     while let Some(created) = tasks.join_next().await {
         visitors.extend(created??);
     }
-    eprintln!("{} visitors are made", visitors.len());
+    eprintln!("created {} visitors", visitors.len());
     Ok(visitors)
 }
 

@@ -1,6 +1,6 @@
-//! NATS JetStream for the comparison: starts three servers and publishes with a fast client.
-//! Invariant: every message is stored in a file, replicated and synced before its own `PubAck`, as an Everdesk message
-//! is before its ack.
+//! Runs NATS JetStream for the comparison: starts three servers and publishes with a fast client.
+//! Invariant: every message is written to a file, replicated and synced before its `PubAck`. Everdesk's acks give the
+//! same guarantee.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,12 +35,12 @@ pub struct NatsOptions {
     sync_interval: String,
 }
 
-/// Three servers, which end when this is dropped.
+/// Three NATS servers. Dropping this value kills them.
 pub struct Servers {
     processes: Vec<NodeProcess>,
     clients: Vec<String>,
     streams: usize,
-    // Last, so that the directory is removed after the processes that write into it have ended.
+    // This field is last, because the directory must be dropped after the processes that write to it.
     dir: tempfile::TempDir,
 }
 
@@ -67,7 +67,7 @@ pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> 
     let mut texts = load.texts();
     for number in 0..sockets {
         let addr = &servers.clients[number % SERVERS];
-        // The stream does not depend on the server, so that every server also publishes to leaders on other servers.
+        // The stream is chosen independently of the server, so that some publishes are forwarded to a remote leader.
         let stream = number / SERVERS % servers.streams;
         let socket = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
         lanes.push(Lane::new(socket, NatsWire::new(stream, in_flight, number, texts.fork())));
@@ -273,7 +273,7 @@ mod tests {
     use crate::texts::TextKind;
 
     #[test]
-    fn a_pub_ack_is_an_ack_and_an_error_a_refusal() {
+    fn pub_acks_parse_as_acks_and_errors_as_refusals() {
         let mut wire = NatsWire::new(0, 1, 0, Texts::new(TextKind::Letter, 5));
         let mut out = Vec::new();
         let ack = b"MSG _INBOX.l1c0.7 1 23\r\n{\"stream\":\"S0\",\"seq\":7}\r\nPING\r\n";

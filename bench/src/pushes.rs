@@ -1,6 +1,6 @@
 //! Measures how long a message takes to reach the other side, at a fixed rate (open loop): the next message does not
 //! wait for earlier ones.
-//! Invariant: times count from when a message was due, so that a cluster that falls behind cannot hide it.
+//! Invariant: latency is measured from a message's scheduled send time, so it includes any delay in sending.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -30,17 +30,17 @@ impl PushArgs {
     }
 }
 
-/// Sessions that take turns. Each has a socket that sends and one that only listens.
+/// The number of sessions, which send in turn. Each has a socket that sends and one that only listens.
 const SESSIONS: u32 = 200;
 /// The last messages must arrive within this time.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// When each message is due.
+/// The schedule of all sends.
 #[derive(Clone, Copy)]
 struct Plan {
     start: Instant,
     per_second: u32,
-    /// Messages of each session.
+    /// The number of messages per session.
     count: u32,
     /// The index of the first measured message in each session.
     measured_from: u32,
@@ -56,7 +56,7 @@ impl Plan {
 /// # Errors
 /// The cluster does not start, refuses a message, or loses one.
 pub async fn run(args: &PushArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
-    let per_second = args.pushes.context("a rate")?.max(1);
+    let per_second = args.pushes.context("--pushes is missing")?.max(1);
     println!("{}", measure(&Target::open(target).await?, per_second, load).await?);
     Ok(())
 }
@@ -70,7 +70,7 @@ pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::R
     for number in 0..SESSIONS as usize {
         let addr = &clients[number % clients.len()];
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
-        // The other socket is at another node, as an agent's is.
+        // The listener connects to a different node, as an agent usually does.
         let other = &clients[(number + 1) % clients.len()];
         let sender = connect(addr, &visitor).await?;
         let listener = connect(other, &visitor).await?;
@@ -156,7 +156,7 @@ pub fn put_numbered(socket: &mut BufferedSocket, session: &str, nth: u32, filler
 
 /// Waits for the next message.
 /// # Errors
-/// It has another number, or the socket was closed.
+/// The message's number is not `expected`, or the socket was closed.
 pub async fn receive_numbered(socket: &mut BufferedSocket, expected: u32) -> anyhow::Result<()> {
     const TEXT: &[u8] = b"\"text\":\"";
     loop {

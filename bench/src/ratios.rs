@@ -8,10 +8,10 @@ use serde::Serialize;
 
 use crate::results::{LevelResult, round};
 
-/// One level in one round: ours and theirs.
+/// The results of one load level in one round: first this build's, then those of the system that it is compared with.
 pub type Pair = (LevelResult, LevelResult);
 
-/// Ours divided by theirs: the median of the rounds, and the lowest and highest.
+/// This build's result divided by the other system's, as the median, minimum and maximum over all rounds.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Ratio {
     pub median: f64,
@@ -30,10 +30,11 @@ pub struct Ratios {
 
 impl Ratios {
     /// # Panics
-    /// There is no round.
+    /// There are no rounds.
     pub fn of(rounds: &[Pair]) -> Ratios {
-        let ratio =
-            |figure: fn(&LevelResult) -> f64| Ratio::of(rounds.iter().map(|(our, their)| figure(our) / figure(their)));
+        let ratio = |figure: fn(&LevelResult) -> f64| {
+            Ratio::of(rounds.iter().map(|(ours, theirs)| figure(ours) / figure(theirs)))
+        };
         Ratios {
             acked_per_s: ratio(|level| level.acked_per_s),
             cpu_per_msg: ratio(|level| level.cpu_us_per_msg.unwrap_or(f64::NAN)),
@@ -45,7 +46,7 @@ impl Ratios {
 
 impl Ratio {
     /// # Panics
-    /// There is no round.
+    /// There are no rounds.
     pub fn of(ratios: impl Iterator<Item = f64>) -> Ratio {
         let mut sorted: Vec<f64> = ratios.collect();
         sorted.sort_by(f64::total_cmp);

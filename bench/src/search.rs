@@ -29,7 +29,7 @@ const SITE: SiteId = SiteId(1);
 const SESSION_MESSAGES: u64 = 20;
 /// Messages per commit, as on a node under load.
 const COMMIT_EVERY: u64 = 20_000;
-/// Maximum of hits per query.
+/// The maximum number of hits per query.
 const LIMIT: usize = 20;
 
 const KINDS: [&str; 14] = [
@@ -68,15 +68,15 @@ pub fn run(args: &SearchArgs) -> anyhow::Result<()> {
     println!("{messages} messages: {} MiB of index", bytes >> 20);
     let mut all = Histogram::<u64>::new(3)?;
     for kind in KINDS {
-        let (took, found) = measure(&index, &mut generator, kind, args.search_queries)?;
-        print_line(kind, &took, Some(found as f64 / args.search_queries.max(1) as f64));
-        all.add(&took)?;
+        let (latencies_us, found) = measure(&index, &mut generator, kind, args.search_queries)?;
+        print_line(kind, &latencies_us, Some(found as f64 / args.search_queries.max(1) as f64));
+        all.add(&latencies_us)?;
     }
     print_line("all", &all, None);
-    let again = Instant::now();
+    let reopen_started = Instant::now();
     drop(index);
     Index::open(dir.path(), "bench")?;
-    println!("opened again, check sums and all, in {:.2} s", again.elapsed().as_secs_f64());
+    println!("opened again, check sums and all, in {:.2} s", reopen_started.elapsed().as_secs_f64());
     Ok(())
 }
 
@@ -99,13 +99,13 @@ fn fill(index: &Index, generator: &mut TextGenerator, messages: u64) -> anyhow::
             writer.commit(Progress::Feed { after: number, again: 0 })?;
         }
     }
-    let filled = started.elapsed().saturating_sub(generation_time);
+    let fill_time = started.elapsed().saturating_sub(generation_time);
     writer.finish()?;
     index.reload()?;
-    let rate = messages as f64 / filled.as_secs_f64().max(f64::EPSILON);
+    let rate = messages as f64 / fill_time.as_secs_f64().max(f64::EPSILON);
     println!(
         "filled in {:.1} s ({rate:.0} messages/s), merged after {:.1} s",
-        filled.as_secs_f64(),
+        fill_time.as_secs_f64(),
         started.elapsed().saturating_sub(generation_time).as_secs_f64()
     );
     Ok(())
@@ -117,7 +117,7 @@ fn measure(
     kind: &str,
     queries: usize,
 ) -> anyhow::Result<(Histogram<u64>, usize)> {
-    let mut took = Histogram::<u64>::new(3)?;
+    let mut latencies_us = Histogram::<u64>::new(3)?;
     let mut found = 0;
     for nth in 0..queries {
         let text = generator.query(kind, nth);
@@ -133,14 +133,14 @@ fn measure(
             limit: LIMIT,
         };
         found += index.search(&search)?.len();
-        took.record((started.elapsed().as_micros() as u64).max(1))?;
+        latencies_us.record((started.elapsed().as_micros() as u64).max(1))?;
     }
-    Ok((took, found))
+    Ok((latencies_us, found))
 }
 
-fn print_line(kind: &str, took: &Histogram<u64>, hits: Option<f64>) {
-    let ms = |quantile| round(took.value_at_quantile(quantile) as f64 / 1e3, 2);
-    let max = round(took.max() as f64 / 1e3, 2);
+fn print_line(kind: &str, latencies_us: &Histogram<u64>, hits: Option<f64>) {
+    let ms = |quantile| round(latencies_us.value_at_quantile(quantile) as f64 / 1e3, 2);
+    let max = round(latencies_us.max() as f64 / 1e3, 2);
     let hits = hits.map_or_else(String::new, |hits| format!("   {hits:>5.1} of {LIMIT} hits"));
     println!("{kind:<20} p50 {:>7}  p99 {:>7}  max {max:>7} ms{hits}", ms(0.5), ms(0.99));
 }

@@ -50,7 +50,7 @@ pub enum Target {
     External(Vec<String>),
 }
 
-/// Sums over all nodes, the CPU time of the load generator, and the steal time of the machine.
+/// The CPU time and fsyncs of all nodes, the CPU time of the load generator, and the steal time of the machine.
 #[derive(Debug, Clone, Copy)]
 pub struct Counters {
     pub cpu: Option<Duration>,
@@ -65,7 +65,7 @@ impl Counters {
         Counters { cpu: None, fsyncs: None, client_cpu: cpu_of(std::process::id()), steal: steal_time() }
     }
 
-    /// The steal time since `before`, which was `took` ago, in percent of one core.
+    /// Returns the steal time since `before`, in percent of one core. `took` is the time between the two readings.
     pub fn steal_percent(&self, before: &Counters, took: Duration) -> f64 {
         round(self.steal.saturating_sub(before.steal).div_duration_f64(took) * 100.0, 1)
     }
@@ -100,7 +100,7 @@ impl Target {
         }
     }
 
-    /// Where sockets connect, in the order of `clients`.
+    /// Returns the addresses for WebSocket connections, in the same order as `clients`.
     pub fn socket_addresses(&self) -> Vec<String> {
         match self {
             Target::Local(cluster) => cluster.members().map(crate::tls::socket_address).collect(),
@@ -114,8 +114,8 @@ impl Target {
         let cpu = cluster.pids().into_iter().map(cpu_of).sum();
         let mut fsyncs = Some(0.0);
         for node in cluster.nodes() {
-            let here = fsyncs_of(&[&node.admin, &node.client]).await;
-            fsyncs = fsyncs.zip(here).map(|(sum, here)| sum + here);
+            let node_fsyncs = fsyncs_of(&[&node.admin, &node.client]).await;
+            fsyncs = fsyncs.zip(node_fsyncs).map(|(sum, node_fsyncs)| sum + node_fsyncs);
         }
         Counters { cpu: Some(cpu), fsyncs, ..machine }
     }

@@ -1,6 +1,6 @@
 //! The texts that the closed loop sends.
 //! They are generated in advance, so that the client's share of the CPU stays small.
-//! Invariant: each text has exactly the requested size, and nothing that JSON must escape.
+//! Invariant: each text has exactly the requested size, and contains no character that JSON must escape.
 
 use std::rc::Rc;
 
@@ -40,7 +40,7 @@ impl Texts {
         Texts { pool: pool.into(), size, rng: Rng::with_seed(1) }
     }
 
-    /// The same pool in another order, for one more socket.
+    /// Returns a `Texts` for another socket. It shares the pool, but picks texts in a different order.
     pub fn fork(&mut self) -> Texts {
         Texts { pool: self.pool.clone(), size: self.size, rng: self.rng.fork() }
     }

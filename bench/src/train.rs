@@ -1,5 +1,5 @@
-//! The load from which `make build PGO=1` collects its profile: conversations at a desk, messages at every level, and
-//! pushes.
+//! Generates the load from which `make build PGO=1` collects its profile. The load covers conversation assignment,
+//! sends at several levels of concurrency, and pushes.
 //! Invariant: the nodes shut down gracefully, because a killed one does not write its profile.
 
 use std::time::Duration;
@@ -12,12 +12,12 @@ use crate::texts::TextKind;
 use crate::{Load, desk, everdesk, pushes};
 
 const CONVERSATIONS: usize = 1_000;
-/// Messages in flight. Level 1 runs three times, because it sends the fewest messages a second.
+/// The number of messages in flight in each run. The value 1 runs three times, because it sends the fewest messages.
 const LEVELS: [usize; 7] = [1, 1, 1, 8, 64, 512, 4_096];
 const PUSHES_PER_SECOND: u32 = 2_000;
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Starts three nodes, gives them the load, and stops them.
+/// Starts three nodes, runs the load against them, and stops them.
 /// # Errors
 /// The cluster does not start, violated the protocol, or a node did not exit cleanly.
 pub async fn run() -> anyhow::Result<()> {

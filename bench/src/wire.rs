@@ -25,11 +25,11 @@ pub enum Answer {
 
 /// A protocol with numbered sends and one answer to each.
 pub trait Wire {
-    /// Appends the send of message `n`.
+    /// Appends the request that sends message `n` to `out`.
     fn put(&mut self, n: u64, out: &mut Vec<u8>);
 
     /// Reads one frame or protocol line from the front of `input`.
-    /// Returns its length in bytes, and the answer if it was one. Returns `None` if it is not complete yet.
+    /// Returns its length in bytes, with an `Answer` if it responds to a send. Returns `None` if it is incomplete.
     /// Answers to control frames, such as pings, are appended to `out`.
     /// # Errors
     /// The server violated the protocol, or closed the connection.
@@ -107,7 +107,7 @@ impl BufferedSocket {
             self.input.copy_within(self.start..self.end, 0);
             (self.start, self.end) = (0, self.end - self.start);
             if self.end == self.input.len() {
-                ensure!(self.input.len() < (1 << 20), "a frame above 1 MiB");
+                ensure!(self.input.len() < (1 << 20), "a frame exceeds 1 MiB");
                 self.input.resize(self.input.len() * 2, 0);
             }
         }

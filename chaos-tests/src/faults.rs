@@ -114,8 +114,8 @@ impl SmallDisk {
         let out = Command::new("df").args(["--output=avail", "-B1"]).arg(&self.at).output()?;
         let text = String::from_utf8_lossy(&out.stdout);
         let free: u64 = text.lines().last().unwrap_or_default().trim().parse()?;
-        let take = free.checked_sub(left).with_context(|| format!("only {free} bytes are free"))?;
-        std::fs::write(self.at.join("filler"), vec![0; usize::try_from(take)?])?;
+        let filler_bytes = free.checked_sub(left).with_context(|| format!("only {free} bytes are free"))?;
+        std::fs::write(self.at.join("filler"), vec![0; usize::try_from(filler_bytes)?])?;
         Ok(())
     }
 }

@@ -46,8 +46,8 @@ pub async fn check(cluster: &Cluster, load: &Workload) -> anyhow::Result<Tally> 
     }
     let mut verdict = None;
     let delivered = wait::until("every client has received all events", DELIVERY_TIMEOUT, async || {
-        let judged = verdict.insert(judge(load.recorder.lines(), &finals));
-        (judged.broken() != ["caught-up"]).then_some(())
+        let latest = verdict.insert(judge(load.recorder.lines(), &finals));
+        (latest.broken() != ["caught-up"]).then_some(())
     });
     let delivered = delivered.await;
     let verdict = verdict.context("the checkers never ran")?;
@@ -95,10 +95,10 @@ pub async fn histories(cluster: &Cluster, number: u64, visitors: &[Visitor]) -> 
     let addr = &cluster.node(number).client;
     let mut found = Histories::new();
     let mut readers = JoinSet::new();
-    let mut rest = visitors.iter();
+    let mut unread_visitors = visitors.iter();
     loop {
         while readers.len() < READERS
-            && let Some(visitor) = rest.next()
+            && let Some(visitor) = unread_visitors.next()
         {
             let (addr, session, token) = (addr.clone(), visitor.session, visitor.token.clone());
             readers.spawn(async move { (session, read_session(ChatClient::start, &addr, session, token).await) });

@@ -18,14 +18,14 @@ pub async fn check_same_state(cluster: &Cluster) -> anyhow::Result<()> {
     let replica_count = cluster.members().count().min(3);
     // (shard, index) -> node -> hash
     let mut seen = BTreeMap::<(u64, u64), BTreeMap<u64, String>>::new();
-    let mut last = String::new();
+    let mut last_state = String::new();
     let matched = wait::until("all replicas at one index", SAME_INDEX_TIMEOUT, async || {
         let mut shards = 0;
         for node in cluster.members() {
             let status = match cluster.status(node.number).await {
                 Ok(status) => status,
                 Err(error) => {
-                    last = format!("{error:#}");
+                    last_state = format!("{error:#}");
                     return None;
                 }
             };
@@ -41,10 +41,11 @@ pub async fn check_same_state(cluster: &Cluster) -> anyhow::Result<()> {
         }
         let matched: std::collections::BTreeSet<u64> =
             seen.iter().filter(|(_, hashes)| hashes.len() >= replica_count).map(|((shard, _), _)| *shard).collect();
-        last = format!("common index found in shards {matched:?} of {shards}; newest: {:?}", seen.keys().next_back());
+        last_state =
+            format!("common index found in shards {matched:?} of {shards}; newest: {:?}", seen.keys().next_back());
         (shards > 0 && matched.len() == shards).then_some(Ok(()))
     });
-    match matched.await.with_context(|| last.clone()) {
+    match matched.await.with_context(|| last_state.clone()) {
         Ok(verdict) => verdict,
         Err(error) => bail!("{error:#}"),
     }

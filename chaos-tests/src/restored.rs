@@ -1,5 +1,5 @@
-//! Checks a restored or recovered cluster: which data it must have, which it may lack, and that conversations can
-//! continue.
+//! Checks a restored or recovered cluster: it may lack only the newest events of each session, and its conversations
+//! must be able to continue.
 //! Invariant: every remaining event equals the old cluster's event at the same seq.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,8 +20,8 @@ use crate::workload::{Acked, Visitor};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Checks that a restored cluster has the old cluster's events up to the head of each session. Returns the acked
-/// messages beyond those heads.
+/// Checks that a restored cluster has the old cluster's events up to the head (the last seq) of each session.
+/// Returns the acked messages beyond those heads.
 /// `records` is the recorded history of the old cluster's clients.
 /// # Errors
 /// A message is lost, duplicated or reordered, or an event exists that never happened.

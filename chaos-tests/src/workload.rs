@@ -147,10 +147,10 @@ impl Workload {
         let login = http::login(&nodes[0], SITE, name, PASSWORD).await.context("login")?;
         let me = Party::Agent(login.agent);
         let config = Config { send_twice: shape.send_twice, via: shape.via, ..Config::new(nodes, login.token, me) };
-        let (answers, answers_in) = mpsc::channel(4096);
+        let (answers, reply_receiver) = mpsc::channel(4096);
         let who = Actor::Agent(history::AgentId::from(login.agent.to_string().as_str()));
         let person = self.join(who, config, Some(answers));
-        self.senders.spawn(Responder { person, stop: self.stop.clone(), shape: shape.clone() }.answer(answers_in));
+        self.senders.spawn(Responder { person, stop: self.stop.clone(), shape: shape.clone() }.answer(reply_receiver));
         self.agents.push(login.agent);
         Ok(())
     }
@@ -164,7 +164,7 @@ impl Workload {
         let (send_twice, via) = (shape.send_twice, shape.via);
         let config = Config { resume, send_twice, via, ..Config::new(nodes, new.token, party) };
         let person = self.join(Actor::Visitor(name(session)), config, None);
-        let (stop, pace) = (self.stop.clone(), shape.send_every * shape.visitors as u32);
+        let (stop, send_interval) = (self.stop.clone(), shape.send_every * shape.visitors as u32);
         self.senders.spawn(async move {
             let mut waiting = JoinSet::new();
             for count in 1u64.. {
@@ -172,7 +172,7 @@ impl Workload {
                 if !stopped {
                     let text = format!("v{number} m{count} {}", "x".repeat(150));
                     waiting.spawn(person.send(session, count, text).await.acked());
-                    wait::pause(pace).await;
+                    wait::pause(send_interval).await;
                 }
                 while waiting.len() >= IN_FLIGHT_MAX || stopped {
                     let Some(done) = waiting.join_next().await else { return Ok(()) };
@@ -241,8 +241,9 @@ impl Workload {
     pub fn ack_latencies(&self) -> (Duration, Duration) {
         let mut took: Vec<Duration> = self.acked.lock().iter().map(|acked| acked.took).collect();
         took.sort_unstable();
-        let at = |part: usize| took.get(took.len() * part / 1000).or(took.last()).copied().unwrap_or_default();
-        (at(990), at(1000))
+        let quantile =
+            |per_mille: usize| took.get(took.len() * per_mille / 1000).or(took.last()).copied().unwrap_or_default();
+        (quantile(990), quantile(1000))
     }
 
     /// The sum of a counter over all clients.

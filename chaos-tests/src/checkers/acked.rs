@@ -20,8 +20,8 @@ pub fn check(index: &Index<'_>) -> Findings {
 fn check_message(session: &Session<'_>, message: &Message<'_>, findings: &mut Findings) {
     let text = message.text;
     for (seq, ts, line) in message.attempts.iter().filter_map(|at| session.ops[*at].acked()) {
-        let begun = session.ops[message.attempts[0]].invoked;
-        let lines = [begun, line, session.final_line];
+        let invoke_line = session.ops[message.attempts[0]].invoked;
+        let lines = [invoke_line, line, session.final_line];
         match session.seqs_of(text) {
             [] => findings.add_violation(session, Some(seq), format!("`{text}`, acked at {seq}, is lost"), &lines),
             [stored_seq] if *stored_seq != seq => {
@@ -48,17 +48,17 @@ fn check_event(
     findings: &mut Findings,
 ) {
     let Some(event) = session.position(seq).map(|at| &session.events[at]) else { return };
-    let Event { kind: EventKind::Message { from, .. }, ts: stored, .. } = event else { return };
+    let Event { kind: EventKind::Message { from, .. }, ts: stored_ts, .. } = event else { return };
     let lines = [line, session.final_line];
     if *from != message.by {
         let text = format!("`{}` from {} is stored at {seq} with the author {from}", message.text, message.by);
         findings.add_violation(session, Some(seq), text, &lines);
     }
-    if *stored != ts {
+    if *stored_ts != ts {
         findings.add_violation(
             session,
             Some(seq),
-            format!("seq {seq} was acked with ts {ts} but has ts {stored}"),
+            format!("seq {seq} was acked with ts {ts} but has ts {stored_ts}"),
             &lines,
         );
     }

@@ -1,5 +1,5 @@
-//! `assignment`: a session never has two agents, and only its holder acts in it.
-//! This check follows the seq order, while `holder` searches for a valid order of the operations.
+//! `assignment`: a session never has two agents, and only its holder (the assigned agent) acts in it.
+//! This check follows the seq order, while the `holder` checker searches for a valid order of the operations.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -47,7 +47,7 @@ fn illegal(event: &Event, before: Holder<'_>) -> Option<String> {
             Some(format!("agent {agent} closed at seq {seq}; {} had it", name(holder)))
         }
         (EventKind::Closed { .. }, _) => None,
-        // Acts do not change the holder; see `acts`.
+        // Acts, such as notes and labels, do not change the holder. The `acts` checker verifies them.
         _ => None,
     }
 }
@@ -126,14 +126,15 @@ fn effective<'s, 'a>(session: &'s Session<'a>, is_match: impl Fn(&Op<'a>) -> boo
     session.ops.iter().filter(|op| !op.is_failed() && is_match(op)).collect()
 }
 
-/// Returns the events that have no cause, given that each operation can cause one event whose window it overlaps.
+/// Returns the events that no operation explains. An event's window is the period in which it can have happened.
+/// Each operation can cause one event, and must overlap that event's window.
 ///
 /// Windows are monotonic, so the events that match an operation are adjacent.
 /// Each event takes the operation that matches the fewest later events. This minimizes the number of events without a
 /// cause (Glover 1967, convex matching).
 fn without_cause(session: &Session<'_>, events: &[usize], ops: &[&Op<'_>]) -> Vec<usize> {
     let (earliest, latest) = (&session.timeline.earliest, &session.timeline.latest);
-    let mut fits: Vec<(usize, usize)> = ops
+    let mut event_ranges: Vec<(usize, usize)> = ops
         .iter()
         .map(|op| {
             let first = events.partition_point(|at| latest[*at] < op.invoked);
@@ -142,20 +143,20 @@ fn without_cause(session: &Session<'_>, events: &[usize], ops: &[&Op<'_>]) -> Ve
         })
         .filter(|(first, after)| first < after)
         .collect();
-    fits.sort_unstable();
-    let mut next = fits.into_iter().peekable();
-    let mut free = BinaryHeap::new();
-    let mut without = Vec::new();
+    event_ranges.sort_unstable();
+    let mut upcoming_ranges = event_ranges.into_iter().peekable();
+    let mut available_ops = BinaryHeap::new();
+    let mut unexplained = Vec::new();
     for (number, at) in events.iter().enumerate() {
-        while let Some((_, after)) = next.next_if(|(first, _)| *first <= number) {
-            free.push(Reverse(after));
+        while let Some((_, after)) = upcoming_ranges.next_if(|(first, _)| *first <= number) {
+            available_ops.push(Reverse(after));
         }
-        while free.peek().is_some_and(|Reverse(after)| *after <= number) {
-            free.pop();
+        while available_ops.peek().is_some_and(|Reverse(after)| *after <= number) {
+            available_ops.pop();
         }
-        if free.pop().is_none() {
-            without.push(*at);
+        if available_ops.pop().is_none() {
+            unexplained.push(*at);
         }
     }
-    without
+    unexplained
 }

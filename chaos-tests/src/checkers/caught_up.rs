@@ -1,4 +1,5 @@
-//! `caught-up`: every client that is connected at the end has received all its events. `stream` checks their order.
+//! `caught-up`: every client that is connected at the end has received all its events.
+//! The `stream` checker verifies their order.
 
 use std::collections::BTreeMap;
 

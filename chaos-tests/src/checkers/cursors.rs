@@ -1,4 +1,5 @@
-//! `cursors`: a cursor never moves backward or past the head, in pushes to subscribers or in responses to its owner.
+//! `cursors`: a read cursor never moves backward or past the session's last event.
+//! This applies both to pushes to subscribers and to responses to the cursor's owner.
 
 use std::collections::BTreeMap;
 
@@ -51,8 +52,14 @@ fn check_answers(session: &Session<'_>, findings: &mut Findings) {
         check_head(session, (*received, *read, line), findings);
         let answers = &answers[&op.by];
         let before = answers.partition_point(|(line, _)| *line < op.invoked);
-        if let Some((line_before, floor)) = before.checked_sub(1).map(|at| answers[at]) {
-            check_pair(session, &op.by, (floor.0, floor.1, line_before), (*received, *read, line), findings);
+        if let Some((line_before, highest_before)) = before.checked_sub(1).map(|at| answers[at]) {
+            check_pair(
+                session,
+                &op.by,
+                (highest_before.0, highest_before.1, line_before),
+                (*received, *read, line),
+                findings,
+            );
         }
     }
 }

@@ -38,11 +38,15 @@ fn check_agree(session: &Session<'_>, findings: &mut Findings) {
         if read.events == session.events {
             continue;
         }
-        let same = read.events.iter().zip(session.events).take_while(|(a, b)| a == b).count();
-        let here = read.events.get(same).map_or_else(|| "ends".to_owned(), describe);
-        let there = session.events.get(same).map_or_else(|| "ends".to_owned(), describe);
-        let text = format!("event {} differs: {here} on node {}, {there} on another", same + 1, read.node);
-        let seq = session.events.get(same).map(|event| event.seq);
+        let common_len = read.events.iter().zip(session.events).take_while(|(a, b)| a == b).count();
+        let on_this_node = read.events.get(common_len).map_or_else(|| "ends".to_owned(), describe);
+        let on_other_node = session.events.get(common_len).map_or_else(|| "ends".to_owned(), describe);
+        let text = format!(
+            "event {} differs: {on_this_node} on node {}, {on_other_node} on another",
+            common_len + 1,
+            read.node
+        );
+        let seq = session.events.get(common_len).map(|event| event.seq);
         findings.add_violation(session, seq, text, &[read.line, session.final_line]);
     }
 }

@@ -25,13 +25,13 @@ pub(super) fn check_file(records: &[Record], findings: &mut Findings) {
     let mut clients = BTreeMap::<ClientId, &Actor>::new();
     let mut ops = BTreeMap::<OpId, OpState<'_>>::new();
     let mut nodes = BTreeSet::<NodeId>::new();
-    let mut last = 0;
+    let mut previous_time = 0;
     for (record, line) in records.iter().zip(1..).map(|(record, number)| (record, Line(number))) {
         findings.count();
-        if record.t < last {
+        if record.t < previous_time {
             findings.add_run_violation("the timestamp decreases".to_owned(), &[line]);
         }
-        last = record.t;
+        previous_time = record.t;
         if matches!(record.body, Body::Run { .. }) != (line == Line(1)) {
             findings.add_run_violation("`run` must be the first line and occur only once".to_owned(), &[line]);
         }
@@ -95,13 +95,13 @@ fn check_end(before: Option<OpState<'_>>, op: OpId, end: &Body, line: Line, find
         Some(OpState::Begun(what, begun)) => (what, begun),
     };
     let Body::Ok { result, .. } = end else { return };
-    let fits = match what {
+    let has_matching_result = match what {
         Request::Send { .. } | Request::Act { .. } => matches!(result, Some(Reply::Sent { .. })),
         Request::Cursor { .. } => matches!(result, Some(Reply::Cursor { .. })),
         Request::History { .. } => matches!(result, Some(Reply::History { .. })),
         Request::Close { .. } | Request::Move { .. } | Request::Erase { .. } => result.is_none(),
     };
-    if !fits {
+    if !has_matching_result {
         findings.add_run_violation(format!("op {op} has the wrong type of result"), &[begun, line]);
     }
 }

@@ -1,5 +1,5 @@
 //! `fresh-reads`: a history read returns every event in its range that any client knew about when the read began.
-//! `payload` compares the contents.
+//! The `payload` checker compares the contents.
 
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Index, Line, Op, Session};

@@ -1,6 +1,6 @@
 //! `real-time-order`: if one operation ended before another began, it has the lower seq. This holds for sends, closes,
 //! moves, and every way of observing an event.
-//! A device's sends are stored in the order of their numbers. `fresh` checks that history pages are complete.
+//! A device's sends are stored in the order of their numbers. The `fresh` checker verifies history pages.
 
 use std::collections::BTreeMap;
 
@@ -29,10 +29,10 @@ fn check_windows(session: &Session<'_>, findings: &mut Findings) {
         // All events between the two contradicting ones have the same empty window, so it is reported once.
         if window.0 > window.1 && window != reported {
             reported = window;
-            let above = (at..session.events.len()).find(|above| timeline.shown[*above] == window.1).unwrap_or(at);
+            let observed_at = (at..session.events.len()).find(|later| timeline.shown[*later] == window.1).unwrap_or(at);
             let text = format!(
                 "seq {} was observed (line {}) before an event at or below seq {} was requested (line {})",
-                session.events[above].seq, window.1, event.seq, window.0
+                session.events[observed_at].seq, window.1, event.seq, window.0
             );
             let reply_line =
                 session.ops.iter().find(|op| op.invoked == window.0).map_or(Line::NEVER, |op| op.lines()[1]);

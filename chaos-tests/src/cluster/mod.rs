@@ -28,7 +28,7 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for one CLI command.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The site that a new cluster has.
+/// The name of the site that every new cluster starts with.
 pub const SITE: &str = "demo";
 
 /// One node, running or not.
@@ -179,8 +179,8 @@ impl Cluster {
     pub fn add_replacement_node(&mut self, data_dir: PathBuf, other: &Cluster, number: u64) -> anyhow::Result<u64> {
         let added = self.add_node(Some(data_dir))?;
         let (client, peer, admin) = {
-            let before = other.node(number);
-            (before.client.clone(), before.peer.clone(), before.admin.clone())
+            let replaced = other.node(number);
+            (replaced.client.clone(), replaced.peer.clone(), replaced.admin.clone())
         };
         let node = self.node_mut(added);
         (node.client, node.peer, node.admin) = (client, peer, admin);
@@ -368,7 +368,7 @@ impl Cluster {
     /// The command fails. The error includes its output.
     pub async fn command(&self, args: &[&str], input: &str) -> anyhow::Result<String> {
         let admin = format!("http://{}", self.members().next().context("no node")?.admin);
-        // The credential is in the founder's data directory, and every node accepts it.
+        // The credential is in node 1's data directory, and every node accepts it.
         let data_dir = &self.node(1).data_dir;
         let mut child = tokio::process::Command::new(&self.binary)
             .args(args)
@@ -391,7 +391,7 @@ impl Cluster {
         Ok(String::from_utf8_lossy(&out.stdout).into_owned())
     }
 
-    /// The founder's token for the admin API, which every node accepts.
+    /// Returns the admin API token of node 1, which founded the cluster. Every node accepts it.
     /// # Errors
     /// Node 1 has not been started.
     pub fn admin_token(&self) -> anyhow::Result<String> {

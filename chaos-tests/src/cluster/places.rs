@@ -16,19 +16,20 @@ pub fn binary() -> anyhow::Result<PathBuf> {
         anyhow::ensure!(path.is_file(), "EVERDESK_BIN is {}, which is not a file", path.display());
         return Ok(path);
     }
-    let own = std::env::current_exe()?;
+    let executable = std::env::current_exe()?;
     // A test executable is in `release/deps`, the benchmark in `release`.
-    let beside = own.ancestors().skip(1).take(2).map(|dir| dir.join("everdesk")).find(|path| path.is_file());
-    beside.with_context(|| format!("no `everdesk` beside {}: build it, or set EVERDESK_BIN", own.display()))
+    let found = executable.ancestors().skip(1).take(2).map(|dir| dir.join("everdesk")).find(|path| path.is_file());
+    found.with_context(|| format!("no `everdesk` beside {}: build it, or set EVERDESK_BIN", executable.display()))
 }
 
 /// Creates a directory on a disk, which is removed when dropped. `$EVERDESK_TEST_DIR` overrides the parent.
 /// # Errors
 /// No directory on a disk can be written.
 pub fn directory() -> anyhow::Result<tempfile::TempDir> {
-    let named = std::env::var_os("EVERDESK_TEST_DIR").map(PathBuf::from);
-    let own = std::env::current_exe()?.parent().map(Path::to_path_buf);
-    let candidates = named.into_iter().chain([std::env::temp_dir(), PathBuf::from("/var/tmp")]).chain(own);
+    let configured = std::env::var_os("EVERDESK_TEST_DIR").map(PathBuf::from);
+    let executable_dir = std::env::current_exe()?.parent().map(Path::to_path_buf);
+    let candidates =
+        configured.into_iter().chain([std::env::temp_dir(), PathBuf::from("/var/tmp")]).chain(executable_dir);
     for parent in candidates {
         if !is_ram_backed(&parent)
             && let Ok(dir) = tempfile::Builder::new().prefix("everdesk-").tempdir_in(&parent)

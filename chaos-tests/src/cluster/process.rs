@@ -46,12 +46,12 @@ impl NodeProcess {
         let open = || OpenOptions::new().create(true).append(true).open(log);
         // If this program is killed, the kernel kills the node too. `setpriv` execs the node, so the PID stays the
         // same.
-        let guard = ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"];
-        let guard = if Path::new(guard[0]).is_file() { guard.as_slice() } else { &[] };
-        let before = guard.iter().map(OsString::from).chain(prefix.iter().map(OsString::from));
-        let mut line = before.chain([binary.as_os_str().to_owned()]).chain(args.iter().map(OsString::from));
-        let child = Command::new(line.next().unwrap_or_default())
-            .args(line)
+        let setpriv = ["/usr/bin/setpriv", "--pdeathsig", "KILL", "--"];
+        let setpriv = if Path::new(setpriv[0]).is_file() { setpriv.as_slice() } else { &[] };
+        let wrappers = setpriv.iter().map(OsString::from).chain(prefix.iter().map(OsString::from));
+        let mut command_line = wrappers.chain([binary.as_os_str().to_owned()]).chain(args.iter().map(OsString::from));
+        let child = Command::new(command_line.next().unwrap_or_default())
+            .args(command_line)
             // Tests and benchmarks send far faster than people do. `--rate-limits` overrides this.
             .env("EVERDESK_RATE_LIMITS", "off")
             // A busy test machine must not switch features off. `--load-shedding` overrides this.
@@ -152,11 +152,12 @@ impl NodeProcess {
 impl Drop for NodeProcess {
     fn drop(&mut self) {
         self.kill();
-        // A task that reads rows on a single-threaded runtime dies, while its node looks healthy.
+        // A task panics if it reads rows on a single-threaded runtime. Its node still looks healthy, so only the log
+        // reveals the panic.
         let log = std::fs::read(&self.log).unwrap_or_default();
         let log = String::from_utf8_lossy(&log);
-        let fault = log.lines().find(|line| line.contains("panicked at cluster/src/blocking.rs"));
-        assert!(fault.is_none() || std::thread::panicking(), "{fault:?}");
+        let panic_line = log.lines().find(|line| line.contains("panicked at cluster/src/blocking.rs"));
+        assert!(panic_line.is_none() || std::thread::panicking(), "{panic_line:?}");
     }
 }
 

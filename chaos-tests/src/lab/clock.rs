@@ -73,8 +73,8 @@ impl NodeClock {
     /// The system cannot start a thread.
     pub fn strobe(self: &Arc<Self>, offset_ms: i64, period: Duration) -> anyhow::Result<StrobeGuard> {
         let clock = self.clone();
-        let turn = move |count: u64| clock.set(if count.is_multiple_of(2) { offset_ms } else { 0 });
-        Ok(StrobeGuard { ticker: Ticker::start(period, turn)?, clock: self.clone() })
+        let toggle = move |count: u64| clock.set(if count.is_multiple_of(2) { offset_ms } else { 0 });
+        Ok(StrobeGuard { ticker: Ticker::start(period, toggle)?, clock: self.clone() })
     }
 }
 

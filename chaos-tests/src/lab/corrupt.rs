@@ -68,7 +68,7 @@ pub fn corrupt(data_dir: &Path, kind: Kind, damage_kind: DamageKind, seed: u64) 
         files.into_iter().nth(at).with_context(|| format!("no file of {kind:?} in {}", data_dir.display()))?;
     let mut damage = Damage { file, damage_kind, offset: rng.below(length), bit: rng.below(8) as u8, length };
     if damage_kind == DamageKind::RecordType && matches!(kind, Kind::Wal | Kind::Manifest) {
-        // This bit turns the usual type into that of a recycled log.
+        // Flipping bit 2 turns a normal record type into one that RocksDB uses for recycled log files.
         (damage.offset, damage.bit) = (type_byte_at(&std::fs::read(&damage.file)?, damage.offset as usize) as u64, 2);
     }
     damage.apply().with_context(|| format!("damage {}", damage.file.display()))?;
@@ -159,14 +159,14 @@ mod tests {
                 let again = corrupt(two.path(), kind, damage_kind, 42)?;
                 assert_eq!(damage.file, one.path().join(name));
                 assert_eq!((damage.offset, damage.bit, damage.length), (again.offset, again.bit, again.length));
-                let left = std::fs::read(&damage.file).ok();
-                let changed = left.as_ref().map(|bytes| bytes.iter().filter(|&&byte| byte != 7).count());
+                let contents = std::fs::read(&damage.file).ok();
+                let changed = contents.as_ref().map(|bytes| bytes.iter().filter(|&&byte| byte != 7).count());
                 match damage_kind {
                     DamageKind::FlipBit | DamageKind::RecordType => {
-                        assert_eq!((left.map(|bytes| bytes.len()), changed), (Some(1000), Some(1)))
+                        assert_eq!((contents.map(|bytes| bytes.len()), changed), (Some(1000), Some(1)))
                     }
-                    DamageKind::Truncate => assert_eq!(left.map(|bytes| bytes.len() as u64), Some(damage.offset)),
-                    DamageKind::Delete => assert_eq!(left, None),
+                    DamageKind::Truncate => assert_eq!(contents.map(|bytes| bytes.len() as u64), Some(damage.offset)),
+                    DamageKind::Delete => assert_eq!(contents, None),
                 }
             }
         }

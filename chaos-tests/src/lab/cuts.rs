@@ -77,9 +77,11 @@ impl Network {
     /// # Errors
     /// The system cannot start a thread.
     pub fn flap(self: &Arc<Self>, pairs: &[Pair], period: Duration) -> anyhow::Result<Flapping> {
-        let (network, own) = (self.clone(), pairs.to_vec());
-        let turn = move |count: u64| if count.is_multiple_of(2) { network.cut(&own) } else { network.heal(&own) };
-        Ok(Flapping { ticker: Ticker::start(period, turn)?, network: self.clone(), pairs: pairs.to_vec() })
+        let (network, flapping_pairs) = (self.clone(), pairs.to_vec());
+        let toggle = move |count: u64| {
+            if count.is_multiple_of(2) { network.cut(&flapping_pairs) } else { network.heal(&flapping_pairs) }
+        };
+        Ok(Flapping { ticker: Ticker::start(period, toggle)?, network: self.clone(), pairs: pairs.to_vec() })
     }
 
     /// The numbers of dropped packets.

@@ -29,14 +29,16 @@ pub fn tag() -> String {
 /// The directory cannot be created.
 pub fn directory() -> anyhow::Result<tempfile::TempDir> {
     let name = tag();
-    let mut last = anyhow::anyhow!("no parent directory: set EVERDESK_TEST_DIR");
+    let mut last_error = anyhow::anyhow!("no parent directory: set EVERDESK_TEST_DIR");
     for parent in parents() {
         match tempfile::Builder::new().prefix(&format!("{name}-")).rand_bytes(0).tempdir_in(&parent) {
             Ok(dir) => return Ok(dir),
-            Err(error) => last = anyhow::Error::new(error).context(format!("make a directory in {}", parent.display())),
+            Err(error) => {
+                last_error = anyhow::Error::new(error).context(format!("make a directory in {}", parent.display()))
+            }
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
 /// Whether the name belongs to a lab whose process has exited.
@@ -97,9 +99,9 @@ pub fn force_unmount(point: &Path) {
 }
 
 fn parents() -> Vec<PathBuf> {
-    let named = std::env::var_os("EVERDESK_TEST_DIR").map(PathBuf::from);
+    let configured = std::env::var_os("EVERDESK_TEST_DIR").map(PathBuf::from);
     // /var/tmp comes before /tmp, which may be in memory, where an fsync is free and proves nothing.
-    named.into_iter().chain([PathBuf::from("/var/tmp"), std::env::temp_dir()]).collect()
+    configured.into_iter().chain([PathBuf::from("/var/tmp"), std::env::temp_dir()]).collect()
 }
 
 fn names_in(dir: &Path) -> impl Iterator<Item = String> {

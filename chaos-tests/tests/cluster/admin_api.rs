@@ -67,12 +67,12 @@ async fn status_of(addr: &str, token: &str, route: &Route) -> anyhow::Result<u16
 async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--allow-drills"]).await?;
     let addr = &cluster.node(1).admin;
-    let founder = cluster.admin_token()?;
+    let founder_token = cluster.admin_token()?;
     let mut tokens = BTreeMap::new();
     let roles = ["monitor", "viewer", "operator", "admin"];
     for role in roles {
         let body = json!({ "name": format!("test-{role}"), "role": role });
-        let created = json_of(&call(addr, &founder, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
+        let created = json_of(&call(addr, &founder_token, "POST", "/admin/v1/api-tokens", Some(&body)).await?)?;
         tokens.insert(role, created["token"].as_str().context("no token")?.to_owned());
     }
     let mut failures = Vec::new();
@@ -102,7 +102,7 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
     }
     println!("{checked} pairs of route and role");
     ensure!(failures.is_empty(), "{failures:#?}");
-    call(addr, &founder, "DELETE", "/admin/v1/api-tokens/test-admin", None).await?;
+    call(addr, &founder_token, "DELETE", "/admin/v1/api-tokens/test-admin", None).await?;
     let revoked = call(addr, &tokens["admin"], "GET", "/admin/v1/cluster", None).await?;
     ensure!(revoked.status == 401, "a revoked token gets {}", revoked.status);
     Ok(())
@@ -172,25 +172,25 @@ async fn operator_can_find_trace_and_close_a_session_on_any_node() -> anyhow::Re
     // The shard has assigned the conversation to ann, but her node may learn of it a moment later.
     wait::until("the cursor is accepted", TIMEOUT, async || agent.cursor(new.session, Some(seq), Some(seq)).await.ok())
         .await?;
-    let mut last = Value::Null;
+    let mut trace = Value::Null;
     let traced = wait::until("every step of the message is traced", TIMEOUT, async || {
-        last = get(format!("/admin/v1/sessions/{session}/messages/{seq}/trace")).await.ok()?;
-        let steps: Vec<&str> = last["steps"].as_array()?.iter().filter_map(|step| step["step"].as_str()).collect();
+        trace = get(format!("/admin/v1/sessions/{session}/messages/{seq}/trace")).await.ok()?;
+        let steps: Vec<&str> = trace["steps"].as_array()?.iter().filter_map(|step| step["step"].as_str()).collect();
         ["accepted", "committed", "routed", "acked", "delivered", "read"]
             .iter()
             .all(|step| steps.contains(step))
             .then_some(())
     });
-    traced.await.with_context(|| last.to_string())?;
-    println!("{}", serde_json::to_string_pretty(&last)?);
-    let steps = last["steps"].as_array().context("no steps")?;
+    traced.await.with_context(|| trace.to_string())?;
+    println!("{}", serde_json::to_string_pretty(&trace)?);
+    let steps = trace["steps"].as_array().context("no steps")?;
     let step_named =
         |name: &str| steps.iter().find(|step| step["step"] == name).expect("the wait above saw every step");
     ensure!(
         step_named("committed")["index"].as_u64() > Some(0) && step_named("committed")["term"].as_u64() > Some(0),
-        "{last}"
+        "{trace}"
     );
-    ensure!(step_named("accepted")["node"] == "n2" && step_named("delivered")["node"] == "n3", "{last}");
+    ensure!(step_named("accepted")["node"] == "n2" && step_named("delivered")["node"] == "n3", "{trace}");
 
     let sockets = get("/admin/v1/nodes/n2/sockets".into()).await?;
     ensure!(sockets["count"] == 1 && sockets["sockets"][0]["who"] == new.visitor.to_string(), "{sockets}");
@@ -285,10 +285,10 @@ async fn operator_can_move_a_leader_and_drills_report_the_failover() -> anyhow::
 
     let report = post("/admin/v1/drills", json!({ "kind": "leader", "shard": "g2", "for_ms": 3_000 })).await?;
     println!("{report}");
-    let seen = &report["shards"][0];
-    ensure!(seen["leader_before"] != seen["leader_after"], "nobody took over: {report}");
-    ensure!(seen["epoch_after"].as_u64() > seen["epoch_before"].as_u64(), "{report}");
-    ensure!(seen["gap_ms"].as_u64().is_some_and(|gap| (50..4_000).contains(&gap)), "{report}");
+    let shard_report = &report["shards"][0];
+    ensure!(shard_report["leader_before"] != shard_report["leader_after"], "nobody took over: {report}");
+    ensure!(shard_report["epoch_after"].as_u64() > shard_report["epoch_before"].as_u64(), "{report}");
+    ensure!(shard_report["gap_ms"].as_u64().is_some_and(|gap| (50..4_000).contains(&gap)), "{report}");
     let report =
         post("/admin/v1/drills", json!({ "kind": "disk", "node": "n1", "delay_ms": 50, "for_ms": 500 })).await?;
     ensure!(report["shards"].as_array().map(Vec::len) == Some(6), "{report}");

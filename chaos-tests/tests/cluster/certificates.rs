@@ -17,10 +17,10 @@ async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Re
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     let old_token = cluster.join_token().await?;
     cluster.command(&["admin", "certificates", "renew"], "").await?;
-    let mut last = String::new();
+    let mut last_status = String::new();
     let renewed = wait::until("every node has a certificate of authority 2", TIMEOUT, async || {
-        last = cluster.command(&["admin", "certificates", "status", "--json"], "").await.ok()?;
-        let status: serde_json::Value = serde_json::from_str(&last).ok()?;
+        last_status = cluster.command(&["admin", "certificates", "status", "--json"], "").await.ok()?;
+        let status: serde_json::Value = serde_json::from_str(&last_status).ok()?;
         let authorities = status["authorities"].as_array()?;
         let nodes = status["nodes"].as_array()?;
         (authorities.len() == 1
@@ -29,7 +29,7 @@ async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Re
             && nodes.iter().all(|node| node["authority"] == 2))
         .then_some(())
     });
-    renewed.await.with_context(|| last)?;
+    renewed.await.with_context(|| last_status)?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     // New links use the new certificates.
     for node in [2, 1] {

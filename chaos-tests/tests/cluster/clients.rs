@@ -23,7 +23,7 @@ async fn duplicate_sends_and_node_switches_deliver_each_message_once() -> anyhow
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
-    assert!(tally.reconnects > 60, "only {} hops", tally.reconnects);
+    assert!(tally.reconnects > 60, "clients switched nodes only {} times", tally.reconnects);
     Ok(())
 }
 
@@ -63,7 +63,7 @@ async fn socket_still_works_after_thirty_thousand_frames() -> anyhow::Result<()>
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
     let mut socket = Socket::hello(addr, &visitor.token, None).await?;
-    // If the HTTP layer kept a few bytes of each frame, so many frames would exceed its buffer.
+    // If the HTTP layer kept a few bytes of each frame, this many frames would overflow its buffer.
     for id in 0..=30_000 {
         let pong = socket.ask(&json!({"id": id, "ping": {}}), Duration::from_secs(10), &mut Vec::new()).await;
         pong.with_context(|| format!("ping {id}"))?;

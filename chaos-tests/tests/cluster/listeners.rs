@@ -117,7 +117,7 @@ pub const OTHER_PATHS: [&str; 12] = [
 ];
 
 #[tokio::test]
-async fn every_response_forbids_foreign_frames_and_caching() -> anyhow::Result<()> {
+async fn every_response_restricts_framing_and_forbids_caching() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let node = cluster.node(1);
     for (addr, document) in [(&node.client, "/v1/openapi.json"), (&node.admin, "/openapi.json")] {
@@ -132,14 +132,14 @@ async fn every_response_forbids_foreign_frames_and_caching() -> anyhow::Result<(
                     let line = head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
                     line.unwrap_or_default().to_owned()
                 };
-                let (policy, cached) = (header_value("content-security-policy"), header_value("cache-control"));
+                let (policy, cache_control) = (header_value("content-security-policy"), header_value("cache-control"));
                 ensure!(policy.contains("frame-ancestors"), "{method} {path}: {}", response.head);
-                ensure!(cached == "no-store", "{method} {path}: {}", response.head);
+                ensure!(cache_control == "no-store", "{method} {path}: {}", response.head);
                 ensure!(header_value("x-content-type-options") == "nosniff", "{method} {path}: {}", response.head);
                 checked += 1;
             }
         }
-        ensure!(checked > 60, "{checked}");
+        ensure!(checked > 60, "only {checked} responses were checked");
     }
     Ok(())
 }

@@ -49,7 +49,7 @@ async fn sigterm_right_after_startup_exits_with_0() -> anyhow::Result<()> {
         .kill_on_drop(true)
         .spawn()?;
     let pid = node.id().and_then(|pid| Pid::from_raw(pid.cast_signed())).context("not running")?;
-    let mut lines = BufReader::new(node.stdout.take().context("piped above")?).lines();
+    let mut lines = BufReader::new(node.stdout.take().context("stdout is not piped")?).lines();
     let stopped = async {
         while !lines.next_line().await?.context("the node never printed its addresses")?.contains("clients http://") {}
         kill_process(pid, Signal::TERM)?;
@@ -64,17 +64,17 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Waits until every data shard has three voters, none of them on `old_node`.
 async fn wait_replaced(cluster: &Cluster, old_node: u64) -> anyhow::Result<()> {
-    let mut last = String::new();
+    let mut last_status = String::new();
     let replaced = wait::until("every replica has been replaced", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
-        last = status.raw.to_string();
+        last_status = status.raw.to_string();
         let is_replaced = |shard: &ShardStatus| {
             shard.replicas.iter().filter(|replica| replica.voter).count() == 3
                 && shard.replicas.iter().all(|replica| replica.node != old_node)
         };
         status.data_shards().all(is_replaced).then_some(())
     });
-    replaced.await.with_context(|| last)
+    replaced.await.with_context(|| last_status)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -156,14 +156,14 @@ async fn shards_rebalance_to_added_nodes_under_load() -> anyhow::Result<()> {
         cluster.run(added).await?;
         load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     }
-    let mut last = String::new();
-    let shared = wait::until("five nodes share the replicas", MOVE_TIMEOUT, async || {
+    let mut last_status = String::new();
+    let rebalanced = wait::until("five nodes share the replicas", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
         let replica_counts: Vec<usize> = (1..=5).map(|node| status.held_by(node)).collect();
-        last = format!("{replica_counts:?}");
+        last_status = format!("{replica_counts:?}");
         (status.has_voters(5) && replica_counts.iter().all(|count| (3..=4).contains(count))).then_some(())
     });
-    shared.await.with_context(|| last)?;
+    rebalanced.await.with_context(|| last_status)?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
@@ -194,10 +194,10 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
         load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     }
     cluster.restart(&[3]).await?;
-    let mut last = String::new();
+    let mut last_status = String::new();
     let spread = wait::until("every shard is in three zones", MOVE_TIMEOUT, async || {
         let status = cluster.overview().await.ok()?;
-        last = status.raw.to_string();
+        last_status = status.raw.to_string();
         let zone = |node: u64| cluster.node(node).zone();
         let is_in_all_zones = |shard: &ShardStatus| {
             let zones: std::collections::BTreeSet<&str> = shard.replicas.iter().map(|one| zone(one.node)).collect();
@@ -205,7 +205,7 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
         };
         (status.has_voters(5) && status.data_shards().all(is_in_all_zones)).then_some(())
     });
-    spread.await.with_context(|| last)?;
+    spread.await.with_context(|| last_status)?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
@@ -214,7 +214,7 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn wiped_node_rejoins_under_a_new_id_and_replaces_itself() -> anyhow::Result<()> {
+async fn wiped_node_rejoins_with_a_new_id_and_new_replicas() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &["--dead-after-s", "3"]).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
     load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;

@@ -65,7 +65,7 @@ async fn visitors_see_agent_presence_and_the_agent_catches_up() -> anyhow::Resul
         visitors.push((new.session, client, items));
     }
     drop((agent, to_agent));
-    let left = Instant::now();
+    let disconnected_at = Instant::now();
 
     // While the agent is away, one conversation ends. The other visitor is notified that the agent is offline.
     let (ended, client, _items) = visitors.pop().context("the second visitor")?;
@@ -75,7 +75,7 @@ async fn visitors_see_agent_presence_and_the_agent_catches_up() -> anyhow::Resul
         next("the visitor sees the agent go offline", &mut items, PRESENCE_GRACE + TIMEOUT, presence).await?;
     assert!(!is_online, "the agent is reported online after disconnecting");
     // An agent who only reloads the page or changes networks does not count as offline.
-    assert!(left.elapsed() + MARGIN >= PRESENCE_GRACE, "offline after only {:?}", left.elapsed());
+    assert!(disconnected_at.elapsed() + MARGIN >= PRESENCE_GRACE, "offline after only {:?}", disconnected_at.elapsed());
 
     let resume = [open, ended].map(|session| ResumePoint { session, seq: 2, last_n: 0 }).to_vec();
     let config = Config { resume, ..Config::new(cluster.clients_from(0), login.token, me) };

@@ -38,16 +38,16 @@ async fn replica_with_a_wiped_wal_rejoins_as_a_learner_with_a_new_id() -> anyhow
     cluster.spawn(VICTIM).await?;
     let mut was_learner = false;
     let mut last = Vec::new();
-    let back = wait::until("node 3 votes again in every group", REJOIN_TIMEOUT, async || {
-        let now = replicas_of(&cluster.status(1).await.ok()?, VICTIM);
-        was_learner |= now.iter().any(|replica| !before.contains(replica) && !replica.2);
-        last = now;
+    let rejoined = wait::until("node 3 votes again in every group", REJOIN_TIMEOUT, async || {
+        let current = replicas_of(&cluster.status(1).await.ok()?, VICTIM);
+        was_learner |= current.iter().any(|replica| !before.contains(replica) && !replica.2);
+        last = current;
         let is_new_voter = |&(shard, id, voter): &(u64, u64, bool)| {
             voter && before.iter().all(|&(old_shard, old, _)| old_shard != shard || old < id)
         };
         (last.len() == before.len() && last.iter().all(is_new_voter)).then_some(())
     });
-    back.await.with_context(|| format!("before {before:?}, now {last:?}\n{}", cluster.log_tail(VICTIM)))?;
+    rejoined.await.with_context(|| format!("before {before:?}, now {last:?}\n{}", cluster.log_tail(VICTIM)))?;
     load.wait_for_acks(500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;

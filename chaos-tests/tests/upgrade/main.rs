@@ -18,10 +18,10 @@ const NEXT: u16 = VERSION_MAX + 1;
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// The value of `finalize_after_s` in its test. Sending messages after each switch of builds takes less time.
+/// The value of the setting `finalize_after_s`. It is longer than the load that follows each change of binary.
 const FINALIZE_AFTER: Duration = Duration::from_secs(20);
-/// With more entries than this, a new replica needs a snapshot. A leader keeps 2,000 for followers that were briefly
-/// offline.
+/// With more entries than this, a new replica needs a snapshot. A leader keeps 2,000 entries for followers that were
+/// briefly offline.
 const SNAPSHOT_ENTRIES: u64 = 3_500;
 /// A long log is purged within this time, because purging runs every 30 s.
 const PURGE_DELAY: Duration = Duration::from_secs(35);
@@ -100,19 +100,20 @@ impl Upgrade {
         wait::until("the drained nodes lead no shard", TIMEOUT, drained).await
     }
 
-    /// Adds a node with the binary `build`, which gets its data as a snapshot. The nodes in `drained` lead nothing, so
-    /// only the other build can send it.
+    /// Adds a node with the binary `build`, which gets its data as a snapshot. The nodes in `drained` lead no
+    /// shard, so the snapshot must come from one of the other nodes, which run the other build.
     async fn add_node_by_snapshot(&mut self, build: &Path, drained: &[u64]) -> anyhow::Result<u64> {
         self.drain(drained, false).await?;
         // Sessions are spread over shards by a hash: one shard may have many, another none.
         let find_long_log = async || {
             let status = self.cluster.overview().await.ok()?;
             let is_long = |shard: &&ShardStatus| shard.applied.is_some_and(|index| index > SNAPSHOT_ENTRIES);
-            let mut long = status.data_shards().filter(is_long);
-            long.find(|shard| shard.replicas.iter().any(|replica| drained.contains(&replica.node)))
+            let mut candidates = status.data_shards().filter(is_long);
+            candidates
+                .find(|shard| shard.replicas.iter().any(|replica| drained.contains(&replica.node)))
                 .map(|shard| shard.shard)
         };
-        let long = wait::until("a log is long enough to be purged", LONG_LOG_TIMEOUT, find_long_log).await?;
+        let long_log_shard = wait::until("a log is long enough to be purged", LONG_LOG_TIMEOUT, find_long_log).await?;
         wait::pause(PURGE_DELAY).await;
         let senders: Vec<u64> =
             self.cluster.members().map(|node| node.number).filter(|node| !drained.contains(node)).collect();
@@ -123,7 +124,7 @@ impl Upgrade {
         let node = self.join(build).await?;
         // While a node is drained, the cluster moves no replicas by itself.
         let status = self.cluster.overview().await?;
-        let shard = status.data_shards().find(|shard| shard.shard == long).context("no shards")?;
+        let shard = status.data_shards().find(|shard| shard.shard == long_log_shard).context("no shards")?;
         let moved =
             shard.replicas.iter().find(|replica| drained.contains(&replica.node)).context("no replica to move")?;
         let (replica, to) = (format!("r{}", moved.replica), format!("n{node}"));
@@ -199,37 +200,37 @@ impl Upgrade {
 async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<()> {
     let old = std::env::var_os("EVERDESK_RELEASE_BIN").context("EVERDESK_RELEASE_BIN is not set")?;
     let (old, new) = (PathBuf::from(old), binary()?);
-    let mut up = Upgrade::between(old.clone(), new.clone()).await?;
-    let (released, _) = up.versions().await?;
-    up.switch_binary(1, &new).await?;
-    up.cluster.kill(3);
-    up.send_load().await?;
-    up.cluster.restart(&[3]).await?;
-    up.switch_binary(2, &new).await?;
+    let mut upgrade = Upgrade::between(old.clone(), new.clone()).await?;
+    let (released, _) = upgrade.versions().await?;
+    upgrade.switch_binary(1, &new).await?;
+    upgrade.cluster.kill(3);
+    upgrade.send_load().await?;
+    upgrade.cluster.restart(&[3]).await?;
+    upgrade.switch_binary(2, &new).await?;
     // Both builds lead shards now.
-    up.cluster.wait_settled().await?;
-    up.send_load().await?;
+    upgrade.cluster.wait_settled().await?;
+    upgrade.send_load().await?;
     let password = "correct horse battery staple";
-    up.cluster.add_agent("tess", password).await?;
-    let login = everdesk_client::http::login(&up.cluster.node(1).client, SITE, "tess", password).await?;
-    up.wait_partial_tickets(&login.token, released < TICKETS_SINCE).await?;
+    upgrade.cluster.add_agent("tess", password).await?;
+    let login = everdesk_client::http::login(&upgrade.cluster.node(1).client, SITE, "tess", password).await?;
+    upgrade.wait_partial_tickets(&login.token, released < TICKETS_SINCE).await?;
 
     // The release must be able to read what this build has written.
-    up.switch_binary(2, &old).await?;
-    up.switch_binary(2, &new).await?;
-    up.switch_binary(3, &new).await?;
-    restored::wait_for_voters(&up.cluster, TIMEOUT).await?;
-    assert_eq!(up.versions().await?.0, released, "the version changes only when it is finalized");
+    upgrade.switch_binary(2, &old).await?;
+    upgrade.switch_binary(2, &new).await?;
+    upgrade.switch_binary(3, &new).await?;
+    restored::wait_for_voters(&upgrade.cluster, TIMEOUT).await?;
+    assert_eq!(upgrade.versions().await?.0, released, "the version changes only when it is finalized");
     if released < VERSION_MAX {
-        up.finalize(VERSION_MAX).await?;
+        upgrade.finalize(VERSION_MAX).await?;
     }
-    up.wait_partial_tickets(&login.token, false).await?;
-    up.send_load().await?;
-    up.switch_binary(1, &new).await?;
+    upgrade.wait_partial_tickets(&login.token, false).await?;
+    upgrade.send_load().await?;
+    upgrade.switch_binary(1, &new).await?;
 
-    up.load.stop().await?;
-    let tally = oracle::check(&up.cluster, &up.load).await?;
-    let (p99, longest) = up.load.ack_latencies();
+    upgrade.load.stop().await?;
+    let tally = oracle::check(&upgrade.cluster, &upgrade.load).await?;
+    let (p99, longest) = upgrade.load.ack_latencies();
     println!("upgraded from version {released} to {VERSION_MAX}: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
     assert!(tally.reconnects > 0, "no client had to reconnect");
     Ok(())
@@ -237,74 +238,74 @@ async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rolling_upgrade_succeeds_under_load() -> anyhow::Result<()> {
-    let mut up = Upgrade::start().await?;
-    let (old, new) = (up.old.clone(), up.new.clone());
-    up.switch_binary(1, &new).await?;
+    let mut upgrade = Upgrade::start().await?;
+    let (old, new) = (upgrade.old.clone(), upgrade.new.clone());
+    upgrade.switch_binary(1, &new).await?;
     // A node of the old build dies while both builds run.
-    up.cluster.kill(3);
-    up.send_load().await?;
-    up.cluster.restart(&[3]).await?;
-    up.switch_binary(2, &new).await?;
-    up.cluster.wait_settled().await?;
-    let status = up.cluster.overview().await?;
+    upgrade.cluster.kill(3);
+    upgrade.send_load().await?;
+    upgrade.cluster.restart(&[3]).await?;
+    upgrade.switch_binary(2, &new).await?;
+    upgrade.cluster.wait_settled().await?;
+    let status = upgrade.cluster.overview().await?;
     assert!((1..=3).all(|node| !status.led_by(node).is_empty()), "both builds must lead shards: {}", status.raw);
-    up.send_load().await?;
+    upgrade.send_load().await?;
 
     // Send snapshots in both directions: from leaders of the new build to a node of the old one, and then the reverse.
-    let fourth = up.add_node_by_snapshot(&old, &[3]).await?;
-    let fifth = up.add_node_by_snapshot(&new, &[1, 2]).await?;
+    let fourth = upgrade.add_node_by_snapshot(&old, &[3]).await?;
+    let fifth = upgrade.add_node_by_snapshot(&new, &[1, 2]).await?;
 
     // One node goes back to the old build, and to the new one again.
-    up.switch_binary(2, &old).await?;
-    up.switch_binary(2, &new).await?;
+    upgrade.switch_binary(2, &old).await?;
+    upgrade.switch_binary(2, &new).await?;
     assert_eq!(
-        up.metric_total("chat_next_tally_total").await?,
+        upgrade.metric_total("chat_next_tally_total").await?,
         0,
         "new features must stay off until the version is active"
     );
     let refused =
-        up.cluster.command(&["admin", "upgrade", "finalize"], "").await.expect_err("two nodes run the old build");
+        upgrade.cluster.command(&["admin", "upgrade", "finalize"], "").await.expect_err("two nodes run the old build");
     let refused = format!("{refused:#}");
     assert!(refused.contains("must be upgraded first: n3, n4"), "{refused}");
-    up.switch_binary(3, &new).await?;
-    up.switch_binary(fourth, &new).await?;
-    restored::wait_for_voters(&up.cluster, TIMEOUT).await?;
+    upgrade.switch_binary(3, &new).await?;
+    upgrade.switch_binary(fourth, &new).await?;
+    restored::wait_for_voters(&upgrade.cluster, TIMEOUT).await?;
 
     let refused = format!(
         "at version {NEXT}, but this build supports {VERSION_MIN} to {VERSION_MAX}: use a build that supports version {NEXT}"
     );
     // One node is down while the version is activated. Its directory has no record of that, so it must learn it from
     // its peers.
-    let process = up.cluster.process(fifth).context("not running")?;
+    let process = upgrade.cluster.process(fifth).context("not running")?;
     process.terminate(STOP_TIMEOUT).await?;
-    up.finalize(NEXT).await?;
-    up.send_load().await?;
-    up.cluster.use_binary(fifth, &old);
-    up.expect_start_refused(fifth, &format!("the cluster is {refused}")).await?;
-    up.cluster.use_binary(fifth, &new);
-    up.cluster.run(fifth).await?;
-    up.send_load().await?;
+    upgrade.finalize(NEXT).await?;
+    upgrade.send_load().await?;
+    upgrade.cluster.use_binary(fifth, &old);
+    upgrade.expect_start_refused(fifth, &format!("the cluster is {refused}")).await?;
+    upgrade.cluster.use_binary(fifth, &new);
+    upgrade.cluster.run(fifth).await?;
+    upgrade.send_load().await?;
     for counter in ["chat_next_tally_total", "chat_next_tallied_total"] {
-        let moved = async || (up.metric_total(counter).await.ok()? > 0).then_some(());
+        let moved = async || (upgrade.metric_total(counter).await.ok()? > 0).then_some(());
         wait::until(&format!("{counter} increases"), TIMEOUT, moved).await?;
     }
 
     // The old build is refused twice: by the version file in the data directory, and when it tries to join.
-    let process = up.cluster.process(2).context("not running")?;
+    let process = upgrade.cluster.process(2).context("not running")?;
     process.terminate(STOP_TIMEOUT).await?;
-    up.cluster.use_binary(2, &old);
-    up.expect_start_refused(2, &format!("the data directory is {refused}")).await?;
-    up.cluster.use_binary(2, &new);
-    up.cluster.run(2).await?;
-    let joiner = up.cluster.add_node(None)?;
-    up.cluster.use_binary(joiner, &old);
-    up.expect_start_refused(joiner, &format!("the cluster is {refused}")).await?;
-    up.cluster.mark_removed(joiner);
+    upgrade.cluster.use_binary(2, &old);
+    upgrade.expect_start_refused(2, &format!("the data directory is {refused}")).await?;
+    upgrade.cluster.use_binary(2, &new);
+    upgrade.cluster.run(2).await?;
+    let joiner = upgrade.cluster.add_node(None)?;
+    upgrade.cluster.use_binary(joiner, &old);
+    upgrade.expect_start_refused(joiner, &format!("the cluster is {refused}")).await?;
+    upgrade.cluster.mark_removed(joiner);
 
-    up.send_load().await?;
-    up.load.stop().await?;
-    let tally = oracle::check(&up.cluster, &up.load).await?;
-    let (p99, longest) = up.load.ack_latencies();
+    upgrade.send_load().await?;
+    upgrade.load.stop().await?;
+    let tally = oracle::check(&upgrade.cluster, &upgrade.load).await?;
+    let (p99, longest) = upgrade.load.ack_latencies();
     println!("upgraded 5 nodes: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
     assert!(tally.reconnects > 0, "no client reconnected: the upgrade proved nothing");
     Ok(())
@@ -312,9 +313,9 @@ async fn rolling_upgrade_succeeds_under_load() -> anyhow::Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn version_activates_once_all_nodes_support_it_long_enough() -> anyhow::Result<()> {
-    let mut up = Upgrade::start().await?;
-    let (old, new) = (up.old.clone(), up.new.clone());
-    let text = up
+    let mut upgrade = Upgrade::start().await?;
+    let (old, new) = (upgrade.old.clone(), upgrade.new.clone());
+    let text = upgrade
         .cluster
         .command(
             &["admin", "settings", "set", "finalize_after_s", "--value", &FINALIZE_AFTER.as_secs().to_string()],
@@ -322,20 +323,20 @@ async fn version_activates_once_all_nodes_support_it_long_enough() -> anyhow::Re
         )
         .await?;
     assert!(text.contains("20"), "{text}");
-    up.switch_binary(1, &new).await?;
-    up.switch_binary(2, &new).await?;
+    upgrade.switch_binary(1, &new).await?;
+    upgrade.switch_binary(2, &new).await?;
     wait::pause(FINALIZE_AFTER + FINALIZE_AFTER / 4).await;
-    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node runs the old build");
+    assert_eq!(upgrade.versions().await?.0, VERSION_MAX, "one node runs the old build");
     // All nodes support the version, but not for long enough, because the timer restarts when one is rolled back.
-    up.switch_binary(3, &new).await?;
-    up.switch_binary(3, &old).await?;
+    upgrade.switch_binary(3, &new).await?;
+    upgrade.switch_binary(3, &old).await?;
     wait::pause(FINALIZE_AFTER + FINALIZE_AFTER / 4).await;
-    assert_eq!(up.versions().await?.0, VERSION_MAX, "one node runs the old build again");
-    up.switch_binary(3, &new).await?;
-    up.wait_version(NEXT).await?;
-    up.send_load().await?;
-    up.load.stop().await?;
-    let tally = oracle::check(&up.cluster, &up.load).await?;
+    assert_eq!(upgrade.versions().await?.0, VERSION_MAX, "one node runs the old build again");
+    upgrade.switch_binary(3, &new).await?;
+    upgrade.wait_version(NEXT).await?;
+    upgrade.send_load().await?;
+    upgrade.load.stop().await?;
+    let tally = oracle::check(&upgrade.cluster, &upgrade.load).await?;
     println!("{tally:?}");
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Tests the race for an offer: an agent's two devices on two nodes and a colleague respond at the same instant, while
 //! leaders are killed.
-//! Invariant: an offered conversation is either assigned once to the agent who got the offer, or offered to the next.
+//! Invariant: an offered conversation is either assigned once to the agent who got the offer, or offered to the next
+//! agent.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -19,15 +20,17 @@ struct TwoDeviceAgent {
     devices: [Person; 2],
 }
 
-/// Waits for an offer later than `last`. Returns the index of the agent who got it, and the offer.
+/// Waits for an offer with an ID above `last_offer_id`. Returns the index of the agent who got it, and the offer.
 async fn wait_for_offer(
     agents: &[TwoDeviceAgent; 2],
     session: SessionId,
-    last: u64,
+    last_offer_id: u64,
 ) -> anyhow::Result<(usize, Offered)> {
     wait::until("an agent gets an offer", DEFAULT_TIMEOUT * 2, async || {
-        let newer = |received: &Received| received.offer(session).filter(|offer| offer.offer > last);
-        (0..2).find_map(|at| agents[at].devices.iter().find_map(|device| Some((at, newer(&device.received.lock())?))))
+        let newer = |received: &Received| received.offer(session).filter(|offer| offer.offer > last_offer_id);
+        (0..2).find_map(|agent_index| {
+            agents[agent_index].devices.iter().find_map(|device| Some((agent_index, newer(&device.received.lock())?)))
+        })
     })
     .await
 }
@@ -36,16 +39,16 @@ async fn wait_for_offer(
 /// Returns the index of the assigned agent and the ID of the accepted offer.
 async fn accept_and_decline(
     agents: &[TwoDeviceAgent; 2],
-    (at, offer): (usize, Offered),
+    (agent_index, offer): (usize, Offered),
 ) -> anyhow::Result<(usize, u64)> {
-    let [one, other] = &agents[at].devices;
+    let [one, other] = &agents[agent_index].devices;
     let (accepted, declined) = tokio::join!(one.client.accept(offer), other.client.decline(offer));
     declined?;
     if has_won(accepted)? {
-        return Ok((at, offer.offer));
+        return Ok((agent_index, offer.offer));
     }
     let (next, later) = wait_for_offer(agents, offer.session, offer.offer).await?;
-    ensure!(next != at, "the agent who declined got the offer again although a colleague has capacity");
+    ensure!(next != agent_index, "the agent who declined got the offer again although a colleague has capacity");
     ensure!(has_won(agents[next].devices[0].client.accept(later).await)?);
     Ok((next, later.offer))
 }
@@ -53,15 +56,15 @@ async fn accept_and_decline(
 /// Both devices accept, and so does the colleague, who did not get the offer.
 async fn accept_three_times(
     agents: &[TwoDeviceAgent; 2],
-    (at, offer): (usize, Offered),
+    (agent_index, offer): (usize, Offered),
 ) -> anyhow::Result<(usize, u64)> {
-    let [one, other] = &agents[at].devices;
-    let colleague = &agents[1 - at].devices[0];
+    let [one, other] = &agents[agent_index].devices;
+    let colleague = &agents[1 - agent_index].devices[0];
     let (one, other, by_colleague) =
         tokio::join!(one.client.accept(offer), other.client.accept(offer), colleague.client.accept(offer));
     let won = [has_won(one)?, has_won(other)?, has_won(by_colleague)?];
-    ensure!(won == [true, true, false], "offered to {}, results: {won:?}", agents[at].agent);
-    Ok((at, offer.offer))
+    ensure!(won == [true, true, false], "offered to {}, results: {won:?}", agents[agent_index].agent);
+    Ok((agent_index, offer.offer))
 }
 
 async fn run_visitor(
@@ -71,21 +74,21 @@ async fn run_visitor(
     done: &AtomicU64,
     max: u64,
 ) -> anyhow::Result<()> {
-    let mut last = 0;
+    let mut last_offer_id = 0;
     for race in number.. {
         if done.fetch_add(1, Ordering::Relaxed) >= max {
             break;
         }
         let before = visitor.received.lock().events.len();
         visitor.client.send(*session, format!("race {race}")).await?;
-        let first = wait_for_offer(agents, *session, last).await?;
+        let first = wait_for_offer(agents, *session, last_offer_id).await?;
         let answered = if race % 3 == 0 {
             accept_and_decline(agents, first).await
         } else {
             accept_three_times(agents, first).await
         };
         let (assignee, offer) = answered.with_context(|| format!("{session}, race {race}"))?;
-        last = offer;
+        last_offer_id = offer;
         let assignee = &agents[assignee];
         let assignment = |received: &Received| {
             received.events[before..].iter().find_map(|event| match event.kind {
@@ -117,18 +120,18 @@ async fn offer_accepted_concurrently_is_assigned_once_to_its_agent() -> anyhow::
     let cluster = Cluster::start(3).await?;
     set_team(&cluster, "t1", &["--accept-s", "600"]).await?;
     let mut agents = Vec::new();
-    for (at, name) in ["ann", "bob"].into_iter().enumerate() {
+    for (agent_index, name) in ["ann", "bob"].into_iter().enumerate() {
         cluster.add_agent(name, PASSWORD).await?;
-        let (agent, one) = Person::agent(&cluster, name, PASSWORD, at).await?;
-        let (_, other) = Person::agent(&cluster, name, PASSWORD, at + 1).await?;
+        let (agent, one) = Person::agent(&cluster, name, PASSWORD, agent_index).await?;
+        let (_, other) = Person::agent(&cluster, name, PASSWORD, agent_index + 1).await?;
         // Each agent has room for all visitors, so that a declined offer always finds a colleague with room.
         set_seat(&cluster, agent, VISITORS as u32, &["--teams", "t1"]).await?;
         agents.push(TwoDeviceAgent { agent, devices: [one, other] });
     }
     let Ok(agents) = <[TwoDeviceAgent; 2]>::try_from(agents) else { anyhow::bail!("expected two agents") };
     let mut visitors = Vec::new();
-    for at in 0..VISITORS {
-        let (new, visitor) = Person::visitor(&cluster, at).await?;
+    for node_index in 0..VISITORS {
+        let (new, visitor) = Person::visitor(&cluster, node_index).await?;
         let about = proto::client::About {
             session: new.session,
             team: Some(proto::ids::TeamId(1)),

@@ -56,7 +56,7 @@ async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Resul
     let (ann, phone) = device_at(&cluster, "ann", 2).await?;
     let (_, laptop) = device_at(&cluster, "ann", 3).await?;
     set_seat(&cluster, ann, 4, &["--teams", "t1"]).await?;
-    let (first, one) = visitor(&cluster, "hello").await?;
+    let (first, first_visitor) = visitor(&cluster, "hello").await?;
     for device in [&phone, &laptop] {
         wait_for_offer(device, first, DEFAULT_TIMEOUT).await?;
     }
@@ -75,14 +75,14 @@ async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Resul
         wait::pause(Duration::from_millis(500)).await;
     }
     ensure!(polls > 10, "too few polls of ann's state succeeded");
-    accept_offer(ann, &laptop, wait_for_offer(&laptop, first, DEFAULT_TIMEOUT).await?, &one).await?;
-    let (second, two) = visitor(&cluster, "and I").await?;
-    accept_offer(ann, &laptop, wait_for_offer(&laptop, second, DEFAULT_TIMEOUT).await?, &two).await?;
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, first, DEFAULT_TIMEOUT).await?, &first_visitor).await?;
+    let (second, second_visitor) = visitor(&cluster, "and I").await?;
+    accept_offer(ann, &laptop, wait_for_offer(&laptop, second, DEFAULT_TIMEOUT).await?, &second_visitor).await?;
     cluster.restart(&[2]).await?;
 
     // The laptop, her last device, is lost while she has an offer. She goes offline when its lease expires, and her
     // colleague gets the offer.
-    let (third, three) = visitor(&cluster, "me, too").await?;
+    let (third, third_visitor) = visitor(&cluster, "me, too").await?;
     wait_for_offer(&laptop, third, DEFAULT_TIMEOUT).await?;
     let (bob, bob_device) = device_at(&cluster, "bob", 1).await?;
     set_seat(&cluster, bob, 4, &["--teams", "t1"]).await?;
@@ -92,7 +92,8 @@ async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Resul
     let offer = wait_for_offer(&bob_device, third, PRESENCE_GRACE + DEFAULT_TIMEOUT * 2).await?;
     ensure!(state_of(&cluster, ann).await? == "offline");
     ensure!(
-        one.received.lock().assignee(first) == Some(ann) && two.received.lock().assignee(second) == Some(ann),
+        first_visitor.received.lock().assignee(first) == Some(ann)
+            && second_visitor.received.lock().assignee(second) == Some(ann),
         "ann must keep her conversations"
     );
     cluster.restart(&[3]).await?;
@@ -109,9 +110,9 @@ async fn agent_stays_online_until_the_last_device_disconnects() -> anyhow::Resul
     };
     bob_device.wait("bob's offer is withdrawn", has_no_offer).await?;
     ensure!(refused(bob_device.client.accept(offer).await)? == ErrorCode::Closed);
-    accept_offer(cyd, &cyd_device, next, &three).await?;
+    accept_offer(cyd, &cyd_device, next, &third_visitor).await?;
 
-    for (session, visitor) in [(first, &one), (second, &two), (third, &three)] {
+    for (session, visitor) in [(first, &first_visitor), (second, &second_visitor), (third, &third_visitor)] {
         visitor.client.close(session).await?;
         visitor.check()?;
     }

@@ -22,7 +22,8 @@ pub(super) fn race_count() -> anyhow::Result<u64> {
     Ok(std::env::var("EVERDESK_RACES").map_or(Ok(RACES), |text| text.parse())?)
 }
 
-/// Kills and restarts the leaders of `victims` in turn, one per `RACES_PER_KILL`, while `done` counts up to `max`.
+/// Kills and restarts the leaders of `victims` in turn, about once every `RACES_PER_KILL` races.
+/// `done` counts the races so far, and `max` is their total.
 /// Returns the number of kills.
 pub(super) async fn kill_leaders(
     cluster: &tokio::sync::RwLock<Cluster>,
@@ -32,9 +33,9 @@ pub(super) async fn kill_leaders(
 ) -> anyhow::Result<u64> {
     let kills = (max / RACES_PER_KILL).max(1);
     for (kill, target) in (1..=kills).zip(victims.iter().cycle()) {
-        let at = kill * max / (kills + 1);
+        let kill_after_races = kill * max / (kills + 1);
         wait::until("more races finish", Duration::from_secs(600), async || {
-            (done.load(Ordering::Relaxed) >= at).then_some(())
+            (done.load(Ordering::Relaxed) >= kill_after_races).then_some(())
         })
         .await?;
         let mut cluster = cluster.write().await;
@@ -158,6 +159,6 @@ async fn two_agents_racing_for_a_visitor_never_both_win() -> anyhow::Result<()> 
     agents.iter().try_for_each(|(_, person)| person.check())?;
     wait_until_idle(&*cluster.read().await).await?;
     println!("{} races, won by {won:?}, {kills} leaders killed", won[0] + won[1]);
-    ensure!(won[0] + won[1] == max, "{won:?} of {max}");
+    ensure!(won[0] + won[1] == max, "the wins {won:?} do not add up to {max} races");
     Ok(())
 }

@@ -39,9 +39,9 @@ fn peak_concurrency(all: &[Assignment]) -> BTreeMap<AgentId, i64> {
     let ends = all.iter().filter_map(|assignment| Some((assignment.agent, assignment.to_ms?, -1)));
     let mut steps: Vec<(AgentId, u64, i64)> = begins.chain(ends).collect();
     steps.sort_unstable();
-    let (mut now, mut peaks) = (BTreeMap::new(), BTreeMap::new());
+    let (mut current_counts, mut peaks) = (BTreeMap::new(), BTreeMap::new());
     for (agent, _, step) in steps {
-        let count = now.entry(agent).or_insert(0);
+        let count = current_counts.entry(agent).or_insert(0);
         *count += step;
         let highest = peaks.entry(agent).or_insert(0);
         *highest = (*highest).max(*count);
@@ -108,7 +108,7 @@ async fn run_visitor(
         }
         let before = visitor.received.lock().events.len();
         visitor.client.send(*session, format!("visit {conversation}")).await?;
-        let served = async || {
+        let wait_until_served = async || {
             let assignee =
                 visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.assignee(*session)).await?;
             let agent = agents.iter().find(|(id, _)| *id == assignee).context("an unknown agent")?;
@@ -122,13 +122,13 @@ async fn run_visitor(
         };
         match conversation % 4 {
             0 => visitor.client.close(*session).await?,
-            1 => drop(served().await?.1.client.close(*session).await?),
+            1 => drop(wait_until_served().await?.1.client.close(*session).await?),
             2 => {
-                served().await?;
+                wait_until_served().await?;
                 visitor.client.close(*session).await?;
             }
             _ => {
-                served().await?.1.client.transfer(*session, TransferTo::Queue).await?;
+                wait_until_served().await?.1.client.transfer(*session, TransferTo::Queue).await?;
                 let is_queued = |received: &chaos_tests::person::Received| {
                     received.events[before..]
                         .iter()
@@ -136,7 +136,7 @@ async fn run_visitor(
                         .then_some(())
                 };
                 visitor.wait("the conversation is queued again", is_queued).await?;
-                served().await?;
+                wait_until_served().await?;
                 visitor.client.close(*session).await?;
             }
         }
@@ -214,10 +214,10 @@ async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, P
         if active > agents.len() * CAPACITY as usize {
             check_full_seats_cannot_take(agents).await?;
         }
-        let ends = wait::until("a visitor is assigned", WAIT_MAX, async || {
+        let assigned_visitor = wait::until("a visitor is assigned", WAIT_MAX, async || {
             visitors.iter().find(|(session, visitor)| visitor.received.lock().assignee(*session).is_some())
         });
-        let (session, visitor) = ends.await?;
+        let (session, visitor) = assigned_visitor.await?;
         visitor.client.close(*session).await?;
         visitor
             .wait("the conversation is closed", |received| received.assignee(*session).is_none().then_some(()))
@@ -227,7 +227,7 @@ async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, P
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn full_seats_respect_capacity_and_drain_the_queue_in_failovers() -> anyhow::Result<()> {
+async fn agents_stay_within_capacity_and_the_queue_drains_during_failovers() -> anyhow::Result<()> {
     let max = race_count()?;
     let cluster = Cluster::start(3).await?;
     let agents = connect_agents(&cluster, ["ann", "bob", "cyd"]).await?;
@@ -244,9 +244,9 @@ async fn full_seats_respect_capacity_and_drain_the_queue_in_failovers() -> anyho
     let work = async {
         let runs = visitors.iter().enumerate().map(|(number, one)| run_visitor(one, &agents, number, &done, max));
         let runs = futures_util::future::try_join_all(runs);
-        let worked = tokio::try_join!(runs, kill_leaders(&cluster, &victims, &done, max));
+        let outcome = tokio::try_join!(runs, kill_leaders(&cluster, &victims, &done, max));
         is_over.store(true, Ordering::Relaxed);
-        worked
+        outcome
     };
     let taking = futures_util::future::try_join_all(agents.iter().map(|(_, agent)| keep_taking(agent, &is_over)));
     let ((_, kills), taken, ()) = tokio::try_join!(work, taking, watch_capacity(&cluster, &is_over))?;

@@ -29,7 +29,7 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
     let has_message = |received: &Received| received.events.iter().any(|event| event.seq == 3).then_some(());
     sue.wait("sue receives new events", has_message).await?;
 
-    // Sue whispers with a note: Ann reads it, the visitor does not.
+    // Sue whispers to Ann by adding a note. Ann can read it, but the visitor cannot.
     sue.client.act(session, Act::Note { text: "offer a refund".into(), mentions: Vec::new() }).await?;
     let has_note = |received: &Received| {
         let is_note = |kind: &EventKind<'_>| matches!(kind, EventKind::Act { act: Act::Note { .. }, .. });
@@ -60,16 +60,16 @@ async fn only_a_supervisor_can_watch_whisper_and_take_over() -> anyhow::Result<(
     };
     sue.wait("sue is still watching", has_message).await?;
     sue.client.watch(session, false).await?;
-    let seen = sue.received.lock().events.len();
+    let events_before = sue.received.lock().events.len();
     ann.client.send(session, "we are alone").await?;
     let until_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64 + 3_600_000;
     ann.client.act(session, Act::Snooze { conversation: 1, until_ms }).await?;
     wait_until_idle(&cluster).await?;
-    ensure!(sue.received.lock().events.len() == seen, "{:?}", sue.received.lock().events);
+    ensure!(sue.received.lock().events.len() == events_before, "{:?}", sue.received.lock().events);
 
     // Sue can also take over a snoozed conversation. The first event that she receives is its assignment.
     sue.client.transfer(session, TransferTo::Agent(agents[2].0)).await?;
-    let first_new_event = |received: &Received| received.events.get(seen).map(|event| event.kind.clone());
+    let first_new_event = |received: &Received| received.events.get(events_before).map(|event| event.kind.clone());
     let first = sue.wait("sue receives the assignment", first_new_event).await?;
     ensure!(first == EventKind::Assigned { agent: agents[2].0, name: None }, "{first:?}");
     visitor.client.send(session, "are you there?").await?;
