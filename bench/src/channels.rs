@@ -1,6 +1,6 @@
 //! Measures how fast WhatsApp callbacks are answered at a fixed rate, alone and while another account's platform
 //! stalls.
-//! Invariant: a latency starts when the callback was due, so a slow response cannot hide the ones behind it.
+//! Invariant: latency is measured from a callback's scheduled time, so it includes any delay in sending.
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -48,7 +48,7 @@ pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     args.target.node_args.extend(["--webhook-allow", "127.0.0.0/8"].map(String::from));
     let cluster = Target::own(&args.target).await?;
     let token = add_site(&cluster, SITE).await?;
-    // The kernel completes connections to this listener, and nobody reads from them.
+    // This listener is the stalled platform: the kernel accepts its connections, but nothing reads from them.
     let platform = TcpListener::bind("127.0.0.1:0").await?;
     for id in [MEASURED, STALLED] {
         add_account(&cluster, &token, id, platform.local_addr()?).await?;
@@ -61,11 +61,11 @@ pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     load.send(&cluster, "warm-up", args.visitors).await?;
     let quiet = measure("quiet", load.send(&cluster, "quiet", count)).await?;
     let stalled = Callbacks { account: STALLED, rate: STALLED_RATE, ..load };
-    let (beside, _) = tokio::try_join!(
+    let (during_stall, _) = tokio::try_join!(
         measure("beside a stalled platform", load.send(&cluster, "beside", count)),
         stalled.send(&cluster, "stalled", STALLED_RATE * args.secs),
     )?;
-    println!("ratio: p50 {:.2}, p99 {:.2}", beside[0] / quiet[0], beside[1] / quiet[1]);
+    println!("ratio: p50 {:.2}, p99 {:.2}", during_stall[0] / quiet[0], during_stall[1] / quiet[1]);
     let called = tokio::time::timeout(Duration::from_secs(1), platform.accept()).await;
     called.context("no node has called the stalled platform")??;
     let mut stored = 0.0;
@@ -120,9 +120,9 @@ impl Callbacks {
             let (node, body) = (nodes[number as usize % nodes.len()].clone(), self.body(phase, number));
             tasks.spawn_local(async move {
                 let (addr, idle) = &*node;
-                let kept = idle.borrow_mut().pop();
-                // A node closes a connection that was idle for long. Platforms retry, too.
-                let connection = match self.post(addr, kept, &body).await {
+                let reused_connection = idle.borrow_mut().pop();
+                // The node may have closed an idle connection, so retry once on a new one, as real platforms do.
+                let connection = match self.post(addr, reused_connection, &body).await {
                     Ok(connection) => connection,
                     Err(_) => self.post(addr, None, &body).await?,
                 };
@@ -133,8 +133,13 @@ impl Callbacks {
         tasks.join_all().await.into_iter().collect()
     }
 
-    pub async fn post(self, addr: &str, kept: Option<Connection>, body: &str) -> anyhow::Result<Connection> {
-        let mut connection = match kept {
+    pub async fn post(
+        self,
+        addr: &str,
+        reused_connection: Option<Connection>,
+        body: &str,
+    ) -> anyhow::Result<Connection> {
+        let mut connection = match reused_connection {
             Some(connection) => connection,
             None => Connection::open(addr).await?,
         };

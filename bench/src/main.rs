@@ -1,4 +1,5 @@
-//! The command line of `everdesk-bench`. Invariant: every process that it started ends with it, on Ctrl-C too.
+//! The command line of `everdesk-bench`.
+//! Invariant: every process that it starts is killed when it exits, including on Ctrl-C.
 
 mod target;
 
@@ -187,8 +188,8 @@ pub struct Load {
 const LEVELS: [usize; 4] = [1, 64, 512, 4_096];
 /// With `--json` and no level given, only this level is measured. Most of our results are stated for it.
 const LEVEL_FOR_SCRIPTS: usize = 512;
-/// With 1 message in flight, sessions of all shards take turns, so that some leaders are on the client's node and some
-/// are not.
+/// The minimum number of sockets. Even with one message in flight, sends must rotate over sessions in all shards, so
+/// that both local and remote leaders are measured.
 const SOCKETS_MIN: usize = 32;
 const SOCKETS_MAX: usize = 128;
 
@@ -223,7 +224,10 @@ impl Load {
     }
 
     fn validate(&self) -> anyhow::Result<()> {
-        anyhow::ensure!(self.levels().iter().all(|&level| level > 0), "a level is at least 1");
+        anyhow::ensure!(
+            self.levels().iter().all(|&level| level > 0),
+            "the number of messages in flight must be at least 1"
+        );
         anyhow::ensure!((1..=16_384).contains(&self.size), "--size must be 1 to 16384 bytes");
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Samples what a node uses during a long run, and judges whether a series stays flat.
+//! Samples a node's resource usage during a long run, and detects whether it keeps growing.
 //! Invariant: a metric that cannot be read is `None`, never 0.
 
 use std::os::unix::fs::MetadataExt;
@@ -66,7 +66,7 @@ pub fn disk_bytes(dir: &Path) -> u64 {
     std::fs::read_dir(dir).into_iter().flatten().flatten().map(size).sum()
 }
 
-/// The medians of the last two quarters of a series. In the first half, caches fill.
+/// The medians of the last two quarters of a series. The first half is ignored, because caches are still filling.
 #[derive(Debug, Serialize)]
 pub struct Trend {
     third_quarter: u64,

@@ -33,7 +33,7 @@ pub struct LevelResult {
 }
 
 impl LevelResult {
-    #[expect(clippy::too_many_arguments, reason = "the one place where the parts of a level come together")]
+    #[expect(clippy::too_many_arguments, reason = "this is the only place that combines a level's measurements")]
     pub fn new(
         in_flight: usize,
         sockets: usize,

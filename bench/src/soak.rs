@@ -123,7 +123,7 @@ async fn visit(nodes: Vec<String>, script: Rc<Script>, outcomes: Rc<Outcomes>, u
     }
 }
 
-/// Retries a failed callback at the next node. Returns the number of callbacks.
+/// Posts callbacks until `until`, and returns their number. A failed callback is retried on the next node.
 async fn post_callbacks(nodes: Vec<String>, until: Instant) -> anyhow::Result<u32> {
     let (mut addrs, mut count) = (nodes.iter().cycle(), 0);
     while Instant::now() < until {
@@ -149,7 +149,7 @@ async fn sample_and_kill(
         let mut nodes = Resources::sample_nodes(cluster).await?;
         let (secs, answered) = (started.elapsed().as_secs(), outcomes.answered());
         eprintln!("{}", json!({ "secs": secs, "answered": answered, "kills": kills, "nodes": nodes }));
-        // Kills are in the middle of their intervals, so that the run ends with all nodes at work.
+        // Each kill happens in the middle of its interval, so that all nodes are running when the run ends.
         if at.as_secs() >= kills * args.kill_every_secs + args.kill_every_secs / 2 {
             let victim = 2 + kills % (nodes.len() as u64 - 1);
             cluster.kill(victim);

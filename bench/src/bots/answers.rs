@@ -54,7 +54,7 @@ impl Visitor {
     }
 }
 
-/// Asks the questions, and prints one line. `repeats` is the number of those that were asked before.
+/// Asks the questions, and prints the results. `repeats` is the number of questions that were asked before.
 /// # Errors
 /// A question gets no answer.
 pub async fn measure(cluster: &Cluster, title: &str, questions: &[String], repeats: usize) -> anyhow::Result<()> {

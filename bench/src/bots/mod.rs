@@ -1,6 +1,6 @@
 //! Measures bots: the time of an answer, the hits of the answer cache, and how much encoding a knowledge base delays
 //! other messages.
-//! Invariant: the bot has a site of its own, so the closed loop's messages go to no bot.
+//! Invariant: the bot has a site of its own, so it never receives the closed loop's messages.
 
 mod answers;
 pub mod dialog_lines;
@@ -55,7 +55,9 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
         ensure!(dir.join(MANIFEST).is_file(), "{} has no {MANIFEST}: see docs/operate/encoder.md", dir.display());
     }
     let target = Target::Local(Box::new(Target::own(&args.target).await?));
-    let Target::Local(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };
+    let Target::Local(cluster) = &target else {
+        anyhow::bail!("this measurement needs a cluster that it started itself")
+    };
     let entries = usize::from(args.entries);
     let token = add_bot(cluster, entries).await?;
     let mix = questions::mix(entries, args.questions as usize);
@@ -114,15 +116,15 @@ async fn measure_with_encoder(
 
 /// Copies the model to a staging path first, so that the node never sees a partial copy.
 fn install(from: &Path, to: &Path) -> std::io::Result<()> {
-    let draft = to.with_extension("new");
-    std::fs::create_dir_all(&draft)?;
+    let staging_dir = to.with_extension("new");
+    std::fs::create_dir_all(&staging_dir)?;
     for file in std::fs::read_dir(from)? {
         let file = file?;
-        std::fs::copy(file.path(), draft.join(file.file_name()))?;
+        std::fs::copy(file.path(), staging_dir.join(file.file_name()))?;
         // Otherwise the disk would write it during the measurement.
-        std::fs::File::open(draft.join(file.file_name()))?.sync_all()?;
+        std::fs::File::open(staging_dir.join(file.file_name()))?.sync_all()?;
     }
-    std::fs::rename(draft, to)
+    std::fs::rename(staging_dir, to)
 }
 
 /// Creates the bot's site, waits until the bot is trained, and returns the token of the site's admin.

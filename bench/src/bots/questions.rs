@@ -40,9 +40,11 @@ pub fn knowledge_base(entries: usize) -> Value {
     (0..entries).map(entry).collect()
 }
 
-/// The entry of rank n is asked for 1/n as often as the first, in its three phrasings at 60, 25 and 15 %.
+/// Generates `count` questions about the first `entries` entries.
+/// Entry n is asked about 1/n as often as the first. Its three phrasings have shares of 60%, 25% and 15%.
 /// Questions come as written, in lower case, without the final punctuation, or with both changes.
-/// A unique one also has a greeting and a number. It ends in a question mark, so that a bot does not hold a miss.
+/// A unique question also has a greeting and a number. It always ends in a question mark, so that a bot without a
+/// matching entry responds at once instead of waiting for more text.
 pub fn mix(entries: usize, count: usize) -> Vec<String> {
     let (mut rng, mut total) = (Rng::with_seed(1), 0.0);
     let add = |rank| {
@@ -85,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_phrasings_of_the_largest_base_differ() {
+    fn all_phrasings_in_the_largest_knowledge_base_differ() {
         let all: Vec<String> = (0..10_000).flat_map(phrasings).collect();
         assert!(!repeats(&all).contains(&true));
     }

@@ -1,5 +1,5 @@
 //! Agents for the soak test, who answer every visitor's message at once and survive the loss of their node.
-//! Invariant: a message is answered once, although later agents also receive it.
+//! Invariant: a message is answered once, even if its conversation is reassigned to another agent.
 
 use std::cell::RefCell;
 use std::collections::HashMap;

@@ -1,5 +1,5 @@
 //! Simulated people for the scenarios and the soak test: visitors who ask, and agents who answer.
-//! Invariant: every question ends as a response time or as an error.
+//! Invariant: every question results in either a response time or an error.
 
 pub mod agents;
 pub mod console;
@@ -23,7 +23,7 @@ pub struct Outcomes {
     times_us: RefCell<BTreeMap<&'static str, Histogram<u64>>>,
     /// How long visitors waited for the acknowledgment of a question.
     acks_us: RefCell<Vec<u64>>,
-    /// Off by default, because a long run would collect too many.
+    /// Whether `acks_us` is filled. This is off by default, because a long run would collect too many samples.
     keeps_acks: bool,
     pub errors: Cell<u64>,
     pub disconnects: Cell<u64>,
@@ -52,8 +52,8 @@ impl Outcomes {
         self.acks_us.borrow_mut().push(took.as_micros() as u64);
     }
 
-    /// Returns the mean response and the median acknowledgment in milliseconds, and forgets all times. Both are `None`
-    /// without samples.
+    /// Returns the mean response time and the median time to an ack, in milliseconds, and clears all samples.
+    /// Each value is `None` if it has no samples.
     pub fn take_times_ms(&self) -> (Option<f64>, Option<f64>) {
         let mut acks_us = self.acks_us.take();
         acks_us.sort_unstable();
@@ -65,7 +65,7 @@ impl Outcomes {
         self.times_us.borrow().get("all").map_or(0, Histogram::len)
     }
 
-    /// The mean responses divided by those of `other`, for each kind of question that both have.
+    /// Returns the mean response times divided by those of `other`, for each kind of question that both have.
     pub fn mean_ratios(&self, other: &Outcomes) -> BTreeMap<&'static str, f64> {
         let (ours, theirs) = (self.times_us.borrow(), other.times_us.borrow());
         ours.iter()

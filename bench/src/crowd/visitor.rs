@@ -1,4 +1,4 @@
-//! A visitor who thinks, asks, and waits for the answer of an agent or a bot.
+//! A simulated visitor who pauses, asks a question, and waits for an agent or a bot to answer.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -21,12 +21,12 @@ pub const QUESTIONS_PER_CONVERSATION: usize = 5;
 pub const BOT_ENTRIES: usize = 1_000;
 /// Generated questions from which visitors choose.
 const QUESTIONS: usize = 100_000;
-/// With images, one in this many questions has one.
+/// In the image scenario, one in this many questions has an image attached.
 const IMAGE_EVERY: u32 = 20;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// What visitors ask, and at which site.
+/// The questions that visitors ask, and the site that they visit.
 pub struct Script {
     kind: &'static str,
     site: &'static str,
@@ -41,7 +41,7 @@ impl Script {
         Script { kind: "text", site: channels::SITE, questions, image: None }
     }
 
-    /// The image is a gradient with noise, so that it does not compress to nothing.
+    /// Like `text`, with an image for some questions. The image is a noisy gradient, so that it compresses poorly.
     pub fn images() -> Script {
         let mut rng = fastrand::Rng::with_seed(1);
         let pixel = |x: u32, y: u32| image::Rgb([x / 4, y / 3, (x + y) / 6].map(|shade| shade as u8 + rng.u8(..32)));
@@ -57,7 +57,7 @@ impl Script {
     }
 }
 
-/// A random time between half and one and a half of `mean`.
+/// Returns a random pause between 0.5 and 1.5 times `mean`.
 pub fn think_time(mean: Duration) -> Duration {
     mean.mul_f64(0.5 + fastrand::f64())
 }
@@ -125,7 +125,7 @@ impl Visitor {
         }
     }
 
-    /// Returns the kind of the question.
+    /// Asks a random question and waits for the answer. Returns the kind under which its response time is recorded.
     async fn ask(&mut self, is_measured: bool) -> anyhow::Result<&'static str> {
         let (kind, files) = match &self.script.image {
             Some(image) if fastrand::u32(..IMAGE_EVERY) == 0 => ("image", vec![self.upload(image).await?]),
@@ -133,14 +133,14 @@ impl Visitor {
         };
         let text = &self.script.questions[fastrand::usize(..QUESTIONS)];
         let sent = Instant::now();
-        let asked = self.chat.send_files(self.session, text, files).await?.seq;
+        let question_seq = self.chat.send_files(self.session, text, files).await?.seq;
         if is_measured && self.outcomes.keeps_acks {
             self.outcomes.record_ack(sent.elapsed());
         }
         self.read_until(|item| {
             let Item::Event(event) = item else { return false };
             let is_from_agent = matches!(event.kind, EventKind::Message { from: Party::Agent(_), .. });
-            event.seq > asked && (is_from_agent || event.bot.is_some())
+            event.seq > question_seq && (is_from_agent || event.bot.is_some())
         })
         .await?;
         Ok(kind)

@@ -7,7 +7,7 @@ use proto::client::{Ack, ClientFrame, Content, Event, EventKind, Format, Reply, 
 
 use super::Conversation;
 
-/// The fastest pass counts, because other processes can only add time.
+/// The number of timed passes. Only the fastest is reported, because other processes can only add time.
 const PASSES: usize = 100;
 
 struct Exchange {

@@ -1,5 +1,5 @@
 //! Compares JSON with Protobuf, and measures the compression of history and transcripts.
-//! Invariant: all sizes come from the same conversations, which two Rust clients hold on a real node.
+//! Invariant: all sizes come from the same conversations, which take place between two Rust clients on a real node.
 
 mod compression;
 mod frames;
@@ -73,7 +73,7 @@ pub async fn run(args: &FormatsArgs) -> anyhow::Result<()> {
     if args.rounds > 0 { under_load(args, size).await } else { Ok(()) }
 }
 
-/// Shuffles the texts, because a corpus that is sorted by topic compresses too well.
+/// Returns `count` texts of the corpus in random order, because a corpus that is sorted by topic compresses too well.
 fn sample(corpus: &Path, count: usize) -> anyhow::Result<Vec<String>> {
     let file = std::fs::read_to_string(corpus).with_context(|| format!("cannot read {}", corpus.display()))?;
     let text = |line| Some(serde_json::from_str::<serde_json::Value>(line).ok()?["text"].as_str()?.to_owned());

@@ -1,4 +1,4 @@
-//! Fills the shard with incompressible files, and reads them back. A file's number is the seed of its bytes.
+//! Fills the shard with incompressible files, and reads them back. Each file's random content is seeded by its number.
 
 use std::ops::Range;
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
 //! Sends messages at a fixed rate from clients that fail over between nodes.
-//! Invariant: latency counts from when a message was due, so a stall cannot hide by delaying sends.
+//! Invariant: latency is measured from a message's scheduled send time, so it includes any delay in sending.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -64,11 +64,12 @@ impl Load {
         Ok(load)
     }
 
-    /// The latencies of the messages that were due in `window`. One that is still in flight counts with its age.
+    /// Returns the latencies of the messages scheduled in `window`. For a message still in flight, it uses the time
+    /// that has elapsed so far.
     pub fn latencies_ms(&self, window: &Range<Instant>) -> Gaps {
         let sends = self.sends.borrow();
-        let took = sends.iter().filter(|send| window.contains(&send.due));
-        Gaps::of(took.map(|send| send.took.unwrap_or_else(|| send.due.elapsed()).as_secs_f64() * 1e3).collect())
+        let in_window = sends.iter().filter(|send| window.contains(&send.due));
+        Gaps::of(in_window.map(|send| send.took.unwrap_or_else(|| send.due.elapsed()).as_secs_f64() * 1e3).collect())
     }
 
     pub fn failed(&self, window: &Range<Instant>) -> usize {

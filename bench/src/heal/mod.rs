@@ -1,5 +1,6 @@
 //! Adds, restarts and replaces the nodes of one large shard under load, and checks that the cluster heals.
-//! Invariant: every phase prints its row before a missed target fails the run, and the data is deleted at the end.
+//! Invariant: a missed target fails the run only after all phases have printed their results.
+//! The data is deleted at the end.
 
 mod files;
 mod load;
@@ -19,7 +20,7 @@ use phase::{Copies, Phase, Table};
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
-/// During the warm-up, the nodes purge the uploads from their logs. Doing that later would raise the quiet p99.
+/// During the warm-up, the nodes purge the uploads from their logs. A later purge would raise the baseline p99.
 const WARM_UP: Duration = Duration::from_secs(90);
 
 #[derive(Debug, clap::Args)]
@@ -58,7 +59,7 @@ pub async fn run(args: &HealArgs) -> anyhow::Result<()> {
     }
     let files = Files::upload(&cluster.node(1).client, args.files_mb).await?;
     wait_for_compactions(&cluster).await;
-    // Clients know the later nodes from the start, so that they can fail over to them.
+    // Reserve the addresses of the nodes that join later, so that clients can fail over to them.
     let (joining, replacement) = (cluster.add_node(None)?, cluster.add_node(None)?);
     let load = Load::start(&cluster, args.rate).await?;
     wait::pause(WARM_UP).await;
@@ -76,7 +77,8 @@ pub async fn run(args: &HealArgs) -> anyhow::Result<()> {
     run.table.finish()
 }
 
-/// Keeps the compactions of the uploads out of the quiet p99, which would otherwise be too easy a target.
+/// Waits for the compactions that the uploads cause. They would raise the baseline p99 of the quiet phase, and make the
+/// later phases' latency target too easy.
 async fn wait_for_compactions(cluster: &Cluster) {
     let started = Instant::now();
     for node in cluster.nodes() {
@@ -147,7 +149,7 @@ impl Run<'_> {
         let mut phase = Phase::new("read back");
         let outcome = async {
             replicas::check_same_state(&self.cluster).await?;
-            // Without node 1, the data can come only from the two copies.
+            // Node 1 is the last original node. After it is killed, the data can come only from the two new replicas.
             self.cluster.kill(1);
             let messages = self.load.verify(&self.cluster, number).await?;
             anyhow::Ok((messages, files.verify(&self.cluster.node(number).client).await?))
@@ -193,7 +195,8 @@ impl Run<'_> {
             ensure!(!has_exited, "node {number} has exited:\n{}", self.cluster.log_tail(number));
         }
         let requested_at = Instant::now();
-        // The counters are read last, so a copy that they show as unfinished was also unfinished for the status.
+        // Read the counters after the status. If they show an unfinished copy, it had not finished when the status was
+        // read either.
         let (Ok(status), Ok(copies)) = (self.cluster.status(self.serving[0]).await, self.copies().await) else {
             return Ok(None);
         };

@@ -27,7 +27,7 @@ pub struct Phase {
     /// The nodes' counters at the start of the phase.
     pub copies_before: Copies,
     copies: Copies,
-    /// From the first to the last sample with an unfinished copy.
+    /// The period from the first to the last sample that showed a replica copy in progress.
     copying: Option<Range<Instant>>,
     /// The statuses during the copy, after the detection delay.
     statuses: Vec<CopyStatus>,

@@ -1,5 +1,6 @@
 //! Finds the highest load with a mean response under 50 ms, for two builds in turn.
-//! Invariant: a reported load was measured without errors or load shedding, and in this build with current search.
+//! Invariant: a load passes only if it causes no errors and no load shedding.
+//! For this build, the search index must also keep up.
 
 use std::path::Path;
 use std::time::Duration;
@@ -16,20 +17,20 @@ const AGENTS: usize = 200;
 const VISITORS: usize = 5_000;
 const RESPONSE_MS_MAX: f64 = 50.0;
 const FIRST_MESSAGES_PER_S: f64 = 500.0;
-/// The number of loads per build. Three after the first failure narrow the result to 9%.
+/// The maximum number of loads tried per build. Three bisections after the first failure give a precision of 9%.
 const LOADS_MAX: usize = 8;
 /// The search ends when the lowest failed load is less than this multiple of the highest passed one.
 const PRECISION: f64 = 1.1;
 
 /// Prints one line of JSON per load, and one with the result.
 /// # Errors
-/// A cluster does not start, or a build passes at no load.
+/// A cluster does not start, or a build fails at every load.
 pub async fn run(target: &TargetArgs, other: &Path, duration: Duration) -> anyhow::Result<()> {
     let ours = Box::pin(highest_load(target, &binary()?, true, duration)).await?;
     let theirs = Box::pin(highest_load(target, other, false, duration)).await?;
     let ratio = ours.as_ref().zip(theirs.as_ref()).map(|(a, b)| round(a.messages_per_s / b.messages_per_s, 2));
     println!("{}", json!({ "this": ours, "other": theirs, "ratio": ratio }));
-    ratio.map(drop).context("a build passed at no load")
+    ratio.map(drop).context("a build failed at every load")
 }
 
 async fn highest_load(
@@ -46,8 +47,8 @@ async fn highest_load(
         Box::pin(site.recover(is_this_build)).await;
         let measured = Box::pin(site.measure(load, duration)).await?;
         let is_fast = measured.mean_response_ms.is_some_and(|ms| ms < RESPONSE_MS_MAX);
-        let is_current = !is_this_build || measured.search_delay_ms.is_some();
-        let has_passed = is_fast && is_current && measured.errors == 0 && !measured.has_shed;
+        let search_keeps_up = !is_this_build || measured.search_delay_ms.is_some();
+        let has_passed = is_fast && search_keeps_up && measured.errors == 0 && !measured.has_shed;
         let name = if is_this_build { "this" } else { "other" };
         println!("{}", json!({ "build": name, "passed": has_passed, "measured": measured }));
         if has_passed {
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn search_ends_just_below_the_capacity() {
+    fn bisection_ends_just_below_the_capacity() {
         for capacity in [130.0, 700.0, 1_600.0, 3_900.0] {
             let (mut passed, mut failed) = (None, None);
             for _ in 0..LOADS_MAX {

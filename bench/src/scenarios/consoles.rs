@@ -1,4 +1,4 @@
-//! Compares the median acknowledgment of a site with 100 consoles and of one with 1,000.
+//! Compares the median ack latency of a site with 100 agent consoles to that of a site with 1,000.
 //! Invariant: both sites have the same visitors and messages per agent.
 
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Measures real work: thousands of connected visitors who chat with agents, send images, or ask a bot.
-//! Invariant: all visitors stay connected during the measurement, and errors of the warm-up count too.
+//! Measures realistic workloads: thousands of connected visitors who chat with agents, send images, or ask a bot.
+//! Invariant: all visitors stay connected during the measurement, and errors during the warm-up also count.
 
 mod capacity;
 mod consoles;
@@ -24,6 +24,7 @@ use crate::results::round;
 use crate::target::{Counters, TargetArgs};
 use crate::{bots, channels};
 
+/// The number of cores that each scenario's `reference_users` applies to.
 const REFERENCE_CORES: usize = 4;
 /// Open files that are kept for agents, uploads and downloads.
 const SPARE_FILES: u64 = 2_000;
@@ -154,7 +155,8 @@ async fn connect_visitors(
     connecting.buffer_unordered(CONNECT_CONCURRENCY).try_collect().await
 }
 
-/// Returns how many visitors connect, and the number of users whose load they create.
+/// Scales a scenario to this machine's cores and open file limit.
+/// Returns the number of visitors to connect, and the number of users whose load they generate.
 fn scale(reference_users: usize) -> anyhow::Result<(usize, usize)> {
     let users = reference_users * std::thread::available_parallelism()?.get() / REFERENCE_CORES;
     let (files, _) = rlimit::getrlimit(rlimit::Resource::NOFILE)?;
@@ -162,7 +164,7 @@ fn scale(reference_users: usize) -> anyhow::Result<(usize, usize)> {
     Ok((users.max(reference_users).min((files - SPARE_FILES) as usize), users))
 }
 
-/// Returns the visitor, so that its connection stays open.
+/// Asks questions until `until`, and measures those from `from` on. Returns the visitor to keep its connection open.
 async fn chat(mut visitor: Visitor, think: Duration, from: Instant, until: Instant) -> Visitor {
     let mut due = from - think.mul_f64(fastrand::f64());
     // First conversations differ in length, so that they do not all close together.

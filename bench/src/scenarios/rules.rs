@@ -1,4 +1,4 @@
-//! The automation rules with which real work is measured.
+//! The automation rules for benchmarks with a realistic workload.
 //! Invariant: every message is tested against most rules, and one rule runs for every new conversation.
 
 use serde_json::{Value, json};

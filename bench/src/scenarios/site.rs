@@ -1,4 +1,4 @@
-//! A site with consoles and visitors, which can be given one load after another.
+//! A site with connected agent consoles and visitors, which can be measured at several loads in sequence.
 //! Invariant: questions are due at fixed times, so a slow cluster does not lower its own load.
 
 use std::rc::Rc;
@@ -21,7 +21,7 @@ use crate::target::metric_sum;
 
 /// The time from a change of load to its measurement.
 const LEAD_IN: Duration = Duration::from_secs(2);
-/// Search is current if it finds a message this soon.
+/// The search index counts as up to date if it finds a new message within this time.
 const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
 /// The longest wait for an overloaded cluster to recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
@@ -31,7 +31,7 @@ const RULES_DELAY: Duration = Duration::from_secs(5);
 const WARM_UP_MESSAGES_PER_S: f64 = 500.0;
 
 pub struct Site {
-    /// Declared before the cluster, so that they stop first.
+    /// This field precedes `cluster`, so that the consoles stop before the nodes do.
     _consoles: JoinSet<()>,
     visitors: Vec<Visitor>,
     /// Sends the messages that are searched for.
@@ -44,13 +44,13 @@ pub struct Site {
 /// The result of one load.
 #[derive(Debug, Clone, serde::Serialize)]
 pub struct Measurement {
-    /// Questions and answers.
+    /// The message rate, counting both questions and answers.
     pub messages_per_s: f64,
     pub mean_response_ms: Option<f64>,
     pub median_ack_ms: Option<f64>,
     /// `None` if search did not find a message within [`SEARCH_DELAY_MAX`].
     pub search_delay_ms: Option<u64>,
-    /// Includes lost connections.
+    /// The number of errors, including lost connections.
     pub errors: u64,
     pub has_shed: bool,
     pub cpu_percent: Value,
@@ -139,7 +139,7 @@ impl Site {
         Ok((self.outcomes.answered() - answered_before) as f64 / used.as_secs_f64())
     }
 
-    /// Waits for the end of load shedding and, if `needs_search`, of the search backlog.
+    /// Waits until load shedding stops. With `needs_search`, it also waits until the search index has caught up.
     pub async fn recover(&self, needs_search: bool) {
         let recovered = wait::until("the cluster recovers", RECOVERY_TIMEOUT, async || {
             let is_calm = metric_sum(&self.cluster, "chat_load_shedding_level").await.ok()? < 0.5;
@@ -156,7 +156,8 @@ impl Site {
         Duration::from_secs_f64(2.0 * self.visitors.len() as f64 / messages_per_s)
     }
 
-    /// Each task returns its visitor. Questions that are due before `from` are not measured.
+    /// Starts one task per visitor, which asks a question every `period` and finally returns the visitor.
+    /// Questions that are due before `from` are not measured.
     fn spawn_chats(&mut self, period: Duration, from: Instant, until: Instant) -> JoinSet<Visitor> {
         let mut chats = JoinSet::new();
         // Visitors close in rotation, because a random number of closes would add noise.
@@ -179,7 +180,7 @@ impl Site {
         chats
     }
 
-    /// Sends a new word at this time, and measures how long it takes from its acknowledgment until search finds it.
+    /// Sends a unique word at `at`, and measures the time from its ack until search finds it.
     pub async fn search_delay_ms(&self, at: Instant) -> Option<u64> {
         sleep_until(at).await;
         let word = new_word();

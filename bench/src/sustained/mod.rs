@@ -18,7 +18,7 @@ use crate::target::{Counters, Target, TargetArgs};
 use crate::texts::{TextKind, Texts};
 use read_back::Acked;
 
-/// The overload multiplies the rate, the sockets and the messages in flight by this.
+/// The overload phase multiplies the rate, the sockets and the messages in flight by this factor.
 const OVERLOAD: usize = 3;
 const IN_FLIGHT_PER_SOCKET: usize = 32;
 pub const TEXT_BYTES: usize = 200;
@@ -65,17 +65,22 @@ pub async fn run(args: &SustainedArgs) -> anyhow::Result<()> {
     // An overloaded node may reject new visitors, so all are created first.
     let sockets = usize::from(args.sockets);
     let visitors = create_visitors(&cluster.node(1).client, sockets * (1 + OVERLOAD)).await?;
-    let (first, later) = visitors.split_at(sockets);
+    let (sustained_visitors, overload_visitors) = visitors.split_at(sockets);
     let (every, texts) = (Duration::from_secs(args.sample_secs), Texts::new(TextKind::Words, TEXT_BYTES));
     let mut run = Run { cluster, every, texts, acked: Vec::new() };
 
-    let share = args.secs as f64 / (args.secs + args.overload_secs) as f64;
-    let phase = Phase { name: "sustained", rate: args.rate.map(f64::from), secs: args.secs, cap_gb: cap_gb * share };
-    let rate = run.hold(&phase, first).await?;
+    let sustained_disk_share = args.secs as f64 / (args.secs + args.overload_secs) as f64;
+    let phase = Phase {
+        name: "sustained",
+        rate: args.rate.map(f64::from),
+        secs: args.secs,
+        cap_gb: cap_gb * sustained_disk_share,
+    };
+    let rate = run.hold(&phase, sustained_visitors).await?;
     anyhow::ensure!(rate > 0.0, "the nodes have stopped acknowledging messages");
     if args.overload_secs > 0 {
         let phase = Phase { name: "overload", rate: Some(rate * OVERLOAD as f64), secs: args.overload_secs, cap_gb };
-        let overloaded = run.hold(&phase, later).await?;
+        let overloaded = run.hold(&phase, overload_visitors).await?;
         println!("{}", json!({ "overload_to_sustained": round(overloaded / rate, 3) }));
     }
     run.wait_for_search(args.catch_up_secs).await?;

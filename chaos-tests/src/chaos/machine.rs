@@ -16,10 +16,10 @@ use crate::lab::preload::{DiskFaults, Vars};
 /// The size of a disk. The image is sparse, and no run writes this much.
 const DISK_MIB: u64 = 4_096;
 
-/// The zone of each machine in a cluster of this size. Smaller clusters have no zones.
+/// The zone of each machine in a cluster of seven. Smaller clusters have no zones.
 pub const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
 
-/// The zone of a machine in a cluster with zones. The spare is in the last one.
+/// The zone of a machine in a cluster with zones. The spare machine is in the last zone.
 pub fn zone_of(machine: u64) -> &'static str {
     ZONES[(machine as usize).min(ZONES.len()) - 1]
 }

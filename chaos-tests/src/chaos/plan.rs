@@ -40,7 +40,7 @@ impl Plan {
                 self.remaining_kinds.swap(at, self.rng.below(at + 1));
             }
         }
-        let fits = |kind: &Kind| match kind.overlap() {
+        let can_start_now = |kind: &Kind| match kind.overlap() {
             FaultOverlap::Soft => {
                 let soft = || active.iter().filter(|fault| fault.overlap() == FaultOverlap::Soft);
                 soft().count() < SOFT_FAULTS_MAX && soft().all(|fault| fault.kind.group() != kind.group())
@@ -49,7 +49,7 @@ impl Plan {
                 active.iter().all(|fault| fault.overlap() == FaultOverlap::Soft)
             }
         };
-        let next = self.remaining_kinds.last().copied().filter(fits)?;
+        let next = self.remaining_kinds.last().copied().filter(can_start_now)?;
         self.remaining_kinds.pop();
         Some(next)
     }
@@ -57,12 +57,12 @@ impl Plan {
     /// Schedules the next fault. `active` is the fault that has just begun, or `None` if it is already over.
     pub fn began(&mut self, active: Option<&ActiveFault>) {
         let now = Instant::now();
-        let soon = Duration::from_millis(self.rng.below(2_500) as u64);
+        let short_delay = Duration::from_millis(self.rng.below(2_500) as u64);
         self.next_at = match active {
             // The next fault begins during this one or right after it, before the cluster has settled.
-            Some(fault) if fault.overlap() == FaultOverlap::Soft || self.rng.once_in(3) => now + soon,
-            Some(fault) => fault.until + soon + Duration::from_millis(self.rng.below(3_000) as u64),
-            None => now + soon,
+            Some(fault) if fault.overlap() == FaultOverlap::Soft || self.rng.once_in(3) => now + short_delay,
+            Some(fault) => fault.until + short_delay + Duration::from_millis(self.rng.below(3_000) as u64),
+            None => now + short_delay,
         };
     }
 }

@@ -22,7 +22,7 @@ pub struct Silences {
 }
 
 impl Silences {
-    /// Adds a run. A fault for which `counts` is false is left out of the count, but its silence is included.
+    /// Adds a run. If `counts` returns false for a fault, the fault is not counted, but its silence is still included.
     pub fn add(&mut self, run: &Run, gaps: &Gaps, counts: impl Fn(&Fault) -> bool) {
         for (fault, impact) in gaps.by_fault(run) {
             let (count, impacts) = self.by_kind.entry(fault.kind.clone()).or_default();
@@ -38,9 +38,9 @@ impl Silences {
         let mut out =
             format!("{:<20} {:>5}   silence of a shard: {:>9} {:>9} {:>9}\n", "fault", "count", "p50", "p99", "max");
         let mut row = |name: &str, count: usize, impacts: &[Impact]| {
-            let spread = Percentiles::of(impacts.iter().map(|impact| impact.part_us).collect());
+            let percentiles = Percentiles::of(impacts.iter().map(|impact| impact.part_us).collect());
             let [p50, p99, max] =
-                spread.map_or([(); 3].map(|()| "-".to_owned()), |one| [one.p50, one.p99, one.max].map(ms));
+                percentiles.map_or([(); 3].map(|()| "-".to_owned()), |one| [one.p50, one.p99, one.max].map(ms));
             // Writing to a string cannot fail.
             let _ = writeln!(out, "{name:<20} {count:>5}   {:<19} {p50:>9} {p99:>9} {max:>9}", "");
         };

@@ -1,6 +1,6 @@
 //! `linearizable-holder`: searches for an order of a session's operations that explains every result, using a model of
 //! who holds the session.
-//! Unlike `assignment`, it ignores the seq order and uses only the time window of each event.
+//! Unlike the `assignment` checker, it ignores the seq order and uses only the time window of each event.
 //! Invariant: sessions for which the search gave up are counted separately.
 
 use std::collections::HashMap;
@@ -203,7 +203,7 @@ fn describe(call: &Call, seats: &[&AgentId]) -> String {
     }
 }
 
-/// Collects the calls of a session. Calls that were neither answered nor had an effect are left out.
+/// Collects the calls of a session. It omits calls that had no response and no effect.
 struct CallCollector<'s, 'a> {
     session: &'s Session<'a>,
     seats: Vec<&'s AgentId>,

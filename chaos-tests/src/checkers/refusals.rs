@@ -1,6 +1,6 @@
 //! `refusals`: each result was correct at some moment during its operation.
 //! An agent that was refused did not hold the session at that moment. For an acknowledged close or move, the session
-//! was in the requested state at that moment. `assignment` checks the stored events.
+//! was in the requested state at that moment. The `assignment` checker verifies the stored events.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub fn check(index: &Index<'_>) -> Findings {
     findings
 }
 
-/// The first and last line of a period. In a list, both never decrease.
+/// The first and last history line of a period. Lists of periods are sorted by both bounds.
 type Period = (Line, Line);
 
 struct HolderPeriods<'a> {
@@ -101,8 +101,8 @@ impl<'a> HolderPeriods<'a> {
 /// Returns the period that contains the whole operation, if any.
 fn surrounding(periods: &[Period], op: &Op<'_>) -> Option<Period> {
     let after = periods.partition_point(|(from, _)| *from < op.invoked);
-    let near = periods[..after].last()?;
-    (op.ended() < near.1).then_some(*near)
+    let candidate = periods[..after].last()?;
+    (op.ended() < candidate.1).then_some(*candidate)
 }
 
 /// Whether a period overlaps the operation.

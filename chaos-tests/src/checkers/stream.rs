@@ -1,9 +1,9 @@
-//! `stream`: a subscriber receives every event exactly once, in order, and nothing else. `caught_up` checks that it
-//! received the last ones.
+//! `stream`: a subscriber receives every event exactly once, in order, and nothing else.
+//! The `caught_up` checker verifies that it also received the last events.
 //!
-//! A visitor follows its session from seq 1 onward. An agent follows only a part of it.
-//! The part begins at the conversation's first event, at the event after it was last queued, or at the agent's
-//! `assigned`.
+//! A visitor follows its session from seq 1 onward. An agent follows only a range of events, called its part.
+//! The part begins at the conversation's first event, right after the last `queued` event, or at the agent's
+//! `assigned` event.
 //! It ends with `closed`, `queued`, or an `assigned` to another agent. The end of a part may be missing only if it
 //! happened while no socket was open.
 
@@ -121,10 +121,10 @@ impl Stream<'_, '_> {
 pub(super) fn begins_part(session: &Session<'_>, agent: &AgentId, at: usize) -> bool {
     let spans = &session.ownership.spans;
     // These positions are strictly ascending.
-    let near = spans.partition_point(|span| span.follows_from < at);
-    let first = spans.get(near).is_some_and(|span| span.follows_from == at && span.agent == agent);
-    let near = spans.partition_point(|span| span.from < at);
-    first || spans.get(near).is_some_and(|span| span.from == at && span.agent == agent)
+    let span_index = spans.partition_point(|span| span.follows_from < at);
+    let first = spans.get(span_index).is_some_and(|span| span.follows_from == at && span.agent == agent);
+    let span_index = spans.partition_point(|span| span.from < at);
+    first || spans.get(span_index).is_some_and(|span| span.from == at && span.agent == agent)
 }
 
 /// Whether the event at this position ends an agent's part.

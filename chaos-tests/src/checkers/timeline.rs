@@ -1,6 +1,6 @@
 //! Computes the window in which each event of a session can have been committed.
-//! Invariant: an event was committed after the earliest possible causes of it and of all preceding events began, and
-//! before any client observed it or a later event.
+//! Invariant: the window opens once every event up to this one has a possible cause that has started.
+//! It closes when a client first observes this event or a later one.
 
 use std::collections::HashMap;
 
@@ -65,7 +65,7 @@ fn causes(session: &Session<'_>) -> Vec<Line> {
 }
 
 /// The starts of operations that may have had an effect, grouped by target.
-/// The k-th effect on a target cannot precede the k-th start.
+/// For each target, the k-th effect cannot happen before the k-th operation has started.
 struct OpStarts<K>(HashMap<K, std::vec::IntoIter<Line>>);
 
 impl<K: std::hash::Hash + Eq> OpStarts<K> {
