@@ -1,27 +1,27 @@
-//! The terms in which each kind of stored row declares how it is erased, expired, exported and restored.
+//! Defines the policies for how each kind of stored row is erased, expired, exported and restored.
 //! Invariant: keys are built only from declared kinds, so no row can be stored without a declaration.
 
-/// What erases the content of a row.
+/// The operation that erases the content of a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Erase {
-    /// Erasing the visitor. The key begins with the session.
+    /// The row is erased with the visitor. Its key begins with the session ID.
     Session,
-    /// Erasing the visitor. The row is a copy of their data under another key.
+    /// The row is erased with the visitor. It is a copy of their data under another key.
     Copy,
-    /// Erasing the site. In a data shard, the key begins with the site.
+    /// The row is erased with the site. In a data shard, its key begins with the site ID.
     Site,
-    /// Nothing. The row holds only IDs, hashes and counters, or the manual says that it is kept.
+    /// The row is never erased. It holds only IDs, hashes and counters, or the manual says that it is kept.
     Never,
 }
 
-/// What removes the content of a row over time.
+/// The rule by which the content of a row expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expire {
-    /// The site's retention period.
+    /// The content expires after the site's retention period.
     Retention,
-    /// The retention period, on sites that also let the data of inactive visitors expire.
+    /// The content expires after the retention period, but only on sites that let the data of inactive visitors expire.
     Inactivity,
-    /// The end of the work that the row tracks, or a fixed limit on age or number.
+    /// The row is removed when the work that it tracks ends, or at a fixed limit on age or count.
     Automatic,
     Never,
 }
@@ -30,7 +30,7 @@ pub enum Expire {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Export {
     Yes,
-    /// The export has its URL.
+    /// The export contains a URL for the content.
     Link,
     No,
 }

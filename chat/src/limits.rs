@@ -92,7 +92,7 @@ pub const ATTACHMENT_NAME_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_N
 pub const ATTACHMENT_DAY_FILES_MAX: u64 = 100;
 /// Bytes uploaded per session per day (UTC).
 pub const ATTACHMENT_DAY_BYTES_MAX: u64 = 1 << 30;
-/// The same before version 5.
+/// Bytes uploaded per session per day (UTC) before version 5.
 pub const LEGACY_ATTACHMENT_DAY_BYTES_MAX: u64 = 200 << 20;
 /// Files per site across the cluster before version 5. Each shard may hold an equal share.
 pub const ATTACHMENT_SITE_FILES_MAX: u64 = 1_000_000;
@@ -144,7 +144,7 @@ pub const CHANNEL_MAX: u8 = proto::model::desk::Channel::NAMES.len() as u8 - 1;
 pub const CHANNEL_QUEUE_MAX: usize = 256;
 /// The size of one change to a session's channel link, in bytes. It fits a whole message with its IDs.
 pub const CHANNEL_TEXT_BYTES_MAX: usize = TEXT_BYTES_MAX + 1_024;
-/// The messages that one email becomes.
+/// Messages into which one email can be split.
 pub const EMAIL_PARTS_MAX: usize = 128;
 /// The stored headers of an email, in bytes.
 pub const EMAIL_HEADERS_BYTES_MAX: usize = 64 << 10;
@@ -298,7 +298,7 @@ pub const BOT_MODELS_BYTES_MAX: u64 = 130 << 20;
 pub const RESOURCE_PAGE_BYTES: usize = 256 << 10;
 /// Sessions of one customer, without their email threads.
 pub const CUSTOMER_MEMBERS_MAX: usize = 64;
-/// Links between a session and its customer's root, without that of a thread.
+/// Links between a session and its customer's root session, not counting the link of an email thread.
 pub const CUSTOMER_DEPTH_MAX: usize = 8;
 /// Sessions with the same identifier that are considered for matches and suggestions.
 pub const IDENTIFIER_HOLDERS_MAX: usize = 16;

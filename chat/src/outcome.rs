@@ -41,7 +41,7 @@ pub enum Reply {
         seq: Option<u64>,
     },
     LoggedIn,
-    /// The seq of the act in its audit chain.
+    /// The seq of the action's entry in its audit chain.
     Audited {
         seq: u64,
     },
@@ -66,7 +66,7 @@ pub enum Rejection {
     },
     TextTooLarge,
     TextEmpty,
-    /// The cid is empty, too long, or contains control characters.
+    /// The client's message ID (`cid`) is empty, too long, or contains control characters.
     CidInvalid,
     /// The device name is empty, too long, or contains control characters.
     DeviceInvalid,
@@ -90,7 +90,7 @@ pub enum Rejection {
     TargetInvalid,
     /// The time limit for this operation has passed.
     TooLate,
-    /// A field of the act is empty, too long, or out of range.
+    /// A field of the action is empty, too long, or out of range.
     ActInvalid,
     /// The visitor or this message is blocked.
     Blocked,

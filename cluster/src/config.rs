@@ -55,7 +55,7 @@ pub struct Compaction {
     pub flush_entries_min: u64,
     /// Log entries kept behind the flushed state, even if no member needs them. Default 2,000.
     pub logs_kept: u64,
-    /// The length of a day, from which the deadlines for erased content follow. Tests make it shorter.
+    /// The length of a day. The deadlines for removing erased content are derived from it. Tests make it shorter.
     pub day: Duration,
 }
 

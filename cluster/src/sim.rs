@@ -10,7 +10,7 @@ use crate::node::Storage;
 
 /// Longest time that one disk operation takes. Most take at most a tenth of it.
 const DISK_STEP_MAX: Duration = Duration::from_millis(4);
-/// How far the watermark file may lag behind, in time.
+/// Longest time for which the watermark file may be out of date.
 const WATERMARK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How long the next disk operation takes.

@@ -1,5 +1,5 @@
-//! Reports the panic of a task without which a replica cannot work. Tokio would end only that task, and the process
-//! would look alive.
+//! Reports panics in vital tasks, which are the tasks that a replica needs to work. By default, tokio ends only the
+//! task that panicked, and the process still looks healthy.
 //! Invariant: a task that is spawned through [`vital`] reports to the same handler as the task that spawned it.
 
 use std::sync::Arc;
@@ -24,7 +24,7 @@ pub(crate) fn with_panic_handler<F: Future>(
     })
 }
 
-/// Gives a future that is about to be spawned the handler of the current task.
+/// Wraps a future before it is spawned, so that it inherits the current task's panic handler.
 pub(crate) fn vital<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
     with_panic_handler(ON_PANIC.try_with(Clone::clone).ok().flatten(), work)
 }

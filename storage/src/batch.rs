@@ -27,7 +27,7 @@ pub enum Op<'a> {
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Put,
-    /// The value is the next one of `Batch::owned`.
+    /// The value is stored in `Batch::owned` instead of the shared buffer.
     PutOwned,
     Delete,
     DeleteRange,
@@ -149,7 +149,11 @@ impl Batch {
             let family = header.family;
             match header.kind {
                 Kind::Put => Op::Put { family, key: first, value: second },
-                Kind::PutOwned => Op::Put { family, key: first, value: owned.next().expect("one for each header") },
+                Kind::PutOwned => Op::Put {
+                    family,
+                    key: first,
+                    value: owned.next().expect("each PutOwned header has an owned value"),
+                },
                 Kind::Delete => Op::Delete { family, key: first },
                 Kind::DeleteRange => Op::DeleteRange { family, from: first, to: second },
             }
@@ -157,9 +161,8 @@ impl Batch {
     }
 
     fn push(&mut self, kind: Kind, family: Family, first_len: usize, second_len: usize) {
-        let narrow = |len: usize| {
-            u32::try_from(len).expect("keys are short and bodies are far below 4 GiB by the limits of every caller")
-        };
+        let narrow =
+            |len: usize| u32::try_from(len).expect("every caller limits keys and values to far less than 4 GiB");
         self.headers.push(Header { kind, family, first_len: narrow(first_len), second_len: narrow(second_len) });
     }
 }

@@ -25,7 +25,7 @@ pub(crate) struct BlobPolicy {
     writes_blobs: bool,
     /// The share of the files, oldest first, whose values a compaction moves.
     gc_age_cutoff: f64,
-    /// Whether files are collected however few of their values are deleted.
+    /// Whether files are collected even if few of their values are deleted.
     is_forced: bool,
 }
 

@@ -11,7 +11,8 @@ use rocksdb::{DBCompressionType, Options};
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
-/// A dictionary is trained on this many times its size. The training time grows with the sample, and every file pays it.
+/// A dictionary is trained on this many times its size. A larger sample takes longer to train on, and training is
+/// repeated for every file.
 const SAMPLE_FACTOR: i32 = 16;
 
 /// Above this write rate, in bytes of state per second, compactions use fast compression. It corresponds to about
@@ -30,7 +31,8 @@ pub(crate) struct Compression {
 
 impl Compression {
     pub(crate) const STRONG: Compression = Compression { level: 3, dictionary_bytes: 16 << 10 };
-    /// Takes less than half the CPU. Its files are 17 to 28 % larger, until a later compaction rewrites them.
+    /// This setting needs less than half the CPU time of strong compression. Its files are 17 to 28 % larger, until a
+    /// later compaction rewrites them.
     /// Over a minute of full load it gave 15% more throughput and a p99 of 96 ms instead of 249 (one run each). LZ4 was
     /// no faster.
     pub(crate) const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };

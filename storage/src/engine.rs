@@ -83,7 +83,7 @@ pub trait Engine: View + 'static {
 
     /// The same as [`Engine::write_ref`], for a batch that is not needed afterwards.
     /// # Errors
-    /// Those of [`Engine::write_ref`].
+    /// The errors of [`Engine::write_ref`].
     fn write(&self, batch: Batch, durability: Durability) -> Result<(), StorageError> {
         self.write_ref(&batch, durability)
     }
@@ -179,6 +179,6 @@ pub trait Engine: View + 'static {
     }
 }
 
-/// Is called before each compaction of a scrub, with the free bytes that it needs on the disk. It may block to pause the
-/// scrub, or return an error to end it.
+/// A callback that runs before each compaction of a scrub, with the free bytes that it needs on the disk. It may block
+/// to pause the scrub, or return an error to end it.
 pub type BeforeStep<'a> = &'a dyn Fn(u64) -> Result<(), StorageError>;

@@ -370,7 +370,7 @@ impl Engine for MemEngine {
     }
 
     fn release_memory(&self) -> Result<(), StorageError> {
-        // Memory is this engine's disk.
+        // This engine stores everything in memory, so there is nothing to release.
         Ok(())
     }
 

@@ -31,7 +31,8 @@ pub fn origin_of(dir: &Path) -> BTreeMap<&'static str, String> {
         let birth = file.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
         origin.extend(birth.filter(|birth| !birth.is_zero()).map(|birth| ("birth", birth.as_nanos().to_string())));
     }
-    // Their snapshots keep inodes but get another ID. XFS, for example, derives its ID from the device number.
+    // Btrfs and ZFS snapshots keep their inodes but get a new file system ID. Other file systems may have no stable ID:
+    // XFS, for example, derives it from the device number.
     if [BTRFS, ZFS].contains(&kind) {
         origin.extend(rustix::fs::statvfs(&anchor).ok().map(|volume| ("fsid", volume.f_fsid.to_string())));
     }

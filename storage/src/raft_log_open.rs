@@ -84,7 +84,7 @@ fn initialize_replica(
     replica: ReplicaId,
     stored_incarnation: Option<u64>,
 ) -> Result<(), StorageError> {
-    // The keys of `RandomState` are random, which is all that an incarnation needs.
+    // An incarnation only needs to be a random number, and `RandomState` is randomly seeded.
     let incarnation = stored_incarnation.unwrap_or_else(|| RandomState::new().build_hasher().finish());
     let mut batch = Batch::new();
     batch.put(Family::Meta, &meta_key(replica, Tag::Incarnation), &encode_incarnation(incarnation));

@@ -74,7 +74,7 @@ impl RocksEngine {
 
     /// Opens the database of a stopped node for reading. No file in `dir` is changed.
     /// # Errors
-    /// Those of [`RocksEngine::open`], and `Io` when there is no database.
+    /// The errors of [`RocksEngine::open`], and `Io` when there is no database.
     pub fn open_read_only(dir: &Path) -> Result<Arc<dyn View>, StorageError> {
         crate::record_types::check(dir)?;
         let options = RocksOptions::default();

@@ -21,7 +21,7 @@ use crate::keys::{log_end, log_index, log_key, prefix_end};
 const MARKS: [u8; 4] = [u8::MAX; 4];
 /// With more prefixes than this, a scrub covers whole replicas. It would rewrite almost all their files anyway.
 const PREFIXES_MAX: usize = 100_000;
-/// A round takes the marks that can wait from replicas of about this total size. This lets the disk rest between
+/// For marks that are not urgent, one round covers replicas of about this total size. This lets the disk rest between
 /// rounds, and keeps a restart from losing much work.
 const ROUND_BYTES_MAX: u64 = 4 << 30;
 
@@ -57,8 +57,8 @@ impl ScrubMark {
         Ok(marks)
     }
 
-    /// Marks all rows of these replicas, once after an earlier release has used the database. Those erase rows without
-    /// a mark.
+    /// Marks all rows of these replicas, once after an earlier release has used the database. Earlier releases erased
+    /// rows without writing a mark.
     /// # Errors
     /// `NoSpace`, `Io`, `Corrupt`.
     pub fn add_initial(engine: &dyn Engine, replicas: &[(ReplicaId, Erasure)]) -> Result<(), StorageError> {
@@ -101,7 +101,7 @@ pub struct Scrub {
 }
 
 impl Scrub {
-    /// Takes those of the marks whose log entries were purged. Returns `None` if there are none.
+    /// Starts a round for the marks whose log entries were already purged. Returns `None` if there are none.
     /// # Errors
     /// `Io`, `Corrupt`.
     pub fn begin(engine: &dyn Engine, mut marks: Vec<ScrubMark>) -> Result<Option<Scrub>, StorageError> {
@@ -171,7 +171,8 @@ fn prefixes_of(engine: &dyn Engine, marks: &[ScrubMark]) -> Result<Vec<Vec<u8>>,
     Ok(prefixes)
 }
 
-/// Keeps the urgent marks, and the others of the replicas that have waited longest. Returns true if any was removed.
+/// Keeps all urgent marks. Of the other marks, it keeps those of the replicas that have waited longest. Returns true if
+/// any was removed.
 fn limit_round(marks: &mut Vec<ScrubMark>, bytes_of: impl Fn(ReplicaId) -> u64) -> bool {
     marks.sort_by_key(|mark| mark.erasure.at_ms);
     let (count, mut taken, mut bytes) = (marks.len(), BTreeSet::new(), 0);

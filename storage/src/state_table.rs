@@ -165,7 +165,7 @@ impl StateTable {
 
     /// Like [`StateTable::checkpoint`]. Each erasure comes with the key prefixes that [`crate::Scrub`] must cover.
     /// # Errors
-    /// Those of [`StateTable::checkpoint`].
+    /// The errors of [`StateTable::checkpoint`].
     pub fn checkpoint_erasing(
         &self,
         mut rows: Vec<(Vec<u8>, Option<Vec<u8>>)>,

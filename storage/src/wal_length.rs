@@ -30,8 +30,8 @@ pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
 fn allocate(db_dir: &Path) -> io::Result<Option<File>> {
     let Some(path) = newest_wal(db_dir)? else { return Ok(None) };
     // RocksDB reserves no space for a file before its first write, and a node that writes nothing gains nothing.
-    // ZFS reads the length and then sets it, which would cut off a write that passes `WAL_BYTES` in between. So a long
-    // file is left alone.
+    // ZFS reads the length and then sets it, which would truncate a concurrent write that goes beyond `WAL_BYTES`. A
+    // file that is already half that long is therefore not extended.
     if !(1..WAL_BYTES / 2).contains(&path.metadata()?.len()) {
         return Ok(None);
     }

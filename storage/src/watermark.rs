@@ -1,4 +1,5 @@
-//! Detects replicas that lost acknowledged rows, with marks in a separate file.
+//! Detects replicas that lost acknowledged rows. A separate file stores a watermark ("mark") for each replica: its last
+//! synced log entry and the number of its saved votes.
 //! Invariant: a mark on the disk never claims more than the database has on the disk, after any sequence of crashes.
 //!
 //! RocksDB opens an emptied or shortened write-ahead log without an error. A replica that continues after it forgot
@@ -23,8 +24,9 @@
 //!   below p causes no alarm, because the purge point proves that the log once reached p. A mark at p must have the
 //!   purge point's hash; above p the rows exist. After the sync a lower mark rises to p, so the loss of the purge
 //!   (together with a snapshot that was installed before it) is detected.
-//! - **Vote.** Every vote row has a counter. `Done` of a vote waits until the mark with that counter is synced, so the
-//!   loss of an answered vote is always detected. After a crash in between, the mark has a lower counter: no alarm.
+//! - **Vote.** Every vote row has a counter. A vote completes only after the mark with that counter
+//!   is synced, so the loss of an answered vote is always detected. After a crash in between, the
+//!   mark has a lower counter: no alarm.
 //! - **Creation.** A replica's incarnation row is synced before its first mark. That row alone, without mark, vote or
 //!   entries, means a crash in between, and the creation is completed. Anything else without a mark causes an alarm. So
 //!   does a mark whose incarnation row is missing or different, because files of two replicas or backups were mixed.
@@ -210,8 +212,8 @@ impl Watermarks {
     }
 
     /// Waits for the given time, or until [`Watermarks::stop`] is called.
-    pub(crate) fn pause(&self, pace: Duration) {
-        let deadline = std::time::Instant::now() + pace;
+    pub(crate) fn pause(&self, duration: Duration) {
+        let deadline = std::time::Instant::now() + duration;
         let mut table = self.shared.table.lock();
         while !table.stopped && !self.shared.stopped.wait_until(&mut table, deadline).timed_out() {}
     }

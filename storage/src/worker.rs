@@ -36,7 +36,7 @@ pub(crate) struct Worker {
     cuts: Vec<(ReplicaId, Option<Point>)>,
     marks: Vec<(ReplicaId, Mark)>,
     has_vote: bool,
-    /// For a mutant in tests: votes that are written only after entries of their replica.
+    /// Votes that the injected bug `Mutant::VoteBehindLog` delays until after their replica's next append.
     late: Vec<LateVote>,
 }
 

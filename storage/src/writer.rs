@@ -173,7 +173,7 @@ impl LogWriter {
         let (queue, receiver) = crossbeam_channel::bounded(options.queue_len_max.max(1));
         let poison = Arc::new(FirstError { cause: OnceLock::new(), on_fatal });
         let fsyncs = Arc::new(AtomicU64::new(0));
-        let pace = options.watermark_interval;
+        let interval = options.watermark_interval;
         let slow = Arc::new(SlowDisk::default());
         let mut worker = Worker::new(engine, watermarks.clone(), options, receiver, poison.clone(), fsyncs.clone());
         worker.slow = slow.clone();
@@ -181,7 +181,7 @@ impl LogWriter {
         watermarks.arm();
         let writer = spawn("log-writer", &poison, move || worker.run());
         let (marks, fatal) = (watermarks.clone(), poison.clone());
-        let pacer = spawn("watermarks", &poison, move || persist_watermarks(&marks, &fatal, pace));
+        let pacer = spawn("watermarks", &poison, move || persist_watermarks(&marks, &fatal, interval));
         Arc::new(LogWriter {
             queue,
             watermarks,
@@ -362,16 +362,16 @@ fn spawn(name: &'static str, poison: &Arc<FirstError>, body: impl FnOnce() + Sen
     std::thread::Builder::new()
         .name(name.to_owned())
         .spawn(guarded)
-        .expect("a node that cannot have its log thread cannot start")
+        .expect("the node cannot start without its log writer threads")
 }
 
 /// Keeps the watermark file up to date with the marks in memory.
-fn persist_watermarks(watermarks: &Watermarks, poison: &FirstError, pace: Duration) {
+fn persist_watermarks(watermarks: &Watermarks, poison: &FirstError, interval: Duration) {
     while watermarks.wait_dirty() {
         if let Err(error) = watermarks.persist() {
             return poison.fire(&error);
         }
-        watermarks.pause(pace);
+        watermarks.pause(interval);
     }
     if poison.check().is_ok()
         && let Err(error) = watermarks.persist()

@@ -1,5 +1,6 @@
 //! An agent's logins, presence and assigned conversations.
-//! Invariant: `open` reflects the mails from sessions in order, and `version` increases with each change.
+//! Invariant: `open` lists the conversations that sessions have reported as assigned, and those reports apply in order.
+//! `version` increases with each change.
 
 pub(crate) mod access;
 

@@ -82,7 +82,8 @@ impl ObjectScan {
 }
 
 impl Shard {
-    /// Makes a restored shard give up an object that the original deleted before the backup could copy it.
+    /// Removes a restored shard's reference to an object that the original cluster deleted before the backup could copy
+    /// it.
     /// `successor` has the events that remained, if retention erased only the oldest ones.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
@@ -103,7 +104,7 @@ impl Shard {
         }
         let is_deleted = |range: &ArchivedRange| range.object.as_ref().is_some_and(|object| object.name == name);
         let Some(deleted) = self.archived(rows, session)?.into_iter().find(is_deleted) else { return Ok(()) };
-        // The original erased events only after it had closed the conversation.
+        // The original cluster erased events only after it had closed the conversation.
         if self.with_session(rows, session, |known| known.open.is_some())? == Some(true) {
             self.apply(rows, now_ms, Command::Close { session, by: Party::System })?;
         }

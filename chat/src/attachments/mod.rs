@@ -101,7 +101,7 @@ struct UploadedChunk {
     by: Party,
     position: (Variant, u32),
     bytes: Vec<u8>,
-    /// An import brings the files of many days at once.
+    /// Imported files are exempt from the daily limit, because an import uploads the files of many days at once.
     is_imported: bool,
 }
 

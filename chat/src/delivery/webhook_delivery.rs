@@ -134,7 +134,8 @@ impl DeliveryQueue {
         self.lags.iter().map(|lag| self.due.get(&lag.session).copied().unwrap_or(0)).min()
     }
 
-    /// Combines the results since the last step into the next step. Returns `None` if there is nothing to log.
+    /// Builds the next step, which is the log command that records the delivery results since the last one. Returns
+    /// `None` if there is nothing to log.
     pub fn step(&mut self, results: Vec<DeliveryResult>, now_ms: u64) -> Option<WebhookStep> {
         let mut is_idle = results.is_empty() && self.missed == 0 && self.read - self.state.after < IDLE_ENTRIES_MAX;
         let (mut given_up, mut again) = (Vec::new(), Vec::new());

@@ -13,7 +13,8 @@ use proto::log::command::Mail;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Set in a lane's place in a scan if it follows the other lanes of its priority. No lane has a number this high.
+/// This bit is set in a lane's scan position to sort it after the other lanes of its priority. No lane number is large
+/// enough to use it.
 const LAST_BIT: u32 = 1 << 31;
 
 impl DeskContext<'_> {

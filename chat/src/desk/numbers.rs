@@ -1,5 +1,5 @@
 //! Numbers a site's conversations when they first reach the desk, so that people can refer to one as #42.
-//! Invariant: a number never names two conversations. It adds no event and grants no access.
+//! Invariant: two conversations never share a number. Numbering adds no event, and knowing a number grants no access.
 
 use crate::apply::Shard;
 use crate::outcome::ApplyError;

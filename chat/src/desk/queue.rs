@@ -1,4 +1,5 @@
-//! A lane of the queue, which holds tickets in order, each in its own row.
+//! Stores one lane of a site's queue. A lane holds the conversations with the same routing requirements. Each
+//! conversation has its own row and a ticket, which is a sequence number that sets its position.
 //! Invariant: the lowest ticket leaves first, whether it is in memory or not.
 
 use crate::limits::QUEUE_ROWS_PER_READ;

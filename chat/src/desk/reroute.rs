@@ -58,7 +58,8 @@ impl Shard {
         let Some(before) = ctx.find(session)?.filter(is_changed).filter(|_| need.team == team) else { return Ok(()) };
         let request = RequestRow { need, ..before.clone() };
         if let RequestStateRow::Assigned { agent, .. } = before.place {
-            // An assignment has crossed the mail. The session returns the conversation, which then has the new team.
+            // The desk assigned the conversation while this mail was in flight. The session will requeue it with the
+            // new team.
             ctx.note(session, conversation, u64::from(team.0));
             ctx.requests.put((site, session), ctx.work.tick, Some(request));
             ctx.work.mail(Mail::Release { session, conversation, agent });

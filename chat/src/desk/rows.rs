@@ -128,7 +128,7 @@ impl Desk {
         }
     }
 
-    /// Ends a checkpoint.
+    /// Ends a checkpoint. If it was not `written`, the changes are saved again by the next one.
     pub(crate) fn saved(&mut self, written: bool) {
         self.changed.retain(|_, mark| {
             mark.end(written);

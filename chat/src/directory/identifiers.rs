@@ -39,7 +39,7 @@ pub fn identifier_hash(site: SiteId, kind: IdentifierKind, value: &str) -> Optio
 impl Session {
     /// `entered`: the identifiers that an agent or an import has just set.
     fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
-        // The parent of a thread has its address.
+        // A thread's email address belongs to its parent session.
         if self.link.thread().is_some() || self.is_imported() {
             return Identifiers::default();
         }

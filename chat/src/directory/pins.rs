@@ -1,4 +1,4 @@
-//! Records the thread of each email, and limits what one sender can send in all their threads.
+//! Records the thread that each email belongs to (its pin), and limits what one sender can send in all their threads.
 //! Invariant: a pin never changes, so every delivery of an email reaches the same thread.
 
 use super::Refusal;
@@ -38,7 +38,8 @@ impl Editor<'_> {
             }
         }
         if let Some(parent) = parent {
-            // A filtered email has no Message-ID pin. It is no conversation, and must not hide the latest one.
+            // A filtered email has no Message-ID pin. It is not a conversation, so it must not replace the sender's
+            // latest one.
             let is_conversation = pin.message_id.is_some();
             self.change_node(pin.thread, |node| {
                 node.parent = Some((parent, LinkKind::Thread));
@@ -59,7 +60,7 @@ impl Editor<'_> {
             return Ok(Some(Rejection::ActInvalid));
         }
         if link.parent.is_some() && self.read().node(link.thread)?.parent.is_none() {
-            // A new hash, because a restore removes the link of a missing thread, but not its pin.
+            // Use a new hash, because a restore removes the link of a missing thread, but not its pin.
             let email = link.thread.0 ^ u128::from(self.now_ms);
             let pin = Pin { email, message_id: Some(email), thread: link.thread, parent: link.parent, quota: None };
             if let Some(refusal) = self.pin(&pin)? {

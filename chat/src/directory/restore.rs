@@ -1,6 +1,6 @@
 //! Repairs the directories after a restore from shards that were backed up at different times.
-//! Invariant: afterwards no link or identifier leads to a missing or erased session, unless its erasure is to resume.
-//! Every thread has its link and its pins before the first email arrives.
+//! Invariant: afterwards no link or identifier leads to a missing or erased session, unless that session's erasure is
+//! unfinished and will resume. Every thread has its link and its pins before the first email arrives.
 
 use super::identifiers::NAMES;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};
@@ -84,7 +84,8 @@ impl LiveSessions {
             Ok(())
         })?;
         for (site, session, live) in stale {
-            // The reports repeat the mails that matter.
+            // The editor's mails are discarded. When sessions report their identifiers again, the necessary ones are
+            // resent.
             let mut editor = Editor { directory: &mut directory, rows, site, now_ms: 0, mails: Vec::new() };
             let Some(live) = live else {
                 editor.forget(session)?;
@@ -93,10 +94,11 @@ impl LiveSessions {
             if !live.may_have_identifiers {
                 editor.report(session, Identifiers::default())?;
             }
-            // The restore has repeated in the root's session any unblocking from after the backup.
+            // If the customer was unblocked after the backup, the restore has already applied that to the root session.
             editor.change_node(session, |node| node.blocked_ms = node.blocked_ms.filter(|_| live.is_blocked))?;
         }
-        // Mailboxes deliver emails again as soon as the cluster starts. Without its pin, one could be stored twice.
+        // Mailboxes deliver emails again as soon as the cluster starts. Without the pin that records its thread, an
+        // email could be stored twice.
         for thread in self.threads.iter().filter(|thread| has_directory(thread.site)) {
             let mut editor =
                 Editor { directory: &mut directory, rows, site: thread.site, now_ms: 0, mails: Vec::new() };

@@ -17,28 +17,30 @@ pub(crate) const NO_SITE: SiteId = SiteId(0);
 /// The approximate size of a typical row in memory, in bytes.
 const ROW_BYTES: usize = 256;
 
-/// Each section's comment names the `first` and `last` parts of its keys.
+/// The sections of a directory. Each comment describes the `first` and `last` parts of the section's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Section {
-    /// 0 and a session.
+    /// The key is 0 and a session.
     Node = 1,
-    /// A parent and a child that is not a thread.
+    /// The key is a parent session and a child that is not a thread.
     Child = 2,
-    /// A parent and a thread.
+    /// The key is a parent session and a thread.
     Thread = 3,
-    /// The hash of a trusted identifier and a session.
+    /// The key is the hash of a trusted identifier, and a session.
     Trusted = 4,
-    /// The hash of a typed identifier and a session. They are apart, so that they cannot crowd out trusted ones.
+    /// The key is the hash of an identifier that a visitor typed, and a session. These have their own section, so that
+    /// they cannot crowd out trusted identifiers.
     Typed = 5,
-    /// 0 and the hash of an email or a Message-ID.
+    /// The key is 0 and the hash of an email or a Message-ID. The row records the email's thread.
     Pin = 6,
-    /// 0 and a sender's session.
+    /// The key is 0 and a sender's session.
     Usage = 7,
-    /// 0 and the root of a customer who is being erased, under `NO_SITE`.
+    /// The key is 0 and a customer's root session, under `NO_SITE`. This row (a seal) marks the customer as being
+    /// erased.
     Seal = 8,
-    /// 0 and 0, under `NO_SITE`.
+    /// Both parts of the key are 0, under `NO_SITE`.
     Scan = 9,
-    /// 0 and a session, in the session's shard. Under `NO_SITE`, 0 and 0.
+    /// The key is 0 and a session, in the session's shard. Under `NO_SITE`, both parts are 0.
     LastSeal = 10,
 }
 
@@ -75,11 +77,11 @@ impl Key {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum DirectoryRow {
     Node(Box<Node>),
-    /// The key says everything.
+    /// The row has no data besides its key.
     Mark,
     Pin(SessionId),
     Usage(Usage),
-    /// With the time of the seal.
+    /// The customer's site and the time at which their erasure began.
     Seal(SiteId, u64),
     /// How far the shard's sessions have reported their identifiers. `None`: all have.
     Scan(Option<SessionId>),
@@ -99,7 +101,7 @@ pub(crate) struct Node {
     /// In a root: when the customer's block ends, in milliseconds since 1970.
     pub blocked_ms: Option<u64>,
     pub last_thread: Option<SessionId>,
-    /// Without filtered emails.
+    /// The number of email threads, not counting filtered emails.
     pub threads: u64,
     /// In a thread: whether its parent counts it.
     pub is_counted: bool,
@@ -157,7 +159,8 @@ impl Directory {
         Ok(if let Some(DirectoryRow::LastSeal(sealed_ms)) = self.get(rows, key)? { sealed_ms } else { 0 })
     }
 
-    /// The sessions at the end of up to `limit` keys, from `from` on, that differ from it only in that part.
+    /// Scans up to `limit` keys that differ from `from` only in their last part, starting at `from`. Returns the
+    /// session in that part of each key.
     pub(crate) fn scan(&self, rows: &dyn Rows, from: Key, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
         let in_memory = self.table.range(from).take_while(|(key, _)| Key { last: from.last, ..**key } == from);
         let in_memory = in_memory.filter(|(_, row)| row.0.is_some()).take(limit);

@@ -20,7 +20,8 @@ const NUMBER_ANSWERS_MS: u64 = 86_400_000;
 const SCAN_MAX: usize = 32;
 
 impl Session {
-    /// Publishes a close. On a platform it stands for the account's rating request, which the leader may skip.
+    /// Publishes a close event. On a messaging platform, the event is sent as the account's rating request, unless the
+    /// leader skips it.
     pub(crate) fn publish_close(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
         let has_room = self.link.get().is_some_and(|link| link.queue.len() < crate::limits::CHANNEL_QUEUE_MAX);
         if has_room && work.version >= RATINGS_SINCE && self.check_visitor(Party::Visitor, work.clock_ms).is_none() {

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub(crate) struct Devices {
     /// Sorted by party and name.
-    #[expect(clippy::vec_box, reason = "a new device moves pointers, not devices: a client may bring thousands")]
+    #[expect(clippy::vec_box, reason = "a session may have thousands of devices, and boxes keep insertion cheap")]
     cached: Vec<Box<Device>>,
     /// The number of all devices, in memory or not.
     pub total: u32,
@@ -28,8 +28,8 @@ pub(crate) struct Device {
     party: Party,
     name: String,
     pub last_n: u64,
-    /// The total number of unnumbered sends. If `cids` holds all of them, an unknown `cid` is new, and no row needs to
-    /// be read.
+    /// The total number of sends that have only a client message ID (`cid`) and no send number. If `cids` holds all of
+    /// them, an unknown `cid` is new, and no row needs to be read.
     cid_total: u64,
     /// The sends of the last page, which is not full yet.
     page: Vec<SentRow>,

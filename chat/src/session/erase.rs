@@ -56,8 +56,8 @@ impl Shard {
         Ok(reply)
     }
 
-    /// Applies `CustomerChange::Erase`. A seal is lifted only after this is done for all its sessions, so a late
-    /// command cannot touch a visitor who has returned.
+    /// Applies `CustomerChange::Erase`. The seal, which marks the customer as being erased, is lifted only after all
+    /// their sessions are erased, so a late command cannot touch a visitor who has returned.
     pub(super) fn erase_under_seal(
         &mut self,
         rows: &dyn Rows,
@@ -103,7 +103,7 @@ impl Shard {
         self.with_session(rows, id, read)?.unwrap_or(Ok(true))
     }
 
-    /// Has the old versions of a visitor's details scrubbed, in this shard and in the shard of the desk.
+    /// Schedules a scrub of the old versions of a visitor's details, in this shard and in the shard of the desk.
     pub(super) fn mark_details_erased(
         &mut self,
         rows: &dyn Rows,

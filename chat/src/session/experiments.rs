@@ -18,13 +18,13 @@ use proto::model::experiment::{Assignment, ExperimentStep};
 
 /// The maximum number of experiments that a session remembers. The oldest is dropped first.
 const ENROLLMENTS_MAX: usize = 32;
-/// The device name of the acts that add the labels of variants.
+/// The device name on the events that add a variant's label to a conversation.
 const DEVICE: &str = "experiment";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ExperimentsRow {
     pub enrollments: Vec<Enrollment>,
-    /// The labels that variants gave the last conversation.
+    /// The labels that experiment variants added to the last conversation.
     pub labels: Vec<String>,
 }
 
@@ -75,7 +75,7 @@ impl Experiments {
         }
     }
 
-    /// Whether a variant gave the conversation this label. Such labels cannot be removed.
+    /// Whether an experiment variant added this label to the conversation. Such labels cannot be removed.
     pub(crate) fn has_label(&self, label: &str) -> bool {
         self.row.iter().flat_map(|row| &row.labels).any(|known| known == label)
     }

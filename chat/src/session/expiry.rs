@@ -177,8 +177,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Erases the visitor, except for two things that they have not asked to lose. Without the links between merged
-    /// sessions, a later erasure would miss one of them. Without the unsubscription, they would get emails again.
+    /// Erases an inactive visitor, but keeps their unsubscription and the links between their merged sessions.
+    /// Otherwise the visitor would get emails again, and a later erasure would miss one of the sessions.
     fn forget_inactive(&mut self, rows: &dyn Rows, id: SessionId, kind: ExpiryKind) -> Result<(), ApplyError> {
         let links = self.with_session(rows, id, |session| (session.merged.clone(), session.merged_into))?;
         let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
@@ -231,7 +231,8 @@ impl Session {
         let outdated_ms = before_ms.max(now_ms.saturating_sub(USE_PRECISION_MS));
         match used_ms {
             None if is_connected || self.log.head() == 0 => Some(now_ms),
-            // Earlier visits are unknown, so the events decide. A visitor who has just arrived still gets a day.
+            // Earlier visits were not recorded, so expiry depends on the event times. A visitor who has just arrived
+            // still gets a grace period of one day.
             None => Some(now_ms.min(before_ms.saturating_add(day_ms))),
             Some(used_ms) => (is_connected && used_ms < outdated_ms).then_some(now_ms),
         }

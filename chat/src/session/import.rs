@@ -29,12 +29,12 @@ use std::collections::BTreeSet;
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
 const DEVICE: &str = "import";
 
-/// The cid which says that imports wrote all events up to `head`.
+/// Returns the marker cid that records that imports wrote all events up to `head`.
 fn written_cid(head: u64) -> String {
     format!("#{head}")
 }
 
-/// The cid which says that an import ended the conversation at `head`.
+/// Returns the marker cid that records that an import ended the conversation at `head`.
 fn ended_cid(head: u64) -> String {
     format!("#{head} ended")
 }
@@ -214,7 +214,7 @@ impl Session {
         self.mark_value(IMPORTED).is_some()
     }
 
-    /// Appends an event that no socket, webhook, channel or email learns of.
+    /// Appends an event without notifying sockets, webhooks, channels or email.
     fn append_quietly(&mut self, id: SessionId, work: &mut Work, at_ms: u64, body: EventBody) {
         let event = self.log.append(at_ms, body);
         work.journal.note_event(id, &event);
@@ -242,7 +242,7 @@ impl Session {
         known.drain(..known.len().saturating_sub(THREAD_PINS_MAX));
     }
 
-    /// Makes the messages a conversation, which lists show from now on.
+    /// Completes the imported messages as a conversation, which then appears in the inbox lists.
     fn end_imported(&mut self, id: SessionId, work: &mut Work, end: ImportEnd) {
         let ImportEnd { source, labels, attributes, agent, rating, reopen } = end;
         let at_ms = self.log.last_ms();

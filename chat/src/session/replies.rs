@@ -1,4 +1,4 @@
-//! Fixes the headers of replies by email, and decides whether a waiting reply can be undone.
+//! Determines and stores the headers of email replies, and decides whether a waiting reply can be undone.
 //! Invariant: a reply keeps the recipients and subject that it had when it was written. It is either started or undone,
 //! never both.
 
@@ -20,7 +20,8 @@ use std::sync::Arc;
 
 /// How many events after a visitor's message are searched for its headers.
 const HEADERS_SCAN_MAX: u64 = 16;
-/// The same for a reply. Only a failed delivery and the removal of a mark can come before its headers.
+/// How many events after an agent's reply are searched for its headers. Only a failed delivery and the removal of a
+/// mark can come before its headers.
 const OWN_HEADERS_SCAN_MAX: u64 = 4;
 
 /// What a session knows about its queued emails.
@@ -34,7 +35,7 @@ pub(crate) struct ReplyState {
     next_defaults: u64,
 }
 
-/// The defaults of the queued messages up to a seq, which have changed since.
+/// The earlier default headers, which still apply to the queued messages up to a seq.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 struct EarlierDefaults {
     upto: u64,

@@ -1,6 +1,6 @@
-//! Repeats the recalls and merges from after a backup. They were checked when they happened, so no time limit or access
-//! rule applies.
-//! Invariant: these changes are in no log, so only a shard that is being restored may get them.
+//! During a restore, reapplies the recalls and merges that happened after the backup was taken. They were checked when
+//! they happened, so no time limit or access rule applies.
+//! Invariant: these changes bypass the Raft log, so they may be applied only to a shard that is being restored.
 
 use crate::apply::Shard;
 use crate::archive::is_message;
@@ -98,7 +98,8 @@ impl Shard {
         }
         self.begin(now_ms);
         self.revoke_email_keys(rows, id)?;
-        // Who asked for it is not recorded. A visitor's merge carries less, and always leads to a verified session.
+        // The initiator was not recorded, so infer it. A merge by a visitor copies fewer details, and its target is
+        // always a verified session.
         let by = if is_verified { MergeInitiator::Visitor } else { MergeInitiator::Agent };
         let mails = self.move_out(rows, id, into, by)?;
         self.roll_up(rows)?;

@@ -1,5 +1,6 @@
 //! Reads what automation rules need to know about a conversation: which triggers apply, and the facts for conditions.
-//! Invariant: only an event of a visitor or an agent is an anchor, so no rule starts another. Nothing reads the archive.
+//! Invariant: the event that triggers a rule (its anchor) always comes from a visitor or an agent, so no rule triggers
+//! another. Nothing reads the archive.
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_value;
@@ -40,7 +41,7 @@ pub struct RuleContext {
     /// The triggers that apply, each with the time from which its period counts. That is 0 for an event.
     triggers: Vec<(Trigger, u64)>,
     own_facts: Vec<(&'static str, String)>,
-    /// The facts that routing has.
+    /// The visitor data that routing rules can also match.
     visitor_facts: Vec<(String, String)>,
 }
 
@@ -103,7 +104,8 @@ pub fn possible_triggers(body: &EventBody) -> &'static [Trigger] {
 }
 
 impl Shard {
-    /// The context of the event `anchor`, or else that of elapsed time. Returns `None` if no trigger applies.
+    /// Returns the context for the event `anchor`, or for time-based triggers if it is `None`. Returns `None` if no
+    /// trigger applies.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn rule_context(
@@ -277,7 +279,8 @@ impl Session {
     }
 }
 
-/// Whether this is a message of the visitor or of an agent. A recalled one, such as an undone email, answers nobody.
+/// Whether this is a message of the visitor or of an agent. A recalled message, such as an undone email, does not count
+/// as a reply.
 pub(super) fn is_from_person(event: &Event) -> bool {
     let is_recalled = matches!(&event.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty());
     !is_recalled && matches!(event.body.message_author(), Some(Party::Visitor | Party::Agent(_)))

@@ -1,5 +1,6 @@
 //! Applies the actions of an automation rule in one command.
-//! Invariant: a rule runs at most once per anchor. A refusal is not stored, so the leader can evaluate the rule again.
+//! Invariant: a rule runs at most once per anchor, which is the visitor or agent event that triggered it. A refusal is
+//! not stored, so the leader can evaluate the rule again.
 
 use crate::apply::Shard;
 use crate::limits::{
@@ -186,7 +187,7 @@ impl Session {
         Ok(Ok(Permits { may_say: has_say && self.may_say(rows, id, now_ms)?, may_dismiss: !has_reply }))
     }
 
-    /// Ends a loop with a program that answers on the visitor's side.
+    /// Whether a rule may send a message now. This prevents endless loops with a visitor's auto-responder.
     fn may_say(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<bool, ApplyError> {
         let events = self.events_after(rows, id, 0)?;
         // Intake uses `DEVICE` only for a verified person who is within their hourly limit.

@@ -103,7 +103,7 @@ impl Shard {
         (id, site): (SessionId, SiteId),
         NewThread { visitor, account, mailbox, parent, pin, contact, subject }: NewThread,
     ) -> Result<Reply, ApplyError> {
-        // Only erasure leaves a session without its thread.
+        // A session loses its thread only when it is erased.
         let is_same = |one: &Session| (one.site, one.visitor) == (site, visitor) && one.link.thread().is_some();
         let known = self.with_session(rows, id, is_same)?;
         let facts = [("email", &contact.address), ("name", &contact.name)].into_iter();
@@ -289,7 +289,8 @@ impl Session {
         })
     }
 
-    /// Makes the thread's next reply an answer to this email. Like "Reply all", it skips those whom the email left out.
+    /// Makes the thread's next reply an answer to this email. Like "Reply all", it omits participants who are not on
+    /// this email.
     fn follow_email(&mut self, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
         self.keep_defaults();
         if self.link.thread().is_none() {

@@ -15,7 +15,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
-/// The device of the events that marks add.
+/// The device name on the events that record a mark.
 const DEVICE: &str = "ticket";
 /// The attribute in which the email channel stores the subject.
 const SUBJECT: &str = "subject";

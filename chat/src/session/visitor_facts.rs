@@ -1,4 +1,4 @@
-//! The facts that a page reports about its visitor.
+//! Stores the facts that a page reports about its visitor: names and values such as the URL or language.
 //! Invariant: the values have a limited length and are sorted by name.
 
 use crate::apply::Shard;
@@ -27,7 +27,7 @@ pub(crate) fn is_well_formed(about: &About) -> bool {
         && about.facts.iter().all(is_fact)
 }
 
-/// Whether routing rules would take one of the facts for a value of the verified identity.
+/// Whether routing rules would mistake one of the facts for a value of the verified identity.
 fn imitates_identity(about: &About) -> bool {
     let mut attributes = about.facts.iter().filter_map(|(name, _)| name.strip_prefix("attribute."));
     attributes.any(|name| IDENTITY_NAMES.contains(&name))

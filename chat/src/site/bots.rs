@@ -13,7 +13,7 @@ use proto::model::resources::{Item, ItemKind};
 const REVISION_NAME: &str = "knowledge";
 const DAY_MS: u64 = 86_400_000;
 
-/// A question that a bot could not answer. Any reply of an agent is before `closed_seq`.
+/// A question that a bot could not answer. If an agent replied, that reply has a seq below `closed_seq`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Review {
     /// The name of the resource. It begins with the time, so the oldest sorts first.

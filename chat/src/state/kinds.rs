@@ -13,7 +13,8 @@ crate::row_kinds! {
 
     Session = b'S': erase Session, expire Inactivity, export Yes, restore Copied;
     Identity = b'w': erase Session, expire Inactivity, export Yes, restore Copied;
-    /// Names the details that merges copied. It has no values, and outlasts them so that an erasure can be passed on.
+    /// This row names the details that merges copied. It holds no values, and is kept longer than they are, so that an
+    /// erasure can be passed on.
     Inherited = b'j': erase Session, expire Never, export No, restore Copied;
     LastUse = b'u': erase Session, expire Inactivity, export No, restore Copied;
     Block = b'E': erase Session, expire Retention, export Yes, restore Copied;
@@ -23,7 +24,7 @@ crate::row_kinds! {
     Page = b'P': erase Never, expire Never, export No, restore Copied;
     Cid = b'C': erase Never, expire Never, export No, restore Copied;
     Bot = b'd': erase Never, expire Automatic, export No, restore Copied;
-    /// Also two rows about the shard's emails, whose keys are shorter.
+    /// This kind also includes two rows about the shard's emails, which have shorter keys.
     Channel = b'm': erase Session, expire Inactivity, export No, restore Copied;
     Outreach = b'e': erase Session, expire Inactivity, export No, restore Copied;
     Experiments = b'x': erase Session, expire Inactivity, export No, restore Copied;

@@ -97,11 +97,11 @@ pub(crate) struct SessionRow {
     pub agent_cursor: CursorRow,
     /// The number of device rows of this session.
     pub devices: u32,
-    /// The facts that the visitor's page reported.
+    /// The data that the visitor's page reported, such as its URL and language.
     pub about: About,
     /// The labels of the open conversation, or of the last one, in ascending order.
     pub labels: Vec<String>,
-    /// `OpenRow::part` of the last conversation, when it was closed.
+    /// The value of `OpenRow::part` at the time when the last conversation was closed.
     pub last_part: u64,
     /// Sorted by owner, then by name.
     pub attributes: Vec<AttributeRow>,
@@ -268,7 +268,7 @@ pub(crate) struct SeatRow {
     pub open: u32,
     /// The same count per channel, in ascending order and without zero counts.
     pub channels: Vec<(Channel, u32)>,
-    /// The turn in which the desk last gave this agent a conversation. 0 means never.
+    /// The value of `DeskRow::turn` when this agent last got a conversation. 0 means never.
     pub last_turn: u64,
     pub rules: SeatRules,
     /// The sessions that are offered to the agent, in ascending order.
@@ -317,7 +317,7 @@ pub(crate) struct RequestRow {
     pub ticket: u64,
     /// When it last began to wait, in milliseconds since 1970.
     pub since_ms: u64,
-    /// The session's count of transfers, returns and snoozes.
+    /// How many times the conversation was transferred, requeued or snoozed, as in `OpenRow::part`.
     pub part: u64,
     pub place: RequestStateRow,
 }
@@ -344,7 +344,8 @@ pub(crate) enum TimerRow {
     RetryOffer,
     /// The agent has been offline since this time, in milliseconds since 1970. The key holds the agent ID.
     OfflineTimeout { since_ms: u64 },
-    /// Wakes a snoozed conversation, if it is still in that part. The session handles this, not the desk.
+    /// Wakes a snoozed conversation, unless its `OpenRow::part` has changed since. The session handles this, not the
+    /// desk.
     Wake { conversation: u64, part: u64 },
     /// Deletes an upload that was never sent. The key holds the attachment ID instead of a session ID.
     UploadExpired { session: SessionId },
@@ -409,8 +410,7 @@ pub(crate) struct EmailProgressRow {
     pub after: u64,
     /// The number of the last email.
     pub numbers: u64,
-    /// The number of feed entries that were deleted before they were read, and emails that were dropped because the
-    /// queue was full.
+    /// Counts feed entries that were deleted before they were read, plus emails dropped because the queue was full.
     pub missed: u64,
 }
 

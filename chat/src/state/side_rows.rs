@@ -129,15 +129,15 @@ pub(crate) struct AuditChainRow {
     pub cut: ChainPosition,
     /// The time of the head entry, in milliseconds since 1970.
     pub ts_ms: u64,
-    /// The newest acts, oldest first, to recognize retries.
+    /// The most recent audited actions, oldest first. They are used to recognize retries.
     pub seen: Vec<AuditDedupRow>,
 }
 
-/// The seq of an act's entry.
+/// Maps an audited action to the seq of its entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AuditDedupRow {
     pub act: u128,
-    /// True for the entry with the act's result.
+    /// True for the entry that records the action's result.
     pub is_end: bool,
     pub seq: u64,
 }
@@ -179,7 +179,7 @@ pub(crate) struct AgentTimeRow {
 pub(crate) struct StatsRow {
     /// When it was opened or reopened, or 0 if it was not counted.
     pub opened_ms: u64,
-    /// When it was opened. This is reset to 0 by the first agent message.
+    /// When the wait for the first response began. The first agent message resets this to 0.
     pub first_ms: u64,
     /// When the visitor wrote the first unanswered message, or 0 if there is none.
     pub unanswered_since_ms: u64,
@@ -270,7 +270,7 @@ pub(crate) struct ArchivedRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ObjectRow {
     pub name: String,
-    /// When it was announced or dropped, in milliseconds since 1970.
+    /// When its upload was announced or it was marked for deletion, in milliseconds since 1970.
     pub since_ms: u64,
     /// True if it must be deleted; false while it is being written.
     pub is_dropped: bool,

@@ -1,4 +1,4 @@
-//! Tests of acts: notes, edits, recalls, reactions, labels and snoozes.
+//! Tests of conversation actions (`Act`): notes, edits, recalls, reactions, labels and snoozes.
 
 use super::world::*;
 use crate::limits::{
@@ -95,7 +95,7 @@ fn acts_and_messages_share_the_device_counter() {
     assert!(matches!(world.reply(numbered(2, react(1))), Reply::Sent { seq: 3, dup: false, .. }));
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "late")), Reply::Sent { seq: 3, dup: true, .. }));
     assert!(matches!(world.reply(say(1, Party::Visitor, 3, "next")), Reply::Sent { seq: 4, dup: false, .. }));
-    // A refused act uses up its number too.
+    // A rejected action also consumes its send number.
     assert_eq!(world.reply(numbered(4, react(99))), Reply::Rejected(Rejection::TargetInvalid));
     world.checkpoint_and_evict();
     assert_eq!(world.reply(numbered(4, react(99))), Reply::Rejected(Rejection::TargetInvalid));
@@ -395,7 +395,8 @@ fn close_records_its_reason_and_later_notes_open_nothing() {
     assert!(matches!(&world.events()[2].body, EventBody::Closed { reason, .. } if reason == "sold"));
     world.act(BOB, note("well done", &[]));
     world.apply(say(1, Party::Visitor, 2, "one more thing"));
-    // The visitor saw the note, and that no conversation was open. Their late close must not end a later one.
+    // The visitor sent this close after the note, when no conversation was open. It arrives late, and must not close
+    // the new conversation.
     let late = Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen: 4, reason: String::new() };
     assert_eq!(world.reply(late), Reply::Closed { seq: None });
     let request = Mail::RequestAssignment { site: SITE, session: session(1), conversation: 2, request: Box::default() };

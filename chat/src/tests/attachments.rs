@@ -364,7 +364,7 @@ fn site_has_no_file_limit_from_version_5() {
 }
 
 #[test]
-fn daily_bytes_of_a_session_rise_with_version_5() {
+fn daily_upload_limit_is_higher_from_version_5() {
     for (version, bytes_max) in [(4, LEGACY_ATTACHMENT_DAY_BYTES_MAX), (5, ATTACHMENT_DAY_BYTES_MAX)] {
         let mut world = with_session();
         world.apply(Command::SetShardVersion { version });

@@ -147,7 +147,7 @@ fn a_refused_rule_can_run_again_but_hides_no_reply() {
 }
 
 #[test]
-fn only_the_first_message_opens_and_old_conversations_start_nothing() {
+fn only_first_messages_of_new_conversations_trigger_open_rules() {
     let mut world = queued(About::default());
     run(&mut world, say(1, Party::Visitor, 2, "Hello?"));
     let opens =
@@ -244,7 +244,7 @@ fn a_queued_conversation_moves_to_the_team() {
 }
 
 #[test]
-fn a_transfer_that_crosses_an_assignment_reaches_the_team() {
+fn transfer_that_races_an_assignment_reaches_the_team() {
     let mut world = queued(About::default());
     let command = rule(&world, Some(1), vec![RuleAction::Queue(Some(SALES))]);
     // The desk learns of Ann and assigns her before it learns of the transfer.

@@ -262,7 +262,7 @@ fn simulate(day: &Day, balancer: &mut dyn Balancer) -> Outcome {
     }
     events.extend(day.chats.iter().enumerate().map(|(index, chat)| Reverse((chat.at, Event::Opened(index)))));
     let (mut online, mut open) = (BTreeSet::new(), [0_u32; AGENTS]);
-    let (mut own, mut fair) = (vec![0.0; AGENTS], vec![0.0; AGENTS]);
+    let (mut actual_load, mut fair_load) = (vec![0.0; AGENTS], vec![0.0; AGENTS]);
     let (mut waits, mut last) = (Vec::with_capacity(CHATS), 0);
     while let Some(Reverse((now, event))) = events.pop() {
         if now > DAY {
@@ -272,8 +272,8 @@ fn simulate(day: &Day, balancer: &mut dyn Balancer) -> Outcome {
         let room: u32 = online.iter().map(|agent: &usize| day.workers[*agent].capacity).sum();
         for agent in &online {
             let seconds = (now - last) as f64;
-            own[*agent] += f64::from(open[*agent]) / f64::from(day.workers[*agent].capacity) * seconds;
-            fair[*agent] += f64::from(busy) / f64::from(room) * seconds;
+            actual_load[*agent] += f64::from(open[*agent]) / f64::from(day.workers[*agent].capacity) * seconds;
+            fair_load[*agent] += f64::from(busy) / f64::from(room) * seconds;
         }
         last = now;
         match event {
@@ -300,7 +300,8 @@ fn simulate(day: &Day, balancer: &mut dyn Balancer) -> Outcome {
         }
     }
     waits.sort_unstable();
-    let shares: Vec<f64> = own.iter().zip(&fair).map(|(own, fair)| own / fair).collect();
+    let shares: Vec<f64> =
+        actual_load.iter().zip(&fair_load).map(|(actual_load, fair_load)| actual_load / fair_load).collect();
     Outcome {
         jain: jain(&shares),
         wait_mean: waits.iter().sum::<u64>() as f64 / waits.len() as f64,

@@ -108,7 +108,7 @@ fn notes_and_echoes_are_not_sent() {
 }
 
 #[test]
-fn late_failure_counts_once_and_not_against_a_resend() {
+fn late_failure_is_recorded_once_and_does_not_fail_a_resend() {
     use DeliveryState::{Failed, Queued, Sent};
     let mut world = world();
     let resend = change(1, ChannelChange::Resend { seq: 2 });
@@ -250,7 +250,7 @@ fn a_platforms_edit_is_a_message_that_filters_can_replace() {
 /// This session has no visitor token, so it can be linked to a platform.
 pub(super) const LINKED: u128 = 7;
 
-/// Commands for the test of checkpoints.
+/// Generates random channel commands for the checkpoint tests.
 pub(super) fn commands() -> impl Strategy<Value = Command> {
     let party = prop_oneof![Just(Party::Visitor), Just(Party::System)];
     prop_oneof![
@@ -306,7 +306,7 @@ pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
 }
 
 #[test]
-fn a_late_message_moves_the_window_back_unless_another_has_arrived() {
+fn late_message_backdates_the_reply_window_unless_another_arrived() {
     let mut world = world();
     world.reply(Command::SetShardVersion { version: 5 });
     let started_ms = link_of(&world).unwrap().inbound_ms;
@@ -346,7 +346,7 @@ fn closed_world(version: u16, choices: &[&str]) -> World {
     world
 }
 
-/// What each of these messages of the visitor is stored as.
+/// Sends these texts as the visitor, and returns how each one is stored.
 fn answers(mut world: World, texts: &[&str]) -> Vec<String> {
     let before = bodies(&world).len();
     for (number, text) in texts.iter().enumerate() {

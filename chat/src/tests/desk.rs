@@ -212,7 +212,7 @@ fn reassignment_frees_the_previous_queue_entry_or_seat() {
     assert_eq!(assignments(&mut world), [(1, 1), (3, 1)]);
     send_mail(&mut world, moved(1, 1, 9));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));
-    // Both come too late: agent 1 no longer has the conversation, and the other conversation is unknown.
+    // Both mails arrive too late: agent 1 no longer has the conversation, and the other conversation is unknown.
     send_mail(&mut world, Mail::AssignmentRejected { site: SITE, session: session(1), turn: 1 });
     send_mail(&mut world, moved(1, 7, 1));
     assert_eq!(counts(&world), (vec![(1, 1), (9, 2)], 0));

@@ -69,7 +69,7 @@ fn has_marker(backup: &[TestRows]) -> bool {
 }
 
 #[test]
-fn a_customer_erased_on_three_shards_leaves_no_marker_after_any_uneven_restore() {
+fn erased_customer_stays_erased_when_shard_backups_differ_in_age() {
     let on_shard = |shard| (1..999).find(|id| Target::Session(session(*id)).shard(SHARDS) == ShardId(shard)).unwrap();
     let members @ [added, sender, other] = [1, 2, 3].map(on_shard);
     let root = session(added);

@@ -19,7 +19,7 @@ fn found(id: u128, kind: EmailKind, seq: u64, due_ms: u64) -> EmailCandidate {
     EmailCandidate { site: SITE, session: session(id), kind, seq, due_ms }
 }
 
-/// A step that reads the feed to its end.
+/// Logs that the leader has scanned the whole feed and found these events to email.
 fn step(world: &mut World, found: Vec<EmailCandidate>) -> Reply {
     let progress = world.shard.email_progress(&world.rows).unwrap();
     let version = progress.position.map_or(0, |(version, _)| version);
@@ -64,7 +64,7 @@ fn messages_are_batched_into_one_email_until_it_is_sealed() {
     let waiting = all(&mut world);
     let summaries: Vec<_> = waiting.iter().map(|one| (one.kind, one.number, one.first, one.upto, one.due_ms)).collect();
     assert_eq!(summaries, [(EmailKind::Missed, 1, 1, 5, 50), (EmailKind::Form, 2, 4, 4, 70)]);
-    // Messages after the seal go into the next email.
+    // A sealed email's content is final, so later messages go into the next email.
     assert_eq!(change(&mut world, report(&waiting[0], sealed())), Reply::Done);
     step(&mut world, vec![found(1, EmailKind::Missed, 7, 100)]);
     world.checkpoint_and_evict();

@@ -157,7 +157,7 @@ fn routing_requests_that_outlast_an_erasure_are_scrubbed_after_delivery() {
 }
 
 #[test]
-fn experiments_and_the_last_use_hold_no_visitor_text_and_are_erased() {
+fn experiment_and_last_use_rows_hold_no_visitor_text_and_are_erased() {
     let mut world = with_secrets();
     let assignment = Assignment { label: Some("greeting:new".into()), ..Assignment::default() };
     world.apply(Command::Experiment { session: session(1), step: Box::new(ExperimentStep::Enroll(assignment)) });

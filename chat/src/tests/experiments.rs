@@ -1,4 +1,4 @@
-//! Rows and commands of experiments, for the tests of golden bytes and checkpoints.
+//! Provides sample A/B experiment rows and commands for the golden file and checkpoint tests.
 
 use super::world::*;
 use crate::session::experiments::{Enrollment, ExperimentsRow};
@@ -15,7 +15,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![("experiments key", keys::experiments(SessionId(300))), ("experiments", proto::codec::encode(&row))]
 }
 
-/// Random commands about experiments, for the tests of checkpoints.
+/// Generates random experiment commands for the checkpoint tests.
 pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
     (0..sessions, 0..3_u64, 0..60_u8).prop_map(|(id, experiment, cid)| {
         let label = Some(format!("test{experiment}:new"));

@@ -25,7 +25,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![("last use key", keys::last_use(SessionId(300))), ("last use", proto::codec::encode(&row))]
 }
 
-/// Random commands about expiry, for the tests of checkpoints.
+/// Generates random expiry commands for the checkpoint tests.
 pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
     (0..sessions, 0..7_usize, 0..4_000_u64).prop_map(|(id, choice, ms)| match ExpiryKind::ALL.get(choice) {
         Some(kind) => Command::Expire { session: session(id), kind: *kind, before_ms: 2 * ms },
@@ -115,7 +115,7 @@ fn stored<'a>(world: &World, markers: &[&'a str]) -> Vec<&'a str> {
 }
 
 #[test]
-fn each_kind_leaves_all_rows_after_the_period_and_no_sooner() {
+fn each_kind_of_data_is_erased_after_its_period_and_no_sooner() {
     let markers = ["signed-user", "contact-name", "form-answer", "order-number"];
     for (kind, kept) in [
         (ExpiryKind::ConversationAttributes, vec!["signed-user", "contact-name", "form-answer"]),
@@ -150,7 +150,7 @@ fn expired_customer_is_unlisted_and_can_return_with_the_same_seqs() {
 }
 
 #[test]
-fn expiry_that_was_planned_before_any_activity_is_refused() {
+fn planned_expiry_is_refused_after_new_activity() {
     let values = vec![("name".into(), Some("contact-name".into()))];
     let change = Box::new(CustomerChange::Set { by: Party::System, create: None, values });
     let activities = [

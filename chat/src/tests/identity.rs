@@ -16,7 +16,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![("identity key", keys::identity(SessionId(300))), ("identity", proto::codec::encode(&row))]
 }
 
-/// Random commands that set identities, for the tests of checkpoints.
+/// Generates random commands that set identities, for the checkpoint tests.
 pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
     (0..sessions, 0..6_u8).prop_map(|(id, token)| set_identity(id, token))
 }
@@ -85,7 +85,7 @@ fn login_from_version_4_has_only_its_user() {
 }
 
 #[test]
-fn page_cannot_pass_a_fact_off_as_a_verified_value() {
+fn page_data_cannot_imitate_a_verified_value() {
     for (version, name, is_accepted) in
         [(5, "attribute.user", false), (5, "attribute.email", false), (5, "email", true), (4, "attribute.user", true)]
     {

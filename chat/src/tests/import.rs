@@ -1,4 +1,4 @@
-//! Tests that an import stores history once, and that nobody learns of it.
+//! Tests that an import stores history once and sends no notifications.
 
 use super::world::*;
 use crate::directory::store::{DirectoryRow, Reader, Section};
@@ -87,7 +87,7 @@ fn decreasing_and_future_times_are_refused() {
 }
 
 #[test]
-fn continued_and_erased_conversations_take_no_more() {
+fn import_into_a_continued_or_erased_conversation_is_refused() {
     let mut world = world();
     world.apply(import(part(&[10], true)));
     world.apply(say(1, Party::System, 1, "live"));
@@ -138,7 +138,7 @@ fn reopened_thread_reaches_an_agent_and_sends_nothing() {
 }
 
 #[test]
-fn free_numbers_are_kept_and_others_follow_the_highest() {
+fn import_keeps_unused_ticket_numbers_and_renumbers_the_rest() {
     let mut world = world();
     for (id, number, expected) in [(1, Some(42), 42), (2, Some(42), 100), (3, None, 101), (1, Some(7), 42)] {
         let link =

@@ -290,7 +290,7 @@ fn reader_does_not_see_later_commands() {
 }
 
 #[test]
-fn open_rows_are_scanned_once_and_stay_right_around_a_checkpoint() {
+fn open_rows_are_scanned_once_and_stay_correct_across_checkpoints() {
     let mut world = world();
     (0..5).for_each(|id| send_messages(&mut world, id, &["hello"]));
     world.checkpoint_and_evict();

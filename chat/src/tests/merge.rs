@@ -65,12 +65,16 @@ fn open_conversation_continues_with_the_same_agent_after_a_merge() {
     world.checkpoint_and_evict();
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done, "a retry succeeds");
     world.deliver_all();
-    let (before, own) = (view(&world, 1), view(&world, 2));
+    let (before, verified_view) = (view(&world, 1), view(&world, 2));
     assert_eq!((before.open, before.merged_into, before.head), (None, Some(OWN), head + 1));
-    assert_eq!((own.merged.as_slice(), own.open.unwrap().agent), (&[session(1)][..], Some(AgentId(4))));
-    let attributes: Vec<_> = own.attributes.iter().map(|(_, name, value)| (name.as_str(), value.as_str())).collect();
+    assert_eq!(
+        (verified_view.merged.as_slice(), verified_view.open.unwrap().agent),
+        (&[session(1)][..], Some(AgentId(4)))
+    );
+    let attributes: Vec<_> =
+        verified_view.attributes.iter().map(|(_, name, value)| (name.as_str(), value.as_str())).collect();
     assert_eq!(attributes, [("plan", "pro"), ("size", "9")], "attributes of the verified session take precedence");
-    assert_eq!(own.facts, about.facts);
+    assert_eq!(verified_view.facts, about.facts);
     let events = bodies(&world, 2);
     let is_merge = |body: &&EventBody| matches!(body, EventBody::Act { act: Act::Merge { session: earlier, upto }, .. } if (*earlier, *upto) == (session(1), head + 1));
     assert_eq!(events.iter().filter(is_merge).count(), 1, "{events:?}");
@@ -93,9 +97,9 @@ fn merge_does_not_copy_the_email_address() {
     });
     assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
     world.deliver_all();
-    let own = view(&world, 2);
-    assert_eq!((own.attributes.as_slice(), own.facts.as_slice()), (&[][..], &facts[1..]));
-    assert_eq!(view(&world, 1).attributes.len(), 1, "the earlier session keeps it");
+    let verified_view = view(&world, 2);
+    assert_eq!((verified_view.attributes.as_slice(), verified_view.facts.as_slice()), (&[][..], &facts[1..]));
+    assert_eq!(view(&world, 1).attributes.len(), 1, "the anonymous session keeps the email address");
 }
 
 #[test]
@@ -136,8 +140,12 @@ fn queued_conversation_joins_the_one_open_in_the_verified_session() {
     world.deliver_all();
     world.apply(merge(TOKEN));
     world.deliver_all();
-    let own = view(&world, 2);
-    assert_eq!((own.conversations, own.open.map(|open| open.number)), (1, Some(1)), "no second conversation is opened");
+    let verified_view = view(&world, 2);
+    assert_eq!(
+        (verified_view.conversations, verified_view.open.map(|open| open.number)),
+        (1, Some(1)),
+        "no second conversation is opened"
+    );
     assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 1);
     world.apply(presence(4, true));
     world.deliver_all();
@@ -150,8 +158,8 @@ fn block_carries_over_to_the_verified_session() {
     world.apply(Command::Block { session: session(1), until_ms: Some(1_000_000) });
     world.apply(merge(TOKEN));
     world.deliver_all();
-    let own = view(&world, 2);
-    assert_eq!((own.blocked_ms, own.open), (Some(1_000_000), None));
+    let verified_view = view(&world, 2);
+    assert_eq!((verified_view.blocked_ms, verified_view.open), (Some(1_000_000), None));
     assert_eq!(world.reply(say(2, Party::Visitor, 1, "me again")), Reply::Rejected(Rejection::Blocked));
 }
 

@@ -68,7 +68,7 @@ fn retried_unnumbered_send_always_gets_the_original_reply() {
 }
 
 #[test]
-fn parties_and_devices_do_not_share_their_numbers() {
+fn send_numbers_are_separate_for_each_party_and_device() {
     let mut world = with_session();
     world.apply(say(1, VISITOR, 1, "a"));
     assert!(matches!(world.reply(say(1, Party::System, 1, "b")), Reply::Sent { seq: 2, dup: false, .. }));
@@ -231,7 +231,7 @@ fn send_to_a_cached_session_reads_no_rows() {
 
 #[test]
 fn rejected_send_consumes_its_number_and_stays_rejected() {
-    for cold in [false, true] {
+    for evict_cache in [false, true] {
         let mut world = World::single_shard();
         world.apply(open(1));
         world.apply(say(1, Party::Visitor, 1, "hello"));
@@ -240,7 +240,7 @@ fn rejected_send_consumes_its_number_and_stays_rejected() {
         assert_eq!(world.reply(say(1, agent, 1, "too early")), rejected);
         assert_eq!(world.reply(send_with_cid(1, agent, "c", "too early")), rejected);
         world.apply(Command::Reassign { session: session(1), agent: AgentId(5) });
-        if cold {
+        if evict_cache {
             world.checkpoint();
             world.checkpoint_and_evict();
         }

@@ -89,7 +89,7 @@ fn only_the_author_can_change_a_note_and_only_from_version_4() {
 }
 
 #[test]
-fn the_file_of_a_note_cannot_be_sent_to_the_visitor_and_is_erased_with_it() {
+fn note_attachment_stays_private_and_is_erased_with_the_note() {
     let mut world = with_note(4, note_with_file());
     for command in [login(4), presence(4, true), say(1, Party::Visitor, 2, "again")] {
         world.apply(command);

@@ -114,7 +114,7 @@ fn trigger_frequency_is_enforced_across_evictions() {
 }
 
 #[test]
-fn prompt_is_rejected_when_too_soon_invalid_or_unwanted() {
+fn prompt_is_rejected_if_too_soon_invalid_or_the_visitor_is_unavailable() {
     let mut world = with_agents();
     world.apply(fire("shoes", RepeatPolicy::Never, 1));
     assert_eq!(world.reply(fire("hats", RepeatPolicy::Never, 1)), refused(Rejection::TooOften));

@@ -46,7 +46,7 @@ fn positions_match_the_order_of_the_queue_list() {
 }
 
 #[test]
-fn expected_wait_follows_the_drain_rate_and_an_offer_is_position_0() {
+fn wait_estimate_follows_the_drain_rate_and_offers_have_position_0() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     (1..=10).for_each(|id| desk.want(id, of(SALES)));

@@ -41,12 +41,12 @@ fn session_rows(rows: &TestRows) -> BTreeMap<Vec<u8>, Vec<u8>> {
 }
 
 fn restore(mut backups: BTreeMap<ShardId, Backup>) -> Cluster {
-    let mut all = Reconciliation::new(SHARDS);
-    backups.values().for_each(|backup| all.read(&backup.rows).unwrap());
+    let mut reconciliation = Reconciliation::new(SHARDS);
+    backups.values().for_each(|backup| reconciliation.read(&backup.rows).unwrap());
     let mut restored = Cluster::default();
     for (shard, backup) in &mut backups {
         let before = session_rows(&backup.rows);
-        let (changes, _) = all.changes(*shard, &backup.rows, &|id| Some(format!("agent {id}"))).unwrap();
+        let (changes, _) = reconciliation.changes(*shard, &backup.rows, &|id| Some(format!("agent {id}"))).unwrap();
         backup.rows.write(changes);
         assert_eq!(session_rows(&backup.rows), before, "a session row changed");
         assert_eq!(backup.rows.count(b'O'), 0);
@@ -80,8 +80,8 @@ fn implausible_backup_counters_are_corrupt_and_do_not_panic() {
     for (key, value) in [(keys::desk(SITE), encode(&desk)), (keys::agent(AgentId(1)), encode(&agent))] {
         let mut rows = TestRows::default();
         rows.map.insert(key, value);
-        let mut all = Reconciliation::new(1);
-        let read = all.read(&rows).and_then(|()| all.changes(ONE, &rows, &|_| None).map(drop));
+        let mut reconciliation = Reconciliation::new(1);
+        let read = reconciliation.read(&rows).and_then(|()| reconciliation.changes(ONE, &rows, &|_| None).map(drop));
         assert!(matches!(read, Err(ApplyError::Corrupt { .. })), "{read:?}");
     }
 }
@@ -124,7 +124,7 @@ proptest! {
     }
 }
 
-/// Runs the steps, and backs up each shard at its moment.
+/// Runs the steps, and backs up each shard at the step that `moments` selects for it.
 fn run_and_back_up(before: Vec<Step>, moments: &[prop::sample::Index]) -> BTreeMap<ShardId, Backup> {
     let mut cluster = Cluster::new();
     let moments: Vec<usize> = moments.iter().map(|moment| moment.index(before.len() + 1)).collect();

@@ -369,7 +369,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn every_figure_is_as_large_as_its_list(steps in steps()) {
+    fn every_report_count_matches_its_drilldown_list(steps in steps()) {
         let mut day = Day { world: World::single_shard(), model: Model::default(), count: 0 };
         day.apply(Command::SetShardVersion { version: 5 });
         (0..SESSIONS).for_each(|id| day.apply(open(id)));

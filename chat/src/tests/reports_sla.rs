@@ -202,7 +202,7 @@ fn sla_list_has_late_conversations_including_snoozed_ones() {
 }
 
 #[test]
-fn site_without_an_sla_reads_and_counts_nothing_for_it() {
+fn site_without_an_sla_has_no_sla_reads_or_counts() {
     let mut world = site(4);
     world.play(false, [(1, presence(ANN, true)), (1, say(1, VISITOR, 1, "hello")), (2, say(1, agent(ANN), 1, "hi"))]);
     let reads = world.rows.reads.get();

@@ -1,4 +1,4 @@
-//! Tests that reports charge an agent only for the time in which a conversation was theirs.
+//! Tests that an agent's statistics include only the time in which a conversation was theirs.
 
 use super::golden_side::stats_row;
 use super::reports::{act, agent, all};
@@ -46,7 +46,7 @@ fn transferred(version: u16, restarts: bool, assigned: u64) -> World {
 }
 
 #[test]
-fn agent_is_not_charged_for_the_queue_or_a_colleague() {
+fn agent_time_excludes_time_in_the_queue_or_with_a_colleague() {
     for (version, ann, bob) in [(4, [4, 0, 0, 0], [0, 19, 19, 24]), (5, [0; 4], [0, 2, 2, 7])] {
         for restarts in [false, true] {
             let mut world = transferred(version, restarts, 5);

@@ -55,7 +55,7 @@ fn undone_close_leaves_metrics_and_waiting_time_unchanged() {
 }
 
 #[test]
-fn reopen_is_not_an_undo_if_late_by_a_colleague_or_before_version_4() {
+fn only_a_quick_reopen_by_the_same_agent_is_an_undo_from_version_4() {
     for (version, by, minute) in [(4, ANN, 12), (4, ANN + 1, 10), (3, ANN, 10)] {
         let mut world = unanswered(version);
         world.play(true, [(10, close(1, agent(ANN))), (minute, reopen(by)), (13, say(1, agent(ANN), 1, "sorry"))]);

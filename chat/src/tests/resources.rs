@@ -147,7 +147,7 @@ fn every_agent_of_a_large_team_has_their_own_resources() {
 }
 
 #[test]
-fn personal_resources_of_earlier_versions_stay_whole_when_they_move() {
+fn personal_resources_of_earlier_versions_survive_migration() {
     for ((kind, separator), cold) in OWNED.into_iter().flat_map(|owned| [(owned, false), (owned, true)]) {
         let mut world = World::single_shard();
         // The site is full, and each agent has more than a later version allows.
@@ -181,7 +181,7 @@ fn personal_resources_of_earlier_versions_stay_whole_when_they_move() {
 }
 
 #[test]
-fn pages_of_a_personal_kind_let_a_site_delete_every_agents_resources() {
+fn paging_lets_a_site_delete_all_personal_resources() {
     let mut world = World::single_shard();
     upgrade(&mut world, 5);
     let text = "x".repeat(8_000);

@@ -127,7 +127,7 @@ fn conversation_goes_to_the_least_loaded_agent_of_its_team() {
     (7..=12).for_each(|id| desk.want(id, of(SALES)));
     assert_eq!(desk.assignments().len(), 4, "agent 3 is in another team, which takes no overflow");
     assert_eq!(desk.queued(), 2);
-    // After the team is removed, everybody serves its conversations, and those that wait are assigned at once.
+    // After the team is removed, any agent can take its conversations, so the queued ones are assigned at once.
     assert_eq!(desk.world.reply(Command::PutTeam { site: SITE, team: SALES, rules: None }), Reply::Done);
     assert_eq!(desk.assignments(), [(11, 3, true), (12, 3, true)]);
 }
@@ -149,7 +149,7 @@ fn overflow_team_takes_conversations_of_a_full_team() {
 }
 
 #[test]
-fn routes_match_facts_and_the_rest_is_distributed_by_hash() {
+fn routes_match_page_data_and_the_rest_is_distributed_by_hash() {
     let mut desk = Desk::new();
     let hashed = TeamRules { hashed: true, ..TeamRules::default() };
     desk.team(SALES, hashed.clone());

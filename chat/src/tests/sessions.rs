@@ -290,14 +290,14 @@ fn reassigned_agent_sees_the_conversation_from_the_transfer() {
 
 #[test]
 fn retried_close_never_ends_the_next_conversation() {
-    for cold in [false, true] {
+    for evict_cache in [false, true] {
         let mut world = with_conversation();
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
         let close =
             || Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen, reason: String::new() };
         assert_eq!(world.reply(close()), Reply::Closed { seq: Some(seen + 1) });
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
-        if cold {
+        if evict_cache {
             world.checkpoint();
             world.checkpoint_and_evict();
         }
@@ -319,7 +319,7 @@ fn retried_close_never_ends_the_next_conversation() {
 /// conversation.
 #[test]
 fn close_without_an_open_conversation_leaves_the_next_one_open() {
-    for cold in [false, true] {
+    for evict_cache in [false, true] {
         let mut world = with_conversation();
         world.apply(close(1, Party::Visitor));
         let seen = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
@@ -327,7 +327,7 @@ fn close_without_an_open_conversation_leaves_the_next_one_open() {
             |seen| Command::CloseIfUnchanged { session: session(1), by: Party::Visitor, seen, reason: String::new() };
         assert_eq!(world.reply(late(seen)), Reply::Closed { seq: None });
         world.apply(say(1, Party::Visitor, 2, "one more thing"));
-        if cold {
+        if evict_cache {
             world.checkpoint();
             world.checkpoint_and_evict();
         }

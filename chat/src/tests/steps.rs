@@ -1,4 +1,4 @@
-//! The steps of randomized histories.
+//! Defines the steps that property tests combine into random scenarios.
 //! Invariant: a step does not depend on the outcome of earlier steps.
 
 use crate::desk::SEAT_DEFAULT;

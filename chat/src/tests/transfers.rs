@@ -94,7 +94,7 @@ fn released_conversation_prefers_other_agents_and_the_named_team() {
 }
 
 #[test]
-fn only_agent_gets_a_released_conversation_back_after_a_delay() {
+fn sole_agent_gets_a_released_conversation_back_after_a_delay() {
     let mut world = with_conversation(1);
     assert_eq!(release(&mut world, Party::Agent(AgentId(1)), 2, None), Reply::Done);
     assert_eq!((assignee(&world, 1), counts(&world)), (None, vec![(1, 0)]));
@@ -124,7 +124,7 @@ fn transfer_requires_capacity_and_is_applied_once() {
     assert_eq!(
         transfer(&mut world, 1, 3, 0),
         Reply::Rejected(Rejection::OfferGone),
-        "the command refers to an earlier part"
+        "the command refers to an earlier assignment"
     );
     assert_eq!(transfer(&mut world, 1, 3, 2), Reply::Done);
     let page = world.shard.history(&world.rows, session(1), crate::HistoryRange::After(0), 9, 9_999).unwrap().unwrap();

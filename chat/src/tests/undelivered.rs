@@ -44,7 +44,7 @@ fn answered(version: u16, author: Party) -> (World, u64) {
     (world, seq)
 }
 
-/// Whether Ann has the conversation, and whom its mark names.
+/// Returns whether Ann has the conversation, and the recipient that is marked as undelivered.
 fn state(world: &World) -> (bool, Option<String>) {
     let has_it = world.shard.with_session(&world.rows, session(1), |one| one.check_write_access(ANN).is_none());
     let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();

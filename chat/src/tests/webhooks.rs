@@ -33,7 +33,7 @@ fn queue(world: &World) -> DeliveryQueue {
     DeliveryQueue::new(state(world), DAY_MS)
 }
 
-/// Everything that must be delivered now.
+/// Returns the batches that are due for delivery at `now_ms`.
 fn due_batches(world: &World, queue: &mut DeliveryQueue, now_ms: u64) -> Vec<EventBatch> {
     let mut found = Vec::new();
     if let Some((after, limit)) = queue.next_read() {
@@ -69,7 +69,7 @@ impl Receiver {
         DeliveryResult { source, session, next: upto + 1, upto, reason: None, wait_ms: 0 }
     }
 
-    /// Checks that each seq arrived for the first time after the one before it.
+    /// Checks that the first deliveries of a session's events are in order. Duplicates are allowed.
     fn check_order(&self) {
         for (session, seqs) in &self.received {
             let mut last = 0;
@@ -133,10 +133,11 @@ fn failing_event_delays_only_its_own_session() {
     let mut world = with_webhook();
     send_messages(&mut world, 3, 5);
     let (mut queue, mut receiver) = (queue(&world), Receiver::default());
-    let poison = |event: &Event| event.seq == 3;
+    let is_failing_event = |event: &Event| event.seq == 3;
     let session_2_seqs = |seqs: &Receiver| seqs.received[&SessionId(2)].clone();
     let batches = due_batches(&world, &mut queue, 1);
-    let results = batches.iter().map(|batch| receiver.take(batch, |e| batch.session == SessionId(2) && poison(e)));
+    let results =
+        batches.iter().map(|batch| receiver.take(batch, |e| batch.session == SessionId(2) && is_failing_event(e)));
     let step = queue.step(results.collect(), 1).unwrap();
     change(&mut world, WebhookChange::Step(Box::new(step)));
     queue.refresh(state(&world));

@@ -135,7 +135,8 @@ impl MetaState {
         MetaReply::Idempotency(IdempotencyState::New)
     }
 
-    /// Whether the site of `key` has half of all keys in progress while other sites exist. Such keys cannot be evicted.
+    /// Whether the requests in progress for the site of `key` use half of the key limit while other sites exist. The
+    /// keys of such requests cannot be evicted.
     fn has_used_its_share(&self, now_ms: u64, key: &TokenHash) -> bool {
         let own =
             self.idempotency_keys.iter().filter(|(other, row)| other[..4] == key[..4] && !is_finished(row, now_ms));

@@ -27,7 +27,7 @@ fn new_password_ends_all_earlier_logins() {
     assert!(change(&mut state, ann, ChangedBy::Agent(ann), AccountChange::Password("new".into())));
     assert!(state.logged_in(ann, 0).is_none() && state.logged_in(ann, 1).is_some());
     assert!(change(&mut state, ann, ChangedBy::Agent(ann), AccountChange::Password("new".into())), "a retry");
-    assert!(state.logged_in(ann, 1).is_some(), "the retry ends no login");
+    assert!(state.logged_in(ann, 1).is_some(), "the retry does not invalidate the new login");
 }
 
 #[test]
@@ -134,7 +134,10 @@ fn an_admin_cannot_demote_another_admin_from_version_4() {
         let mut state = cluster_at(version);
         let [one, other] = ["one", "other"].map(|name| add(&mut state, name, AgentRole::Admin));
         let (by, demote) = (ChangedBy::Agent(one), AccountChange::Role(AgentRole::Agent));
-        assert!(change(&mut state, other, by, AccountChange::Role(AgentRole::Admin)), "the same role again");
+        assert!(
+            change(&mut state, other, by, AccountChange::Role(AgentRole::Admin)),
+            "setting the same role is allowed"
+        );
         assert!(state.demotes_peer(other, by, &demote), "nodes refuse it in every version");
         assert_eq!(change(&mut state, other, by, demote.clone()), is_applied);
         assert!(change(&mut state, one, by, demote), "you can lower your own role");

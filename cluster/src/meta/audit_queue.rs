@@ -12,11 +12,12 @@ use proto::peer::MetaReply;
 use std::collections::BTreeMap;
 
 /// A chain's queue accepts new actions while it has fewer entries than this. All sites share one such limit and the
-/// operators have their own, so that sites cannot block operators. A site stops when it has as many entries as are
-/// still free, so that it cannot block other sites.
+/// operators have their own, so that sites cannot block operators. A site can use at most as many slots as remain free,
+/// so that it cannot block other sites.
 const QUEUED_MAX: usize = 10_000;
 
-/// Adds entries to the front of a chain's queue in the encoded `rows` of a meta group, unless they lack the site.
+/// Adds entries to the front of a chain's queue in the encoded `rows` of a meta group. Does nothing if the rows do not
+/// contain the chain's site.
 pub fn prepend_queued_audit(rows: &mut BTreeMap<Vec<u8>, Vec<u8>>, chain: SiteId, entries: Vec<AuditEntry>) {
     if chain != OPERATORS && !rows.contains_key(&site_key(chain)) {
         return;
@@ -46,12 +47,12 @@ impl MetaState {
         if queued.clone().any(|(_, row)| row.act == act) {
             return MetaReply::Done;
         }
-        let own = queued.clone().count();
+        let chain_len = queued.clone().count();
         let shares_limit = |(other, _): &&(SiteId, u64)| (*other == OPERATORS) == (chain == OPERATORS);
         let total = self.audit_queue.keys().filter(shares_limit).count();
-        let kept_free = if chain == OPERATORS { 0 } else { own };
+        let kept_free = if chain == OPERATORS { 0 } else { chain_len };
         let is_accepted = match act.phase {
-            AuditPhase::Refused { .. } => own < QUEUED_MAX / 10 && total < QUEUED_MAX * 3 / 4,
+            AuditPhase::Refused { .. } => chain_len < QUEUED_MAX / 10 && total < QUEUED_MAX * 3 / 4,
             AuditPhase::Begun | AuditPhase::Single { .. } => total + kept_free < QUEUED_MAX,
             AuditPhase::Done { .. } => total < QUEUED_MAX * 2,
         };

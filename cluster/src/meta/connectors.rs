@@ -13,7 +13,7 @@ use proto::peer::MetaReply;
 /// Maximum number of bots, LLMs or channels per site.
 const PER_SITE_MAX: usize = 50;
 const PLUGINS_MAX: usize = 16;
-/// The variants of all experiments go into the log with each conversation's first message.
+/// The number of experiments is limited because all their variants are logged with each conversation's first message.
 const EXPERIMENTS_MAX: usize = 8;
 const SOURCES_MAX: usize = 20;
 const ALERT_TARGETS_MAX: usize = 8;

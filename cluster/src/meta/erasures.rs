@@ -13,7 +13,7 @@ use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 
-/// Maximum number of recorded erasures. Each email thread counts.
+/// Maximum number of recorded erasures. Each email thread counts as one.
 const ERASURES_MAX: usize = 100_000;
 /// The maximum before the version with email threads.
 const LEGACY_ERASURES_MAX: usize = 20_000;

@@ -11,7 +11,7 @@ use proto::model::resources::LARGE_TEAMS_SINCE;
 use proto::peer::MetaReply;
 
 const KEYS_MAX: usize = 500;
-/// Two for each agent that a site can have. The keyring must fit in one row.
+/// Allows two devices for each agent that a site can have. The keyring must fit in one row.
 const DEVICES_PER_SITE_MAX: usize = 20_000;
 const DEVICES_PER_SITE_MAX_BEFORE_VERSION_5: usize = 1_000;
 const DEVICES_PER_AGENT_MAX: usize = 8;

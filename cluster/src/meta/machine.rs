@@ -22,7 +22,8 @@ pub struct MetaMachine {
     table: Arc<StateTable>,
     state: Mutex<MetaState>,
     checkpoint_keys: Mutex<Vec<Vec<u8>>>,
-    /// Whether content was erased since the last checkpoint began, and whether the current checkpoint writes that.
+    /// Whether content was erased since the last checkpoint began. The next field is true if the current checkpoint
+    /// includes an erasure.
     has_erased: AtomicBool,
     checkpoint_erases: AtomicBool,
     changed: watch::Sender<u64>,

@@ -10,15 +10,15 @@ use proto::model::connector::ConnectorKind;
 use proto::model::sign_in::SignInOwner;
 use std::collections::BTreeSet;
 
-/// An unlisted setting with one name per line. Only backups and restored clusters have it.
+/// A hidden setting with one name per line. Only backups and restored clusters have it.
 const OMITTED: &str = "restore.omitted_secrets";
 const IDENTITY_KEYS: &str = "identity keys";
 
-/// Something that can have a secret.
+/// A setting or connector that can have a secret.
 struct Slot {
     name: String,
     is_set: bool,
-    /// The guess for a backup without a list.
+    /// Whether the secret is assumed to have been set when a backup has no list of omitted secrets.
     is_usually_set: bool,
 }
 

@@ -1,4 +1,5 @@
-//! Changes the credentials that a cluster is founded with: the operators' password and the founder's token.
+//! Changes a cluster's initial credentials: the operators' password and the admin token of its first node (the
+//! founder).
 //! Invariant: every node refuses a replaced founder's token, even if it is still in a data directory.
 
 use super::kinds::Kind;

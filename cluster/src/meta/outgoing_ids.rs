@@ -6,10 +6,10 @@ use super::rows::SettingRow;
 use super::state::MetaState;
 use proto::ids::SessionId;
 
-/// An unlisted setting with the time of the first restore or recovery.
+/// A hidden setting that holds the time of the first restore or recovery.
 const TIMED_SINCE: &str = "restore.timed_ids_since_ms";
 
-/// The default is for a cluster that was never restored or recovered.
+/// Builds the IDs of outgoing events. The default value suits a cluster that was never restored or recovered.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct OutgoingIds {
     timed_since_ms: Option<u64>,
@@ -17,12 +17,12 @@ pub struct OutgoingIds {
 }
 
 impl OutgoingIds {
-    /// Whether the ID of something that happened at this time must depend on the time.
+    /// Whether the ID of an event at `at_ms` must include its timestamp.
     pub fn is_timed(self, at_ms: u64) -> bool {
         self.timed_since_ms.is_some_and(|since_ms| at_ms >= since_ms)
     }
 
-    /// The end of the ID of something that happened at this time. It is empty until a restore.
+    /// Returns the ID suffix for an event at `at_ms`. It is empty for events before the first restore.
     pub fn suffix(self, at_ms: u64) -> String {
         if self.is_timed(at_ms) { format!("-{at_ms}") } else { String::new() }
     }
@@ -32,7 +32,8 @@ impl OutgoingIds {
         format!("{session}-{seq}{}", self.suffix(at_ms))
     }
 
-    /// The ID of a question to a bot. A restore hands off all bots' conversations, so no question is older than it.
+    /// The ID of a question to a bot. A restore hands off all bots' conversations, so every open question was asked
+    /// after the last restore.
     pub fn question(self, session: SessionId, seq: u64) -> String {
         self.event(session, seq, self.last_restore_ms)
     }

@@ -124,7 +124,8 @@ pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
     preferred
 }
 
-/// The replicas to add, or else the next move. `all_nodes_up` is false as soon as any node is unreachable.
+/// Returns the commands that add missing replicas or, if none is missing, the next move. `all_nodes_up` is false as
+/// soon as any node is unreachable.
 pub fn next_placements(state: &MetaState, all_nodes_up: bool) -> Vec<MetaCommand> {
     let missing = missing_replicas(state);
     // A node reports its zone before its versions. A move before that could put two replicas into one zone.

@@ -109,7 +109,7 @@ fn leaving_node_is_replaced_before_it_is_removed() {
 }
 
 #[test]
-fn the_third_node_can_be_drained_but_not_removed() {
+fn node_in_a_cluster_of_three_can_be_drained_but_not_removed() {
     let mut state = nodes(3, &[""]);
     assert!(matches!(set(&mut state, 3, NodeState::Leaving), MetaReply::Refused { .. }));
     assert_eq!(set(&mut state, 3, NodeState::Draining), MetaReply::Done);

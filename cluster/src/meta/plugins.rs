@@ -13,7 +13,7 @@ use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const MODULE_CHUNK_BYTES: usize = 256 << 10;
-/// Maximum total size of all modules in use. A site can grow only until it uses as much as is still free.
+/// Maximum total size of all modules in use. A site can use at most as many bytes as remain free for the others.
 const MODULES_BYTES_MAX: usize = 32 << 20;
 /// The maximum before `SITE_SHARES_SINCE`, all of which one site could use.
 const UNSHARED_BYTES_MAX: usize = 16 << 20;
@@ -33,7 +33,8 @@ impl MetaState {
         let has_shares = self.version() >= SITE_SHARES_SINCE;
         let bytes_max = UPLOADS_BYTES_MAX + if has_shares { MODULES_BYTES_MAX } else { UNSHARED_BYTES_MAX };
         while self.module_chunks.values().map(|row| row.bytes.0.len()).sum::<usize>() + bytes.0.len() > bytes_max {
-            // A chunk names no site. The oldest upload makes room, so that a site's refused uploads block nobody.
+            // Chunks do not record their site. Evict the oldest upload, so that one site's refused uploads cannot block
+            // other sites.
             let used = self.used_modules();
             let uploads =
                 self.module_chunks.iter().filter(|((module, _), _)| *module != id.0 && !used.contains(module));
@@ -87,8 +88,8 @@ impl MetaState {
                 false => Ok(()),
             };
         }
-        let own = distinct_bytes(others().filter(|(other, _)| other.site == key.site), Some(module));
-        if total + own > MODULES_BYTES_MAX && total > distinct_bytes(self.plugins.iter(), None) {
+        let site_bytes = distinct_bytes(others().filter(|(other, _)| other.site == key.site), Some(module));
+        if total + site_bytes > MODULES_BYTES_MAX && total > distinct_bytes(self.plugins.iter(), None) {
             return Err("the site has used its share of the cluster's room for modules: remove unused plug-ins");
         }
         Ok(())
@@ -171,7 +172,7 @@ mod tests {
             assert_eq!(accepted.count(), share, "site {site}, after the refused uploads of the others");
         }
         assert!(upload(&mut state, 3, 1, "p0", 200), "a site over its share can replace a module");
-        assert!(upload(&mut state, 3, 2, "shared", 200), "and use one that is already stored");
+        assert!(upload(&mut state, 3, 2, "shared", 200), "a site over its share can use a stored module");
         assert!(state.module_chunks.len() * MODULE_CHUNK_BYTES <= MODULES_BYTES_MAX + UPLOADS_BYTES_MAX);
         assert!(state.plugins.values().all(|row| state.module(row.module).count() == 4));
     }

@@ -1,7 +1,8 @@
 //! Records whether a restored cluster is a copy, and when it was promoted.
-//! Invariant: only a restore makes a copy, so a running cluster that is live stays live.
+//! Invariant: only a restore creates a copy, so a live cluster never turns into one.
 //!
-//! The state is an unlisted setting, because a backup of any format version must be able to hold it.
+//! A copy does not contact other systems until it is promoted to a live cluster. The state is a hidden setting, because
+//! a backup of any format version must be able to hold it.
 
 use super::rows::SettingRow;
 use super::state::MetaState;
@@ -22,7 +23,7 @@ impl MetaState {
         self.setting(PROMOTION)?.parse().ok()
     }
 
-    /// Until when an earlier cluster may have served the customers, in milliseconds since 1970. 0 if there was none.
+    /// Returns when this cluster took over from an earlier one, in milliseconds since 1970, or 0 if there was none.
     pub fn takeover_ms(&self) -> u64 {
         self.lineage.as_ref().map_or(0, |row| row.at_ms.max(self.promoted_ms().unwrap_or(0)))
     }
@@ -44,7 +45,7 @@ impl MetaState {
         MetaCommand::SetSetting { name: PROMOTION.into(), value: Some(now_ms.to_string()) }
     }
 
-    /// The original may still be running, so a restore forgets an earlier promotion.
+    /// Clears an earlier promotion during a restore, because the original cluster may still be running.
     pub(super) fn reset_promotion(&mut self, is_copy: bool) {
         self.settings.remove(PROMOTION);
         if is_copy {

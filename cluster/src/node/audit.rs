@@ -1,4 +1,5 @@
-//! Writes audit entries to their chains. While a chain's shard is unavailable, its entries wait in the meta group.
+//! Writes audit entries to the hash-chained audit log ("chain") of a site or of the operators. While a chain's shard is
+//! unavailable, its entries wait in the meta group.
 //! Invariant: a queued entry is removed only after its chain has it, and no entry is added twice.
 
 use super::ClusterNode;
@@ -17,7 +18,7 @@ use tokio::time::Instant;
 const QUEUED: u64 = 0;
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RELAY_INTERVAL: Duration = Duration::from_millis(500);
-/// A batch may be repeated, so it must be well below the number of entries that a chain deduplicates.
+/// A batch may be retried, so its size must be well below the number of entries that a chain deduplicates.
 const RELAY_BATCH: usize = chat::limits::AUDIT_DEDUP_MAX / 4;
 /// How much earlier than its queued copy an entry may have reached its chain, including clock skew.
 const RETRY_WINDOW_MS: u64 = 60_000;
@@ -109,7 +110,7 @@ impl ClusterNode {
             && join_all(batch.iter().map(dequeue)).await.iter().all(|reply| *reply == MetaReply::Done)
     }
 
-    /// Identifies the entries of a chain from `since_ms` on, and some earlier ones.
+    /// Returns the keys of a chain's entries from `since_ms` on. Some earlier keys may be included.
     async fn audit_keys_since(&self, chain: SiteId, since_ms: u64) -> Option<HashSet<(u128, bool)>> {
         let (mut keys, mut after) = (HashSet::new(), self.audit_head(chain).await?);
         while after > 0 {
@@ -155,7 +156,7 @@ impl ClusterNode {
     }
 }
 
-/// The two entries of an action share its ID.
+/// Identifies an entry. An action's start and result share one ID, so the key also includes the phase.
 fn key_of(act: &AuditAction) -> (u128, bool) {
     (act.act, matches!(act.phase, AuditPhase::Done { .. }))
 }
@@ -169,7 +170,7 @@ mod tests {
     use proto::model::audit::OPERATORS;
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_queued_entry_that_its_chain_has_is_not_added_again() {
+    async fn queued_entry_is_skipped_if_already_in_its_chain() {
         let cluster = TestCluster::start(1).await;
         let (node, count) = (cluster.node(1), chat::limits::AUDIT_DEDUP_MAX as u128 * 3);
         for act in 1..=count {

@@ -1,6 +1,6 @@
-//! Lets backups read a point-in-time snapshot of a group's rows, called a cut. The group's leader keeps the cut open
-//! and sends it in chunks.
-//! Invariant: a cut contains everything that was acknowledged before it was requested.
+//! Lets backups read a point-in-time snapshot of a group's rows. The group's leader keeps the snapshot open and sends
+//! it in chunks. In the wire protocol, such a snapshot is called a `cut`.
+//! Invariant: a snapshot contains everything that was acknowledged before it was requested.
 
 use super::{ClusterNode, Running};
 use crate::raft::Group;
@@ -16,20 +16,20 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use storage::StateSnapshot;
 
-/// Maximum number of open cuts per node. Each one keeps deleted rows on the disk.
+/// Maximum number of open snapshots per node. Each one keeps deleted rows on the disk.
 const OPEN_SNAPSHOTS_MAX: usize = 8;
-/// A cut that was not read for this long is closed: its backup has probably stopped.
+/// A snapshot that was not read for this long is closed: its backup has probably stopped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Size of a chunk in bytes. A single larger row makes a larger chunk.
 const CHUNK_BYTES: usize = 512 << 10;
-/// Timeout for one call for a cut or a chunk.
+/// Timeout for one call for a snapshot or a chunk.
 const CALL_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause before a call is repeated.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// Timeout for finding the group's leader.
 const FIND_LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The open cuts of a node.
+/// The open snapshots of a node.
 #[derive(Default)]
 pub(crate) struct BackupSnapshots {
     open: Mutex<Open>,
@@ -56,19 +56,19 @@ struct SnapshotReader {
 }
 
 impl BackupSnapshots {
-    /// Closes cuts that no backup has read for `IDLE_TIMEOUT`.
+    /// Closes snapshots that no backup has read for `IDLE_TIMEOUT`.
     pub(crate) fn drop_unused(&self) {
         self.open.lock().backup_snapshots.retain(|_, entry| entry.used_at.elapsed() < IDLE_TIMEOUT);
     }
 
-    /// Stores a cut and returns its ID; `None` when too many are open.
+    /// Stores a snapshot and returns its ID; `None` when too many are open.
     fn insert(&self, rows: StateSnapshot, incarnation: u64) -> Option<u64> {
         let mut open = self.open.lock();
         if open.backup_snapshots.len() >= OPEN_SNAPSHOTS_MAX {
             return None;
         }
         open.last_id += 1;
-        // The ID contains the incarnation, so that IDs from before a restart never match a new cut.
+        // The ID contains the incarnation, so that IDs from before a restart never match a new snapshot.
         let id = incarnation << 32 | open.last_id;
         let cut = Some(SnapshotReader { rows, next: 0, last: None });
         open.backup_snapshots.insert(id, SnapshotEntry { used_at: Instant::now(), cut });
@@ -93,7 +93,7 @@ impl BackupSnapshots {
     }
 }
 
-/// A cut that is open on the node that led the group.
+/// A snapshot that is open on the node that led the group.
 #[derive(Debug)]
 pub struct BackupSnapshot {
     pub shard: ShardId,
@@ -104,7 +104,7 @@ pub struct BackupSnapshot {
     next: u32,
 }
 
-/// Why a cut cannot be opened or read. Restart the backup of this group.
+/// Why a snapshot cannot be opened or read. Restart the backup of this group.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{shard}: {reason}")]
 pub struct BackupSnapshotError {
@@ -113,9 +113,9 @@ pub struct BackupSnapshotError {
 }
 
 impl ClusterNode {
-    /// Asks the group's leader to open a cut of its current rows.
+    /// Asks the group's leader to open a snapshot of its current rows.
     /// # Errors
-    /// No leader answers in time, or the leader has too many open cuts.
+    /// No leader answers in time, or the leader has too many open snapshots.
     pub async fn open_backup_snapshot(&self, shard: ShardId) -> Result<BackupSnapshot, BackupSnapshotError> {
         let until = Instant::now() + FIND_LEADER_TIMEOUT;
         let mut hint = None;
@@ -140,9 +140,9 @@ impl ClusterNode {
         Err(BackupSnapshotError { shard, reason: last })
     }
 
-    /// Reads the next chunk of a cut, in the format of [`storage::decode_chunk`]; `None` after the last one.
+    /// Reads the next chunk of a snapshot, in the format of [`storage::decode_chunk`]; `None` after the last one.
     /// # Errors
-    /// The node that keeps the cut is unreachable, or has closed it.
+    /// The node that keeps the snapshot is unreachable, or has closed it.
     pub async fn next_chunk(&self, cut: &mut BackupSnapshot) -> Result<Option<Vec<u8>>, BackupSnapshotError> {
         let until = Instant::now() + CALL_TIMEOUT;
         let mut last = String::from("no response");
@@ -163,7 +163,7 @@ impl ClusterNode {
         Err(BackupSnapshotError { shard: cut.shard, reason: last })
     }
 
-    /// Closes a cut. If the call is lost, the cut is closed after `IDLE_TIMEOUT`.
+    /// Closes a snapshot. If the call is lost, the snapshot is closed after `IDLE_TIMEOUT`.
     pub async fn close_backup_snapshot(&self, cut: BackupSnapshot) {
         let _ = self.send_backup_call(cut.node, cut.shard, BackupCall::Close { cut: cut.id }).await;
     }

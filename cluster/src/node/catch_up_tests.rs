@@ -178,7 +178,7 @@ async fn a_restarted_leader_does_not_count_until_it_leads_again() {
     for number in [absent, follower, leader] {
         cluster.stop(number).await;
     }
-    // These two reach each other, but elect nobody without the third.
+    // These two nodes can reach each other, but cannot elect a leader without the third.
     cluster.from_snapshot = true;
     for number in [follower, leader] {
         cluster.run(number).await.unwrap();

@@ -83,7 +83,7 @@ impl ClusterNode {
         }
     }
 
-    /// Passes the founder's authority to the meta group, and deletes it here once it is stored there.
+    /// Sends the authority that the first node created to the meta group, and deletes the local copy once it is stored.
     async fn submit_authority(&self) {
         let Some(authority) = self.credentials.lock().authority.clone() else { return };
         let known = self

@@ -1,6 +1,7 @@
 //! Refuses to start from a data directory that has lost its identity or its watermarks.
 //! Invariant: `identity` names a meta replica only after that replica has a watermark, and it is written before any
-//! replica exists. Each of the two therefore reveals the loss of the other, in directories of every release.
+//! replica exists. If only one of the two files is lost, the other one therefore reveals the loss. This holds for the
+//! directories of every release.
 
 use super::{Identity, StartError};
 use crate::atomic_file::{self, FileError};

@@ -19,21 +19,21 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// A peer that hangs delays the start by this time.
+/// Timeout for the check at startup. An unresponsive peer delays the start by this long.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 /// A snapshot is recognized as outdated if its node has run for twice this time afterward.
 const GENERATION_INTERVAL: Duration = Duration::from_secs(5);
 
 /// This file exists in a data directory whose node was refused as a duplicate.
 const MARKER: &str = "duplicate";
-/// Has a line for this node and for each peer, with its ID and its latest incarnation.
+/// This file has one line per node, including this one, with the node's ID and latest incarnation.
 const INCARNATIONS: &str = "incarnations";
 
 /// The latest incarnation of each node.
 pub(super) type Incarnations = BTreeMap<NodeId, Incarnation>;
 
-/// Reads the stored incarnations, and gives the node `me` a new one with its stored generation. Without
-/// one, the age of its data is unknown, so it gets the lowest.
+/// Reads the stored incarnations, and gives the node `me` a new one with its stored generation. If no generation is
+/// stored, the age of the data is unknown, so the node gets the lowest generation.
 pub(super) fn load_incarnations(data_dir: &Path, me: NodeId) -> Result<Incarnations, StartError> {
     let text = atomic_file::read(data_dir, INCARNATIONS)?.unwrap_or_default();
     let parse = |line: &str| {
@@ -96,7 +96,7 @@ impl ClusterNode {
         }
     }
 
-    /// Returns whether they are on the disk.
+    /// Saves the incarnations, and returns whether the write succeeded.
     async fn save_incarnations(&self, all: &Incarnations) -> bool {
         let text: String = all.iter().map(|(node, incarnation)| format!("{} {}\n", node.0, incarnation.0)).collect();
         let dir = self.data_dir.clone();

@@ -25,7 +25,7 @@ async fn stopped_node_starts_no_replica_and_reports_no_failure() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_meta_state_that_is_behind_does_not_recreate_a_deleted_replica() {
+async fn stale_meta_state_does_not_recreate_a_deleted_replica() {
     let data = tempfile::tempdir().unwrap();
     let compaction = Compaction { checkpoint_every: Duration::from_secs(3600), ..Compaction::default() };
     let node = start_alone(data.path(), compaction).await;

@@ -19,7 +19,7 @@ use std::time::Duration;
 const TRIES: u32 = 60;
 /// Longest wait for the meta group on behalf of a joining machine.
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(8);
-/// When a member restarts with `--join`, longest time to check which cluster listens at that address.
+/// Timeout for checking which cluster listens at the `--join` address when a member restarts.
 const VERIFY_CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Explains the argument of `--join` in error messages.
 const PEER_ADDRESS: &str = "--join takes the --peer-listen address of an existing node (default port: 7080)";
@@ -87,7 +87,7 @@ pub(super) async fn join_cluster(
 /// `OtherCluster`.
 pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -> Result<(), StartError> {
     let known: Vec<Pin> = credentials.trusted.iter().map(|certificate| Pin::of(certificate)).collect();
-    // The usual restart, with the same flags as the first start.
+    // This is the usual case: the node restarts with the same flags as at its first start.
     if pins(&join.token).is_some_and(|named| named.iter().any(|pin| known.contains(pin))) {
         return Ok(());
     }

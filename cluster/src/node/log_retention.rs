@@ -57,9 +57,9 @@ fn needed_after(members: &[Member], purged: u64, is_released: bool) -> u64 {
     let need = |member: &Member| match member.matched {
         _ if is_released && !member.is_up => None,
         Some(matched) if matched >= purged => Some(matched),
-        // It will need a snapshot anyway.
+        // This member will need a snapshot anyway.
         Some(_) if !member.is_up => None,
-        // It is receiving a snapshot, which is never older than the purge point, or its position is unknown.
+        // This member is receiving a snapshot, which is never older than the purge point, or its position is unknown.
         _ => Some(purged),
     };
     members.iter().filter_map(need).min().unwrap_or(u64::MAX)

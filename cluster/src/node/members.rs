@@ -17,7 +17,7 @@ use tokio::sync::watch;
 pub const DEAD_AFTER: &str = "dead_after_s";
 /// Timeout for one command to the meta group.
 const META_COMMAND_TIMEOUT: Duration = Duration::from_secs(2);
-/// Longest text of a command in this node's log file, in characters.
+/// Commands are truncated to this many characters in log messages.
 const COMMAND_CHARS_MAX: usize = 200;
 /// A removed node's links are closed after this time, whether or not it has stopped by itself.
 const REMOVAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,7 +1,7 @@
 //! Recognizes a data directory that was copied, or whose volume was cloned. Its replicas then start as they do with
 //! `--from-snapshot`, because a recent copy can lack what its original has confirmed.
 //! Invariant: the file `origin` describes the old location until every replica has stored what it may have forgotten,
-//! so a restart does not end the precaution.
+//! so the checks continue after a restart.
 
 use super::ClusterNode;
 use crate::atomic_file::{self, FileError};
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// Has a line with the name and the value for each entry of [`storage::origin_of`].
+/// This file has a line with the name and the value of each entry of [`storage::origin_of`].
 const FILE: &str = "origin";
 
 type Origin = BTreeMap<&'static str, String>;

@@ -1,7 +1,8 @@
 //! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
-//! Invariant: entries that another member still needs are purged only a day after the erasure. Rounds of one
-//! urgency are `Compaction::scrub_every` apart, however many erasures there are, unless a round had to leave out large
-//! replicas. At most one more round in that time starts early to meet its deadline.
+//! Invariant: entries that another member still needs are purged only a day after the erasure. Urgent and other
+//! erasures have separate rounds. Rounds of the same kind are `Compaction::scrub_every` apart, regardless of the number
+//! of erasures, unless a round had to skip large replicas. In each such interval, at most one extra round starts early
+//! to meet its deadline.
 
 use super::ClusterNode;
 use super::scrub_deadline::Pacing;
@@ -47,8 +48,8 @@ impl ClusterNode {
         }
     }
 
-    /// Runs the rounds of one urgency. Each has its own loop, so that a long round for expired content or after an
-    /// upgrade does not hold up a requested erasure.
+    /// Runs either the urgent rounds or those that can wait. Each kind has its own loop, so that a long round for
+    /// expired content or after an upgrade does not hold up a requested erasure.
     pub(super) async fn scrub_loop(self: Arc<Self>, can_wait: bool) {
         let period = self.compaction.scrub_every();
         tokio::time::sleep(period / CHECKS_PER_ROUND).await;
@@ -93,7 +94,7 @@ impl ClusterNode {
         self.slack(&marks, bytes, now_ms)?.is_zero().then_some(marks)
     }
 
-    /// The time until the urgent ones of these marks are at risk of missing their deadline, if they ever are.
+    /// Returns the time until the urgent marks risk missing their deadline, or `None` if there is no such risk.
     fn slack(&self, marks: &[ScrubMark], bytes: u64, now_ms: u64) -> Option<Duration> {
         let urgent = marks.iter().filter(|mark| !mark.erasure.can_wait);
         // The marks of dropped replicas have no time.
@@ -144,7 +145,7 @@ impl ClusterNode {
         Ok(!is_partial)
     }
 
-    /// Runs a scrub, hurries it from the moment that it is late, and measures its rate.
+    /// Runs a scrub, gives it more CPU once it is late, and measures its rate.
     async fn rewrite_files(&self, scrub: Scrub, now_ms: u64) -> Result<(), String> {
         let estimate = self.with_engine(move |engine| Ok((ScrubMark::estimate_bytes(engine, scrub.marks())?, scrub)));
         let (bytes, scrub) = estimate.await?;
@@ -257,7 +258,7 @@ fn overdue_age(
         .max()
 }
 
-/// Lets messages go first: blocks until regular compactions have caught up, or the node stops.
+/// Gives priority to live traffic: blocks until regular compactions have caught up, or the node stops.
 fn wait_for_compactions(write_pressure: impl Fn() -> f64, stop: &CancellationToken) -> Result<(), StorageError> {
     while write_pressure() > 0.0 && !stop.is_cancelled() {
         std::thread::park_timeout(POLL_INTERVAL);

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 const LARGE_BYTES_MIN: u64 = 1 << 30;
 /// The rate that is assumed until a large scrub was measured. It is that of a busy node with two cores.
 const BYTES_PER_S_INITIAL: u64 = 10 << 20;
-/// A round that waited for an overload says little about the next one.
+/// The lowest rate that is assumed. A round that was paused by an overload does not predict the next one.
 const BYTES_PER_S_MIN: u64 = 2 << 20;
 /// A round is planned to take this many times its estimate. Other compactions share its thread, and an erasure that
 /// just misses it waits for two rounds.
@@ -25,8 +25,9 @@ impl Default for ScrubRate {
 }
 
 impl ScrubRate {
-    /// The time until a scrub of `bytes` is late, unless it is small. Its oldest erasure has `waited` so far.
-    /// The hour is three periods. The last half period is left for the next check and the purge of the logs.
+    /// The time until a scrub of `bytes` is late, unless it is small. Its oldest erasure has `waited` so far. The
+    /// one-hour deadline equals three periods. The last half period is reserved for the next check and the purge of the
+    /// logs.
     pub(super) fn slack(&self, waited: Duration, bytes: u64, period: Duration) -> Option<Duration> {
         let estimate = Duration::from_secs(bytes / self.0.load(Ordering::Relaxed));
         (bytes >= LARGE_BYTES_MIN).then(|| (period * 5 / 2).saturating_sub(waited + estimate * SAFETY_FACTOR))

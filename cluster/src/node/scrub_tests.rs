@@ -104,7 +104,7 @@ async fn a_down_member_delays_an_erasure_by_a_day_even_across_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_erasure_does_not_cut_off_a_copy() {
+async fn erasure_does_not_interrupt_a_snapshot_transfer() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(100).await;
     cluster.nodes().for_each(|node| node.set_copy_rate(1));

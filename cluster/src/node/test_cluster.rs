@@ -63,7 +63,7 @@ impl TestCluster {
             join = Some(Join { address: self.address(1), token });
         }
         let dir = tempfile::tempdir().unwrap();
-        // The marks are in memory, but a node recognizes a copy by their file.
+        // The watermarks are in memory, but a node needs their file to detect a copied directory.
         std::fs::write(dir.path().join("watermarks"), "").unwrap();
         self.machines.push(Machine { dir, engine: MemEngine::new(), listener: listen(), join, node: None });
         self.run(number).await.unwrap();

@@ -1,5 +1,5 @@
 //! Reads and updates the references to archive objects in a shard that is being restored.
-//! Invariant: a scan sees every erasure that was repeated before it.
+//! Invariant: a scan reflects every erasure that the restore has already reapplied.
 
 use super::{OfflineError, ShardBuilder};
 use crate::shard::TableRows;

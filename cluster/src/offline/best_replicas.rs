@@ -177,7 +177,7 @@ impl Survivors {
     /// Creates a cluster of one node in `into` from the best replica of each group. The given directories are not
     /// changed.
     /// # Errors
-    /// Those of [`Survivors::check`]; `Refused` when `into` is not empty; `Storage`, `Shard`.
+    /// The errors of [`Survivors::check`]; `Refused` when `into` is not empty; `Storage`, `Shard`.
     pub fn recover(
         &self,
         into: &Path,

@@ -284,7 +284,7 @@ fn audit_entry(params: &NewClusterParams) -> AuditAction {
 fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     let (tx, rx) = mpsc::sync_channel(1);
     write(Box::new(move |result| {
-        // The receiver waits below.
+        // This cannot fail, because the receiver is awaited below.
         let _ = tx.send(result);
     }));
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)

@@ -80,7 +80,7 @@ pub struct Group {
 impl Group {
     /// Starts the replica from what is on its disk.
     /// # Errors
-    /// The message of openraft, e.g. when the log contradicts the state.
+    /// Returns openraft's error message, for example when the log contradicts the state.
     pub async fn start(
         config: GroupConfig,
         log: Arc<RaftLog>,

@@ -1,9 +1,10 @@
-//! Keeps a replica whose disk may come from a snapshot from acting on what it has forgotten.
+//! Restricts a replica that may have been started from a disk snapshot, so that its missing data cannot cause a loss.
 //!
 //! A recent snapshot looks like a crash, but can lack entries and votes that the replica had confirmed. The floor is a
-//! log position at or above all of those. It is zero from the start, unless the node has `--from-snapshot` or
-//! has recognized its data directory as a copy.
-//! Invariant: a replica supports no candidate and no leader until it knows its floor, and none below it afterward.
+//! log position at or above all of those. It is zero from the start, unless the node has `--from-snapshot` or has
+//! recognized its data directory as a copy.
+//! Invariant: a replica accepts no candidate or leader until it knows its floor. Afterward, it accepts only those whose
+//! log reaches the floor.
 
 use super::Group;
 use super::types::{LogId, Position, Vote, point, position};
@@ -35,7 +36,8 @@ impl LogFloor {
         LogFloor { floor: if from_snapshot { OnceLock::new() } else { OnceLock::from((0, 0)) }, ..LogFloor::default() }
     }
 
-    /// Whether a candidate whose log ends at `last` may get this replica's vote, or its own.
+    /// Whether a candidate whose log ends at `last` may get this replica's vote. The candidate can be this replica
+    /// itself.
     pub fn admits_candidate(&self, last: Option<LogPoint>) -> bool {
         self.floor.get().is_some_and(|floor| position(last) >= *floor)
     }
@@ -159,7 +161,7 @@ mod tests {
     async fn a_recent_copy_needs_no_flag_to_keep_acknowledged_entries() {
         let (mut cluster, acknowledged) = with_node_3_rolled_back().await;
         cluster.replace_with_copy(3);
-        // The precaution must outlast a restart.
+        // The restriction must still apply after a restart.
         cluster.run(3).await.unwrap();
         cluster.stop(3).await;
         cluster.run(3).await.unwrap();

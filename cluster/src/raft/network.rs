@@ -83,7 +83,7 @@ pub struct Network {
     followers: Arc<Followers>,
     snapshots: Arc<SnapshotSender>,
     append_timeout: Duration,
-    /// For a mutant in tests: the link over which the replica has accepted entries.
+    /// The link over which the replica has accepted entries. Only the injected bug `Mutant::AckBeforeCommit` uses it.
     accepted_link: Arc<AtomicU64>,
 }
 

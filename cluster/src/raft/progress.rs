@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 /// A replica that takes longer than this to get a committed entry is behind.
 pub const LAG_MAX: Duration = Duration::from_secs(3);
-/// A follower must apply each goal (a commit index) within this time. Its lag can reach twice this value before it
-/// misses one.
+/// A follower tracks one commit index at a time as its goal, and must apply it within this time. Its lag can reach
+/// twice this value before it misses a deadline.
 const APPLY_DEADLINE: Duration = Duration::from_secs(2);
 /// The resolution of the history of applied indexes.
 const STEP: Duration = Duration::from_millis(250);

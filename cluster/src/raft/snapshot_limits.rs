@@ -33,7 +33,7 @@ pub struct SnapshotLimits {
 
 struct Rate {
     bytes_per_s: f64,
-    /// The bytes that were sent ahead of the rate, as of `at`.
+    /// The bytes that were sent in excess of the allowed rate, measured at the time `at`.
     ahead_bytes: f64,
     at: Instant,
 }

@@ -1,6 +1,7 @@
 //! Batches the work of a busy shard's followers wherever that does not delay a message (ADR 0035).
-//! A follower is spare when its last answer arrived after those entries were already applied. It then gets one append
-//! per raft tick, with all new entries. Every follower learns of commits once per tick, and applies them in one batch.
+//! A follower is spare if the quorum did not need it: the leader had already applied the entries that it last
+//! confirmed. A spare follower gets one append per raft tick, with all new entries. Every follower learns of commits
+//! once per tick, and applies them in one batch.
 //! Invariant: this only delays what raft sends, and never holds an entry past the next tick. Raft alone decides what is
 //! committed.
 

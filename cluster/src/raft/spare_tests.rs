@@ -1,4 +1,4 @@
-//! Tests when appends are sent to a follower, on a paused clock.
+//! Tests when appends are sent to a spare follower, which is one that the quorum does not need. The clock is paused.
 
 use super::*;
 use crate::raft::types::{Entry, log_id, vote};

@@ -69,7 +69,8 @@ pub struct ReplicaCore {
     applied: Mutex<(Option<super::types::LogId>, StoredMembership)>,
     /// Index of the last applied entry, readable without the lock.
     applied_index: AtomicU64,
-    /// Its term. It is stored before the index, so it is never too low for the index that was read.
+    /// The term of the last applied entry. It is stored before the index, so it is never too low for the index that was
+    /// read.
     applied_term: AtomicU64,
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index
     /// 0 is an entry too.

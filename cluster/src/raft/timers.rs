@@ -15,8 +15,8 @@ pub const GRID: Duration = Duration::from_millis(25);
 const YIELD_WAIT_MAX: Duration = Duration::from_micros(1);
 
 /// openraft waits for the answer to a heartbeat only for one heartbeat interval. With longer round trips, every read
-/// would fail. `Network` has its own, shorter timeout for heartbeats. openraft's only other use of a timeout waits for
-/// a core that has stopped.
+/// would fail. `Network` has its own, shorter timeout for heartbeats. openraft's only other use of a timeout is to wait
+/// for a stopped `RaftCore` task.
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 /// The common origin of all aligned timers.
@@ -38,7 +38,7 @@ fn aligned(now: Duration, deadline: Duration) -> Duration {
     GRID.saturating_mul(u32::try_from(steps).unwrap_or(u32::MAX))
 }
 
-/// Tokio's runtime, with `sleep_until` on the grid and a minimum for timeouts.
+/// Wraps tokio's runtime. It rounds `sleep_until` up to a multiple of `GRID` and enforces a minimum timeout.
 /// openraft uses `sleep_until` for its ticks, five per heartbeat, at a different offset in each group. Without the
 /// grid, seven idle groups woke a node 350 times a second, and their heartbeats were sent one by one. Its only other
 /// use is a one-microsecond wait that batches finished writes.

@@ -1,6 +1,6 @@
 //! Limits the appends in flight to a follower that is catching up. A link carries all groups in order, so a long queue
 //! would delay live traffic and heartbeats, and on a slow link every append would time out.
-//! Invariant: appends that bring a follower up to date never wait here, except behind those of its backlog.
+//! Invariant: an append waits here only if the previous one left committed entries unsent (a backlog).
 
 use super::types::TypeConfig;
 use futures_util::{Stream, StreamExt, stream};

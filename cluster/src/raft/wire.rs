@@ -37,13 +37,13 @@ pub fn put_append(request: &AppendEntriesRequest<TypeConfig>, out: &mut Vec<u8>)
 /// # Errors
 /// The bytes are not a valid append call.
 pub fn get_append(mut body: Bytes) -> Result<AppendEntriesRequest<TypeConfig>, String> {
-    let short = || "append request is truncated".to_string();
+    let truncated = || "append request is truncated".to_string();
     if body.len() < 2 {
-        return Err(short());
+        return Err(truncated());
     }
     let length = usize::from(body.get_u16_le());
     if body.len() < length {
-        return Err(short());
+        return Err(truncated());
     }
     let head: AppendHead = codec::decode(&body.split_to(length)).map_err(|error| error.to_string())?;
     if head.entries > ENTRIES_MAX {
@@ -54,13 +54,13 @@ pub fn get_append(mut body: Bytes) -> Result<AppendEntriesRequest<TypeConfig>, S
     let mut entries: Vec<Entry> = Vec::with_capacity(count);
     for _ in 0..head.entries {
         if body.len() < ENTRY_HEAD_BYTES {
-            return Err(short());
+            return Err(truncated());
         }
         let term = body.get_u64_le();
         let index = body.get_u64_le();
         let length = body.get_u32_le() as usize;
         if body.len() < length {
-            return Err(short());
+            return Err(truncated());
         }
         entries.push(from_log(LogEntry { index, term, body: body.split_to(length) })?);
     }

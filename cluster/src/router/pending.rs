@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-/// This many answered slots may always remain behind a slow request.
+/// The number of answered slots that are always tolerated behind a slow request before the queue is compacted.
 const SPARE_SLOTS: usize = 32;
 
 /// Requests that have no answer yet, by number, the oldest first.

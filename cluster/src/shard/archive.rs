@@ -27,7 +27,8 @@ impl Shard {
     /// Like [`Shard::read`], but includes archived events. `read` is called again after each missing object was
     /// fetched.
     /// # Errors
-    /// Those of [`Shard::read`], and `Refused::ArchiveUnavailable` when an archived object is currently unavailable.
+    /// The errors of [`Shard::read`], and `Refused::ArchiveUnavailable` when an archived object is currently
+    /// unavailable.
     pub async fn read_with_archive<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -43,7 +44,7 @@ impl Shard {
 
     /// Like [`Shard::peek`], but includes archived events.
     /// # Errors
-    /// Those of [`Shard::read_with_archive`], except for `NotLeader`.
+    /// The errors of [`Shard::read_with_archive`], except for `NotLeader`.
     pub async fn peek_with_archive<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -59,7 +60,7 @@ impl Shard {
 
     /// Like [`Shard::peek_with_archive`], but events that the archive has lost are treated as erased.
     /// # Errors
-    /// Those of [`Shard::peek_with_archive`].
+    /// The errors of [`Shard::peek_with_archive`].
     pub async fn peek_skipping_lost<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -86,7 +87,7 @@ impl Shard {
 
     /// Like [`Shard::peek_blocking`], and also returns whether any event of the result was lost.
     /// # Errors
-    /// Those of [`Shard::peek_blocking`].
+    /// The errors of [`Shard::peek_blocking`].
     pub fn peek_reporting_loss<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
@@ -116,7 +117,7 @@ impl Shard {
         const ARCHIVE_UNAVAILABLE: ShardReply = ShardReply::Refused(Refused::ArchiveUnavailable);
         if !lost.is_empty() {
             self.report_lost(&lost);
-            // An error, because a page without these events would look as if there were none.
+            // Return an error, because a page without these events would suggest that they never existed.
             return Err(ARCHIVE_UNAVAILABLE);
         }
         let object = match found {

@@ -9,7 +9,8 @@ use tokio::time::Instant;
 /// The combined proposal rate of the shards that a node leads, at full pressure. At half the pressure, it is four times
 /// as high.
 const BYTES_PER_S_MIN: f64 = (1 << 20) as f64;
-/// The largest drop per sample. A finished compaction removes many files at once, and the rate should not jump with it.
+/// The most that the pressure can fall per sample. A finished compaction removes many files at once, and the rate
+/// should not jump with it.
 const DROP_MAX: f64 = 0.03;
 /// Keeps a queued command well below the time after which its router sends it again.
 const PAUSE_MAX: Duration = Duration::from_millis(500);

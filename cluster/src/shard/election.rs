@@ -12,7 +12,7 @@ use proto::peer::{LeaderLostCall, LeaderLostReply, LogPoint};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A voter that does not answer within this time is assumed to still reach the leader.
+/// A voter that does not answer within this time is assumed to be still connected to the leader.
 const POLL_TIMEOUT: Duration = Duration::from_millis(120);
 /// A replica waits this long for each voter that is a better candidate, before it becomes a candidate itself.
 const STAGGER: Duration = Duration::from_millis(60);

@@ -151,7 +151,7 @@ impl Shard {
         (!is_queued).then(|| self.not_leader())
     }
 
-    /// For a mutant in tests: pushes a message to subscribers before it is logged.
+    /// Implements a bug that tests inject: it pushes a message to subscribers before it is logged.
     fn push_early(self: &Arc<Self>, epoch: Epoch, command: &Command) {
         let Command::Send { session, from, device, n, cid, text, reply_to, .. } = command.clone() else { return };
         let head = self.peek(|state, rows| state.session(rows, session));

@@ -22,7 +22,7 @@ const WINDOW: usize = 64;
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 /// The shortest time between two acknowledgments for one target. Each takes a log entry, and no delivery waits for it.
 const ACK_INTERVAL: Duration = Duration::from_secs(1);
-/// For a mutant in tests: after this time a mail is sent a second time.
+/// A bug that tests inject sends a mail a second time after this delay.
 const DUPLICATE_AFTER: Duration = Duration::from_millis(400);
 
 pub struct Outbox {
@@ -96,8 +96,8 @@ async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
     }
 }
 
-/// Deletes the rows of delivered mails. Returns `to` when its next acknowledgment may follow, which also repeats a
-/// failed one.
+/// Deletes the rows of delivered mails. Returns `to` once the next acknowledgment is allowed. That one also covers a
+/// failed attempt.
 async fn acknowledge(shard: ShardId, router: Arc<Router>, to: ShardId, upto: u64) -> ShardId {
     FailPoint::BeforeMailAcked.pass();
     router.call(shard, ShardCall::Propose(Command::OutboxAcked { to, upto })).await;

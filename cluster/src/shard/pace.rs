@@ -76,7 +76,8 @@ impl BatchPacer {
         if ROUND_COMMANDS.contains(&commands) {
             // An error only means that the timeout has elapsed.
             let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.done()).await;
-            // Wait one more pause, because the next multiple may come before any sender could have sent again.
+            // Wait one extra pause, because the next multiple of the pause may be too soon for any sender to send
+            // again.
             let _ = tokio::time::timeout_at(next_multiple(pause) + pause, self.round.refilled()).await;
         } else {
             tokio::time::sleep_until(next_multiple(pause)).await;

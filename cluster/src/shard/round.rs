@@ -1,6 +1,6 @@
 //! Lets the busy shards of a node propose together, so that their entries share frames and syncs.
 //! A round ends when its entries are done. The next one begins when as many commands have arrived as were answered,
-//! which means that the senders that wait for each ack have sent again.
+//! because by then each sender that was waiting for an ack has probably sent its next command.
 //! Invariant: this only decides when to propose. Every caller that waits here sets a timeout.
 
 use super::backpressure::Backpressure;
@@ -54,8 +54,8 @@ impl Round {
         self.entries.closed().await;
     }
 
-    /// Waits until as many commands have arrived as were answered.
-    /// Starting at four fifths of them, or with a shorter or longer timeout, was 2 to 12% slower.
+    /// Waits until as many commands have arrived as were answered. In benchmarks, waiting for only 80% of them, or
+    /// using a shorter or longer timeout, was 2 to 12% slower.
     pub async fn refilled(&self) {
         let refilled = self.refilled.notified();
         if self.expected.load(Ordering::Relaxed) > 0 {

@@ -1,5 +1,5 @@
-//! Proposes a `Tick` command when the leader's state has something due, such as the end of an offer.
-//! Invariant: apply decides what is due by the time in the log, so an extra tick does nothing.
+//! Proposes a `Tick` command when a timer is due on the leader, for example when an offer expires.
+//! Invariant: the timestamp in the log entry decides which timers fire, so an extra tick does nothing.
 
 use super::{Shard, now_ms};
 use proto::log::command::Command;
@@ -22,7 +22,7 @@ pub(super) async fn run(shard: Weak<Shard>) {
         if shard.serving().is_none() || !is_due() {
             continue;
         }
-        // One tick at a time. The next check shows whether it was applied.
+        // Wait for the reply, so that only one tick is in flight. The next check shows whether it was applied.
         let _ = shard.propose_and_wait(&Command::Tick).await;
     }
 }

@@ -65,7 +65,7 @@ impl TlsIdentities {
 
     /// Uses other credentials from the next handshake on.
     /// # Errors
-    /// Those of `new`; the previous credentials then stay in use.
+    /// Fails for the same reasons as `new`. The previous credentials then stay in use.
     pub fn replace(&self, credentials: &Credentials) -> Result<(), TlsError> {
         let updated = ByCipher::new(credentials)?;
         *self.current.write() = updated;

@@ -24,16 +24,16 @@ async fn handshake(
     (connector, name): (TlsConnector, ServerName<'static>),
     claimed: NodeId,
 ) -> std::io::Result<bool> {
-    let (near, far) = tokio::io::duplex(16 << 10);
+    let (client_io, server_io) = tokio::io::duplex(16 << 10);
     let serve = async {
-        let mut stream = TlsStream::from(server.acceptor().accept(far).await?);
+        let mut stream = TlsStream::from(server.acceptor().accept(server_io).await?);
         stream.read_u8().await?;
         stream.write_u8(1).await?;
         stream.flush().await?;
         std::io::Result::Ok(server.is_certificate_of(stream.get_ref().1.peer_certificates(), claimed))
     };
     let dial = async {
-        let mut stream = connector.connect(name, near).await?;
+        let mut stream = connector.connect(name, client_io).await?;
         stream.write_u8(1).await?;
         stream.flush().await?;
         stream.read_u8().await
@@ -107,8 +107,9 @@ fn pin_round_trips_as_text_and_garbage_requests_fail() {
 }
 
 async fn negotiate(server: &TlsIdentities, (connector, name): (TlsConnector, ServerName<'static>)) -> PeerCipher {
-    let (near, far) = tokio::io::duplex(16 << 10);
-    let (accepted, _dialled) = tokio::try_join!(server.acceptor().accept(far), connector.connect(name, near)).unwrap();
+    let (client_io, server_io) = tokio::io::duplex(16 << 10);
+    let (accepted, _dialled) =
+        tokio::try_join!(server.acceptor().accept(server_io), connector.connect(name, client_io)).unwrap();
     PeerCipher::from_suite(accepted.get_ref().1.negotiated_cipher_suite())
 }
 

@@ -43,7 +43,7 @@ pub enum MessageKind {
     BackupCall = 12,
     /// An admin request for this specific node, encoded by the `node` crate.
     NodeCall = 13,
-    /// The sender has stored a new generation. The field `call` holds its incarnation.
+    /// The sender's data directory has a new generation number. The field `call` holds the new incarnation.
     Incarnation = 14,
     /// A message of the next release, used only in upgrade tests.
     #[cfg(feature = "next")]

@@ -1,5 +1,4 @@
-//! Reads and writes the messages that open a connection: first the magic bytes, then one message with a length, in each
-//! direction.
+//! Reads and writes the handshake of a connection. Each side sends the magic bytes and one length-prefixed message.
 //! Invariant: at most `HELLO_BYTES_MAX` bytes are read before the other side is accepted or refused.
 
 use proto::codec::{self, CodecError, Frozen};

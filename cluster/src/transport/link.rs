@@ -77,7 +77,7 @@ pub trait Inbound: Send + Sync + 'static {
 /// The links from this node to all others.
 pub struct Transport {
     config: TransportConfig,
-    /// The current value for handshakes. Its lower half never changes.
+    /// The incarnation that handshakes currently send. Its lower 32 bits never change.
     incarnation: AtomicU64,
     inbound: Arc<dyn Inbound>,
     peers: Mutex<BTreeMap<NodeId, KnownPeer>>,
@@ -411,7 +411,7 @@ impl Transport {
     }
 }
 
-/// Ends a link when the setting changes to another cipher. A link that merely differs from the setting stays open,
+/// Ends a link when the setting changes to a cipher other than the one in use. A mismatch alone does not end the link,
 /// because an older peer does not support SM4.
 async fn cipher_changed(mut preferred: watch::Receiver<PeerCipher>, in_use: PeerCipher) -> std::io::Result<()> {
     while preferred.changed().await.is_ok() && *preferred.borrow() == in_use {}
@@ -482,10 +482,10 @@ async fn write_loop(peer: &Peer, link: u64, mut writer: WriteHalf<Stream>, keepa
 pub async fn dial_join(address: &str, pins: &[Pin], hello: &Hello) -> Result<HelloReply, HandshakeError> {
     let tls = joiner_config(pins.to_vec()).map_err(|error| HandshakeError::Refused(error.to_string()))?;
     let any = rustls::pki_types::ServerName::IpAddress(std::net::Ipv4Addr::LOCALHOST.into());
-    let ask = async {
+    let exchange = async {
         let mut socket = tls.connect(any, Socket::connect(address).await?).await?;
         write_message(&mut socket, hello).await?;
         read_message(&mut socket).await
     };
-    tokio::time::timeout(HANDSHAKE_TIMEOUT * 2, ask).await.unwrap_or(Err(HandshakeError::Timeout))
+    tokio::time::timeout(HANDSHAKE_TIMEOUT * 2, exchange).await.unwrap_or(Err(HandshakeError::Timeout))
 }

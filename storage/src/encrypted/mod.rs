@@ -1,4 +1,4 @@
-//! Encrypts RocksDB's files below its compression (ADR 0045).
+//! Encrypts RocksDB's files after RocksDB has compressed their contents (ADR 0045).
 //! Invariant: RocksDB sees damage in an encrypted log as corruption, never as the end of the log.
 
 mod ffi;
@@ -54,8 +54,8 @@ impl Log {
         let damaged = || io::Error::new(ErrorKind::InvalidData, "an encrypted record is damaged or incomplete");
         let mut bytes = Vec::with_capacity(len);
         match self.records.as_mut().ok_or_else(damaged)?.take(len as u64).read_to_end(&mut bytes) {
-            // As without encryption, a manifest may end in an incomplete record, while recovery stops at such a
-            // write-ahead log.
+            // A manifest may end in an incomplete record. In a write-ahead log, such a record stops recovery.
+            // Unencrypted files behave the same way.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof && self.path.extension().is_none() => Ok(bytes),
             Err(error) if matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) => {
                 self.records = None;

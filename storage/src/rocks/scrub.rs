@@ -87,7 +87,7 @@ impl RocksEngine {
 
     /// The ranges of these prefixes, split into slices of about `bytes_max`.
     fn slices(&self, family: Family, prefixes: &[Vec<u8>], bytes_max: u64) -> Result<Vec<Range>, StorageError> {
-        // Each table stands for its share of the blob files.
+        // Weight each table to account for its share of the blob files.
         let weight = self.family_bytes(family) as f64 / self.property(family, LIVE_SST_FILES_SIZE).max(1) as f64;
         let mut files = self.files(family)?;
         files.sort_by(|one, other| one.start_key.cmp(&other.start_key));
@@ -148,7 +148,8 @@ impl RocksEngine {
         let old = self.blob_paths()?;
         let is_done = || is_unused() || !old.iter().any(|path| path.exists());
         let step_bytes = || FAMILIES.iter().map(|family| self.family_bytes(*family)).sum::<u64>().min(STEP_BYTES_MAX);
-        // Do not begin what cannot be finished: a value is on the disk twice until its blob file is deleted.
+        // Check first that there is enough space to finish: a value is on the disk twice until its blob file is
+        // deleted.
         before_step(step_bytes() + FAMILIES.iter().map(|family| self.blob_files(*family).bytes).sum::<u64>())?;
         while !is_done() {
             before_step(step_bytes())?;

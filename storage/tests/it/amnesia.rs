@@ -12,7 +12,7 @@ fn vote_key() -> Vec<u8> {
     [&REPLICA.0.to_be_bytes()[..], &[2]].concat()
 }
 
-/// A machine that ran, saved two votes and the entries 0..10, purged up to 2, and was stopped.
+/// Returns the storage of a stopped node that saved two votes and the entries 0..10, and purged up to index 2.
 fn populated() -> std::sync::Arc<MemEngine> {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);

@@ -9,7 +9,7 @@ use crate::rocks::{crashed, db_files};
 use crate::support::{DEADLINE, Node};
 
 const ROWS_PER_FLUSH: usize = 400;
-/// Too small for a blob file.
+/// This value is too small to be stored in a blob file.
 const VALUE: [u8; 250] = [b'v'; 250];
 
 fn key(flush: usize, row: usize) -> Vec<u8> {
@@ -69,7 +69,7 @@ fn dictionary_is_skipped_under_heavy_write_load() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     assert!(compacts_with_dictionary(&node, dir.path(), 0));
-    // 800 KB in 10 ms.
+    // Writing 800 KB in 10 ms counts as heavy load.
     node.engine.adapt_to_load(Duration::from_millis(10)).unwrap();
     assert!(!compacts_with_dictionary(&node, dir.path(), 8));
     node.engine.adapt_to_load(Duration::from_secs(2)).unwrap();
@@ -79,7 +79,7 @@ fn dictionary_is_skipped_under_heavy_write_load() {
     }
 }
 
-/// Starts a peak, and flushes one large value in each of the log and the state.
+/// Simulates peak write load, then flushes one large log value and one large state value.
 fn write_blobs(node: &Node) -> Vec<u8> {
     flush_rows(node, 0);
     node.engine.adapt_to_load(Duration::from_millis(1)).unwrap();

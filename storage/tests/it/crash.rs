@@ -87,12 +87,13 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..14)
 }
 
-/// Runs the steps until the power fails, restarts, and checks the log. Returns it with the restarted machine.
+/// Runs the steps until the power fails, restarts, and checks the log. Returns the recovered content and the restarted
+/// engine.
 fn run(
     engine: &MemEngine,
     node: &Node,
     steps: &[Step],
-    waits: bool,
+    wait_for_each: bool,
     mut model: Model,
 ) -> (Model, std::sync::Arc<MemEngine>) {
     let mut states = vec![model.clone()];
@@ -105,14 +106,14 @@ fn run(
         for step in steps {
             let ticket = model.step(step, &log);
             states.push(model.clone());
-            if !waits {
+            if !wait_for_each {
                 tickets.push(ticket);
             } else if ticket.wait().is_ok() {
                 acked += 1;
             }
         }
     }
-    // Without power every answer is an error, so the successful ones come first.
+    // After the power fails, every write returns an error, so the successful writes come first.
     let answers: Vec<bool> = tickets.into_iter().map(|ticket| ticket.wait().is_ok()).collect();
     acked += answers.iter().filter(|ok| **ok).count();
     assert!(answers.is_sorted_by(|earlier, later| earlier >= later), "answers after the first error: {answers:?}");
@@ -130,11 +131,11 @@ fn run(
 fn node(engine: &std::sync::Arc<MemEngine>, eager_marks: bool) -> Node {
     // With a short interval the watermark file is written after every batch; with a long one only when a write waits
     // for it.
-    let pace = std::time::Duration::from_millis(if eager_marks { 0 } else { 60_000 });
+    let interval = std::time::Duration::from_millis(if eager_marks { 0 } else { 60_000 });
     Node::with(
         engine.clone(),
         Watermarks::in_memory(engine),
-        WriterOptions { watermark_interval: pace, ..WriterOptions::default() },
+        WriterOptions { watermark_interval: interval, ..WriterOptions::default() },
     )
 }
 
@@ -150,7 +151,7 @@ fn acked_append_survives_a_crash() {
 }
 
 #[test]
-fn crash_at_any_sync_leaves_a_prefix_without_amnesia() {
+fn crash_at_any_sync_keeps_all_acknowledged_writes() {
     use Step::{Append, Purge, Truncate, Vote};
     let script = [
         Vote,
@@ -167,11 +168,11 @@ fn crash_at_any_sync_leaves_a_prefix_without_amnesia() {
         Append(3),
     ];
     for eager in [true, false] {
-        for waits in [true, false] {
+        for wait_for_each in [true, false] {
             for syncs in 0..45 {
                 let engine = MemEngine::new();
                 engine.power_off_after(syncs);
-                run(&engine, &node(&engine, eager), &script, waits, Model::new());
+                run(&engine, &node(&engine, eager), &script, wait_for_each, Model::new());
             }
         }
     }
@@ -181,14 +182,14 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
-    fn random_writes_and_two_crashes_leave_a_prefix_without_amnesia(
-        first in steps(), second in steps(), syncs in (0u64..40, 0u64..40), waits: bool, eager: bool,
+    fn random_writes_and_two_crashes_keep_all_acknowledged_writes(
+        first in steps(), second in steps(), syncs in (0u64..40, 0u64..40), wait_for_each: bool, eager: bool,
     ) {
         let engine = MemEngine::new();
         engine.power_off_after(syncs.0);
-        let (mut model, engine) = run(&engine, &node(&engine, eager), &first, waits, Model::new());
+        let (mut model, engine) = run(&engine, &node(&engine, eager), &first, wait_for_each, Model::new());
         model.term += 100;
         engine.power_off_after(syncs.1);
-        run(&engine, &node(&engine, eager), &second, waits, model);
+        run(&engine, &node(&engine, eager), &second, wait_for_each, model);
     }
 }

@@ -107,7 +107,7 @@ impl Node {
 pub fn intact(opened: Opened) -> Arc<RaftLog> {
     match opened {
         Opened::Intact(log) => log,
-        Opened::Amnesia { reason } => panic!("a false alarm: {reason}"),
+        Opened::Amnesia { reason } => panic!("data loss was reported for an intact log: {reason}"),
     }
 }
 
@@ -118,7 +118,7 @@ pub fn amnesia(opened: Opened) -> String {
     }
 }
 
-/// Both engines, each with a name for messages and the guard of its directory.
+/// Returns a node on each engine, with a name for assertion messages and its temporary directory.
 pub fn both() -> Vec<(&'static str, Node, Option<tempfile::TempDir>)> {
     let dir = tempfile::tempdir().unwrap();
     let rocks = Node::rocks(dir.path());

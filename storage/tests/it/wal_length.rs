@@ -56,7 +56,7 @@ pub fn appends_fill_the_zeros_and_survive_a_crash() {
 }
 
 #[test]
-fn a_file_of_half_the_length_is_not_extended() {
+fn file_at_half_the_preallocated_size_is_not_extended() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     node.log().append_wait(entries(0..10, 1)).unwrap();

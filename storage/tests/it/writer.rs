@@ -57,7 +57,7 @@ fn deferred_writer_wakes_for_votes_a_full_queue_and_stop() {
     let first = append(0);
     log.vote_wait(b"vote").unwrap();
     first.wait().unwrap();
-    assert_eq!(*calls.lock(), 1, "only the append calls the owner");
+    assert_eq!(*calls.lock(), 1, "only the append invokes the callback");
     let tickets: Vec<_> = (1..50).map(append).collect();
     node.writer.stop();
     assert!(tickets.into_iter().all(|ticket| ticket.wait().is_ok()));
