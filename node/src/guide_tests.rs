@@ -25,8 +25,8 @@ fn schema_of<'a>(document: &'a Value, (method, path): (&str, &str)) -> Option<&'
     let (_, methods) = all.min_by_key(|(known, _)| known.matches('{').count())?;
     let operation = &methods[method.as_str()];
     let body = &operation["requestBody"]["content"]["application/json"]["schema"];
-    let answer = &operation["responses"]["200"]["content"]["application/json"]["schema"];
-    Some(if body.is_null() { answer } else { body })
+    let response = &operation["responses"]["200"]["content"]["application/json"]["schema"];
+    Some(if body.is_null() { response } else { body })
 }
 
 fn kind_of(value: &Value) -> &'static str {
@@ -86,7 +86,7 @@ fn find_field_error(document: &Value, schema: &Value, fields: &Map<String, Value
         None if is_open => None,
         None => match &schema["additionalProperties"] {
             Value::Bool(true) => None,
-            of @ Value::Object(_) => find_error(document, of, value, false),
+            extra_schema @ Value::Object(_) => find_error(document, extra_schema, value, false),
             _ => Some(format!("{name} is unknown")),
         },
     };

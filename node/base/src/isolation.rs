@@ -7,9 +7,9 @@ use cluster::node::ClusterNode;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{OnceLock, Weak};
 
-/// Not set in commands, unit tests and the simulation, which are never isolated.
+/// This is not set in CLI commands, unit tests and the simulation, which are never isolated.
 static NODE: OnceLock<Weak<ClusterNode>> = OnceLock::new();
-/// A live cluster never becomes a copy again.
+/// Caches that the cluster is live, because a live cluster never becomes a copy again.
 static IS_LIVE: AtomicBool = AtomicBool::new(false);
 
 const REASON: &str = "a restored copy contacts no other system until `everdesk backup promote`";
@@ -19,7 +19,7 @@ pub fn follow(node: Weak<ClusterNode>) {
     NODE.get_or_init(|| node);
 }
 
-/// Whether the cluster is a copy. A node that has not loaded the cluster's state yet assumes that it is.
+/// Whether the cluster is a restored copy. A node that has not loaded the cluster's state yet assumes that it is.
 pub fn is_active() -> bool {
     let Some(node) = NODE.get().filter(|_| !IS_LIVE.load(Ordering::Relaxed)) else { return false };
     let is_live = node.upgrade().and_then(|node| node.with_meta(|state| state.cluster.is_some() && !state.is_copy()));

@@ -1,5 +1,5 @@
 //! Runs one task for each shard that this node leads.
-//! Invariant: a task belongs to one epoch. The first update after that epoch cancels it.
+//! Invariant: a task belongs to one epoch. The first call to `update` after that epoch has ended cancels the task.
 
 use crate::node_handle::NodeHandle;
 use cluster::shard::Shard;

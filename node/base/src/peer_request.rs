@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// A request to one node, tied to the type of its response. `node::peer_requests` answers it.
+/// A request to one node, together with the type of its response. The handlers are in `node::peer_requests`.
 pub trait PeerRequest: Serialize + DeserializeOwned + Sync {
     /// The name on the wire. It is unique, and never changes after a release.
     const NAME: &str;

@@ -153,9 +153,9 @@ pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
 /// The current value of a setting that has a default.
 pub fn text(node: &ClusterNode, name: &'static str) -> String {
     let setting = find_setting(name).expect("callers pass only known settings");
-    let set = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
-    let set = set.filter(|value| setting.check(value).is_ok());
-    set.unwrap_or_else(|| setting.default.expect("callers pass only settings with a default").to_owned())
+    let configured = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
+    let configured = configured.filter(|value| setting.check(value).is_ok());
+    configured.unwrap_or_else(|| setting.default.expect("callers pass only settings with a default").to_owned())
 }
 
 #[cfg(test)]

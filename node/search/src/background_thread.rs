@@ -1,6 +1,6 @@
 //! The thread that writes the search indexes.
-//! Invariant: it and the threads that it starts have a lower priority, and it never locks the shard's state. So
-//! messages never wait for an index.
+//! Invariant: messages never wait for an index. This thread and its child threads run at a lower priority, and it never
+//! locks the shard's state.
 
 use crate::throttle::Throttle;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -15,7 +15,7 @@ type Numbers = Arc<dyn ColumnValues<u64>>;
 pub struct NewestCollector {
     /// The number of matches to return.
     pub limit: usize,
-    /// The lowest and the highest order that may match, both included.
+    /// The inclusive range of order keys (see `schema::order`) that may match.
     pub orders: (u64, u64),
     pub by: Option<SaidBy>,
     /// Restricts the matches to those older than this position.
@@ -62,7 +62,7 @@ impl Columns {
     }
 }
 
-/// Up to this many matches are kept in any case: sorting them costs less than selecting.
+/// The minimum buffer size. Sorting this many matches at the end is cheaper than repeatedly discarding the oldest.
 const CAPACITY_MIN: usize = 256;
 
 impl Collector for NewestCollector {
@@ -121,8 +121,8 @@ impl SegmentMatches {
         }
     }
 
-    /// Drops matches beyond the limit. It keeps those with the same order as the last one that fits, because their seq
-    /// may be newer.
+    /// Drops matches beyond the limit. Matches with the same order key as the oldest remaining one are kept, because
+    /// their seq may be newer.
     fn shrink(&mut self) {
         let at = self.limit.saturating_sub(1);
         if self.kept.len() <= self.limit {

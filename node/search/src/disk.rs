@@ -1,4 +1,5 @@
-//! Reads and writes the files of an index without syncing them, because the disk's syncs are needed for the log.
+//! Reads and writes the files of an index without syncing them, so that they do not compete with the Raft log for disk
+//! syncs.
 //! Invariant: an index that a power loss has damaged is detected by its checksums and rebuilt.
 
 mod encrypted;
@@ -35,13 +36,14 @@ impl UnsyncedDirectory {
 /// # Errors
 /// A file is missing or cannot be read.
 pub fn damaged_files(index: &tantivy::Index, dir: &Path) -> tantivy::Result<HashSet<PathBuf>> {
-    // Tantivy's own check would decrypt each file into memory at once. Only plain files need it.
+    // Tantivy's own check would decrypt each file into memory at once. It is needed only if unencrypted files may
+    // exist.
     let Some(keyring) = Keyring::of(dir).filter(|keyring| !keyring.progress().allows_plain) else {
         return index.validate_checksum();
     };
     let verify = |file: &Path| keyring.open_pages(&dir.join(file))?.pieces().try_for_each(|piece| piece.map(drop));
     let segments: Vec<String> = index.searchable_segment_ids()?.iter().map(|id| id.uuid_string()).collect();
-    // Lists of deletions have a longer stem. They are read whole when a segment opens.
+    // This skips deletion lists, whose file stem is longer. They are read in full when a segment opens anyway.
     let is_used = |file: &Path| segments.iter().any(|id| file.file_stem() == Some(id.as_ref()));
     Ok(index
         .directory()

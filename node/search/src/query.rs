@@ -30,7 +30,8 @@ pub struct ParsedQuery {
     parts: Vec<Part>,
 }
 
-/// A part matches if the text contains all phrases, or the whole number that they form together.
+/// A part matches a text that contains all of its phrases. If the phrases are the digit groups of one number, the part
+/// also matches that number without separators (`whole`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Part {
     /// Each phrase is one word, or the words inside quotation marks, which must follow each other.

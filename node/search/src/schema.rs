@@ -116,8 +116,8 @@ fn place_key(session: SessionId, seq: u64) -> [u8; 24] {
     key
 }
 
-/// The order key, which sorts positions by time. It never contradicts the order of positions, but those of one session
-/// and millisecond share a key.
+/// The order key, which sorts positions by time. It sorts in the same order as `SearchPosition`, but positions with the
+/// same session and millisecond share a key.
 pub fn order(place: SearchPosition) -> u64 {
     lowest_order_key(place.ts_ms) | (place.session.0 >> (128 - ORDER_SESSION_BITS)) as u64
 }

@@ -11,8 +11,8 @@ const CHARS_BEFORE_MAX: usize = 40;
 const ELLIPSIS: &str = "…";
 
 /// A snippet around the first match, in parts. `true` marks a part that matches.
-pub fn snippet(text: &str, wanted: Option<&ParsedQuery>) -> Vec<(String, bool)> {
-    let found = wanted.map(|wanted| found(text, wanted)).unwrap_or_default();
+pub fn snippet(text: &str, parsed: Option<&ParsedQuery>) -> Vec<(String, bool)> {
+    let found = parsed.map(|parsed| found(text, parsed)).unwrap_or_default();
     let (from, to) = snippet_range(text, found.first().map_or(0, |(from, _)| *from));
     let mut parts = Parts::default();
     if from > 0 {
@@ -46,8 +46,8 @@ impl Parts {
 }
 
 /// The byte ranges of the matching words, in ascending order and without overlaps.
-fn found(text: &str, wanted: &ParsedQuery) -> Vec<(usize, usize)> {
-    let words = wanted.words();
+fn found(text: &str, parsed: &ParsedQuery) -> Vec<(usize, usize)> {
+    let words = parsed.words();
     let mut ranges: Vec<(usize, usize)> = words_of_text(text)
         .into_iter()
         .filter(|word| words.contains(word.text.as_str()))

@@ -114,8 +114,8 @@ fn search_filters_by_author_and_time() {
         .collect();
     let (index, _writer) = index_of(dir.path(), &all);
     let wanted = ParsedQuery::read("hello").unwrap();
-    let seqs = |narrow: Search<'_>| -> Vec<(u64, SaidBy)> {
-        index.search(&narrow).unwrap().iter().map(|found| (found.place.seq, found.by)).collect()
+    let seqs = |filtered: Search<'_>| -> Vec<(u64, SaidBy)> {
+        index.search(&filtered).unwrap().iter().map(|found| (found.place.seq, found.by)).collect()
     };
     let base = || search(wanted.as_ref(), SITE);
     assert_eq!(seqs(Search { by: Some(SaidBy::Note), ..base() }), [(4, SaidBy::Note)]);
@@ -192,11 +192,11 @@ fn edited_recalled_and_erased_text_is_purged_from_the_index() {
     assert!(index.holds(SITE, "secondversion") && index.holds(SITE, "bystander"));
     assert!(index.segments_to_purge().unwrap().is_empty());
     // The old files are removed, too.
-    let left = std::fs::read_dir(dir.path()).unwrap().flatten().filter(|file| {
+    let files_with_secret = std::fs::read_dir(dir.path()).unwrap().flatten().filter(|file| {
         let bytes = std::fs::read(file.path()).unwrap();
         bytes.windows(14).any(|part| part == b"recalledsecret")
     });
-    assert_eq!(left.count(), 0);
+    assert_eq!(files_with_secret.count(), 0);
     drop(writer);
     let (_, progress) = Index::open(dir.path(), OF).unwrap();
     assert_eq!(progress, Some(DONE), "the purge keeps the progress");
@@ -209,7 +209,7 @@ fn crash_discards_uncommitted_documents_and_progress() {
         let (_index, mut writer) = index_of(dir.path(), &[message(SITE, 1, 1, "kept")]);
         writer.put(&message(SITE, 1, 2, "lost"), false).unwrap();
         writer.remove(SessionId(1 << 100), 1);
-        // Half a commit: the files are written, but not yet referenced.
+        // Simulate a crash during a commit: the files are written, but not yet referenced.
         drop(writer.prepare(Progress::Feed { after: 11, again: 0 }));
     }
     let (index, progress) = Index::open(dir.path(), OF).unwrap();

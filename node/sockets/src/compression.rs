@@ -10,9 +10,9 @@ use proto::client::Event;
 use std::io::Write;
 use tokio::sync::Semaphore;
 
-/// A smaller body fits in one packet as it is.
+/// Bodies below this size are not compressed, because they already fit in one packet.
 const BYTES_MIN: usize = 1 << 10;
-/// A larger body is compressed on a background thread.
+/// Bodies above this size are compressed on a background thread.
 const INLINE_BYTES_MAX: usize = 16 << 10;
 const ZSTD_LEVEL: i32 = 3;
 
@@ -57,7 +57,7 @@ impl Compression {
             Compression::Zstd => {
                 let mut buffer = vec![0; zstd_safe::compress_bound(plain.len())];
                 let len = zstd_safe::compress(&mut buffer[..], plain, ZSTD_LEVEL).ok()?;
-                // A socket's queue counts lengths, so the result must not keep the buffer's capacity.
+                // Copy the result to drop the spare capacity, which the size limit of a socket's queue would not count.
                 Some(buffer[..len].to_vec())
             }
             Compression::Gzip => {
@@ -81,7 +81,7 @@ pub fn has_secrets(events: &[Event<'_>]) -> bool {
     events.iter().any(|event| !event.attachments().is_empty())
 }
 
-/// Compresses a response that holds no secret, if the request accepts that. A stream stays as it is.
+/// Compresses a response that holds no secret, if the client accepts compression. Streamed bodies are not compressed.
 pub async fn compressed(request: &HttpRequest, mut response: HttpResponse) -> HttpResponse {
     response.headers_mut().append(header::VARY, HeaderValue::from_static("accept-encoding"));
     let accepted = request.headers().get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());

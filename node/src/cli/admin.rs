@@ -56,7 +56,7 @@ pub fn commands() -> Vec<Command> {
     nouns.into_iter().map(with_verbs).collect()
 }
 
-/// Describes a noun, and lists its commands so that the parent's help shows them all.
+/// Adds the description of a command group, and lists its commands so that the parent's help shows them all.
 fn with_verbs(noun: Command) -> Command {
     let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
     let subject = match noun.get_name() {
@@ -162,11 +162,11 @@ fn operation<'a>(route: &Route, document: &'a Value) -> &'a Value {
 
 fn fields(route: &Route, document: &Value) -> Vec<Field> {
     let operation = operation(route, document);
-    let query_params = operation["parameters"].as_array().into_iter().flatten().filter(|one| one["in"] == "query");
+    let query_params = operation["parameters"].as_array().into_iter().flatten().filter(|parameter| parameter["in"] == "query");
     let mut fields: Vec<Field> = query_params
-        .map(|one| {
-            let name = one["name"].as_str().unwrap_or_default();
-            field(name, &one["schema"], document, one["description"].as_str(), false)
+        .map(|parameter| {
+            let name = parameter["name"].as_str().unwrap_or_default();
+            field(name, &parameter["schema"], document, parameter["description"].as_str(), false)
         })
         .collect();
     let body = resolved(&operation["requestBody"]["content"]["application/json"]["schema"], document);
@@ -179,26 +179,26 @@ fn fields(route: &Route, document: &Value) -> Vec<Field> {
 
 fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_required: bool) -> Field {
     // An enum may be combined with null, or have a separate schema for each value.
-    let own = resolved(schema, document);
+    let resolved_schema = resolved(schema, document);
     let parts: Vec<&Value> =
-        own["oneOf"].as_array().into_iter().flatten().map(|part| resolved(part, document)).collect();
-    let values = std::iter::once(own)
+        resolved_schema["oneOf"].as_array().into_iter().flatten().map(|part| resolved(part, document)).collect();
+    let values = std::iter::once(resolved_schema)
         .chain(parts.iter().copied())
         .flat_map(|part| part["enum"].as_array().into_iter().flatten());
     let choices: Vec<String> = values.filter_map(Value::as_str).map(str::to_owned).collect();
     let has_type = |schema: &Value, kind: &str| {
         schema["type"] == kind || schema["type"].as_array().is_some_and(|kinds| kinds.contains(&kind.into()))
     };
-    let is = |kind: &str| has_type(own, kind) || parts.iter().any(|part| has_type(part, kind));
+    let is = |kind: &str| has_type(resolved_schema, kind) || parts.iter().any(|part| has_type(part, kind));
     let kind = match () {
         () if is("integer") => Kind::Number,
         () if is("boolean") => Kind::Bool,
-        () if is("array") && resolved(&own["items"], document)["type"] == "string" => Kind::Names,
+        () if is("array") && resolved(&resolved_schema["items"], document)["type"] == "string" => Kind::Names,
         () if is("array") || is("object") => Kind::Json,
         () => Kind::Text,
     };
-    let about = about.or(schema["description"].as_str()).or(own["description"].as_str()).unwrap_or_default().to_owned();
-    Field { name: name.into(), about, is_required, kind, choices, is_secret: own["format"] == "password" }
+    let about = about.or(schema["description"].as_str()).or(resolved_schema["description"].as_str()).unwrap_or_default().to_owned();
+    Field { name: name.into(), about, is_required, kind, choices, is_secret: resolved_schema["format"] == "password" }
 }
 
 /// Runs the command of a route. Returns false if the arguments name no route.

@@ -59,8 +59,8 @@ fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
         (Some(url), Some(token)) => (url.clone(), token.clone()),
         (url, token) => {
             let known = credential(&target.data_dir)?;
-            let of = |key: &str| known[key].as_str().unwrap_or_default().to_owned();
-            (url.clone().unwrap_or_else(|| of("url")), token.clone().unwrap_or_else(|| of("token")))
+            let saved_field = |key: &str| known[key].as_str().unwrap_or_default().to_owned();
+            (url.clone().unwrap_or_else(|| saved_field("url")), token.clone().unwrap_or_else(|| saved_field("token")))
         }
     };
     Ok((url.trim_end_matches('/').to_owned(), token))
@@ -121,7 +121,7 @@ pub fn ask(
     let body = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec()?;
     if !status.is_success() {
         let value: Value = serde_json::from_slice(&body).unwrap_or_default();
-        // The client listener uses the second format.
+        // The admin API returns `detail`; the client listener returns `error.message`.
         let detail = value["detail"].as_str().or(value["error"]["message"].as_str());
         bail!("{}", detail.map_or_else(|| String::from_utf8_lossy(&body).into_owned(), str::to_owned));
     }

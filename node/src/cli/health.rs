@@ -28,22 +28,22 @@ pub struct HealthArgs {
 /// # Errors
 /// The node does not respond, or reports why it cannot serve.
 pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
-    let word = if args.live { "live" } else { "ready" };
+    let state = if args.live { "live" } else { "ready" };
     let address = reachable(args.listen);
     let agent = super::call::http_agent(Some(Duration::from_millis(args.within_ms)));
     let query = if args.all { "?all=1" } else { "" };
-    let answer = agent.get(format!("http://{address}/health/{word}{query}")).call();
+    let answer = agent.get(format!("http://{address}/health/{state}{query}")).call();
     let mut response = answer.with_context(|| {
         format!("{address} is not responding; check that the node is running and that --listen is its client address")
     })?;
     let status = response.status();
     if status.is_success() {
-        println!("{word}");
+        println!("{state}");
         return Ok(());
     }
     let body: Value = serde_json::from_str(&response.body_mut().read_to_string()?).unwrap_or(Value::Null);
     let reasons: Vec<&str> = body["reasons"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    bail!("not {word}: {}", if reasons.is_empty() { status.to_string() } else { reasons.join("; ") })
+    bail!("not {state}: {}", if reasons.is_empty() { status.to_string() } else { reasons.join("; ") })
 }
 
 /// Replaces an unspecified address, which cannot be connected to, with the loopback address.

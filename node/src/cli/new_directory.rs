@@ -80,7 +80,7 @@ mod tests {
         assert!(message.contains("run the command again") && message.contains("chunk x is damaged"), "{message}");
         assert!(is_unfinished(&dir) && !dir.join("db").exists());
 
-        // A killed restore leaves its rows, too.
+        // Simulate a killed restore, which leaves its database behind.
         std::fs::create_dir(dir.join("db")).unwrap();
         NewDirectory::make(&dir).unwrap().finish(Ok(())).unwrap();
         assert!(!is_unfinished(&dir) && !dir.join("db").exists());

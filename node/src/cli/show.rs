@@ -20,13 +20,13 @@ fn is_table(value: &Value) -> bool {
 }
 
 fn fields(out: &mut String, object: &Map<String, Value>) {
-    let short: Vec<(&String, &Value)> = object.iter().filter(|(_, value)| !is_table(value)).collect();
+    let plain_fields: Vec<(&String, &Value)> = object.iter().filter(|(_, value)| !is_table(value)).collect();
     // A list without other fields is printed without its name.
     let lists: Vec<(&String, &Value)> = object.iter().filter(|(_, value)| is_table(value)).collect();
-    let width = short.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    for (name, value) in &short {
-        let is_end = name.as_str() == "next" && value.is_null();
-        if !is_end {
+    let width = plain_fields.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+    for (name, value) in &plain_fields {
+        let is_empty_cursor = name.as_str() == "next" && value.is_null();
+        if !is_empty_cursor {
             let _ = writeln!(out, "{name:<width$}  {}", cell(value));
         }
     }
@@ -54,13 +54,13 @@ fn table(out: &mut String, rows: &[Value]) {
         widest.max(names[column].len())
     };
     let widths: Vec<usize> = (0..names.len()).map(width).collect();
-    let mut put = |cells: Vec<&str>| {
+    let mut write_row = |cells: Vec<&str>| {
         let padded: Vec<String> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
         let _ = writeln!(out, "{}", padded.join("  ").trim_end());
     };
-    put(names.iter().map(|name| name.as_str()).collect());
+    write_row(names.iter().map(|name| name.as_str()).collect());
     for line in &lines {
-        put(line.iter().map(String::as_str).collect());
+        write_row(line.iter().map(String::as_str).collect());
     }
 }
 

@@ -83,7 +83,7 @@ async fn chat_loop(
     input: &mut mpsc::Receiver<String>,
     screen: &mut Screen,
 ) -> anyhow::Result<()> {
-    // A separate task, so that a line that waits for its ack does not hold back events.
+    // Wait for acks in a separate task, so that an unacknowledged line does not delay incoming events.
     let mut waits = tokio::task::JoinSet::new();
     waits.spawn(async move {
         while let Some(ack) = acks.recv().await {

@@ -49,7 +49,7 @@ impl DataDir {
             return Err(ClaimError::NotADirectory(dir.to_owned()));
         }
         let mut lock = match File::open(dir.join(LOCK_NAME)) {
-            // A copy without the lock file: no process runs there.
+            // A copied directory may lack the lock file. In that case, no process is using it.
             Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             lock => lock.map_err(io)?,
         };
@@ -62,7 +62,7 @@ impl DataDir {
 
     /// Creates the directory if it does not exist, and locks it.
     /// # Errors
-    /// Every `ClaimError`. At most the directory and the lock file were created.
+    /// Any `ClaimError`. After an error, nothing but the directory and the lock file has been created.
     pub fn claim(dir: &Path) -> Result<DataDir, ClaimError> {
         let io = |cause| ClaimError::Io { dir: dir.to_owned(), cause };
         if dir.exists() && !dir.is_dir() {

@@ -1,6 +1,6 @@
 //! Reports what the first start of a data directory created: the cluster's name, the admin password, the link for the
 //! first owner, and the CLI's credential.
-//! Invariant: a new cluster is founded only on request, and a secret is printed only to a terminal.
+//! Invariant: a new cluster is created only on request, and a secret is printed only to a terminal.
 
 use super::config::Config;
 use super::{CREDENTIAL, save_credential};
@@ -24,7 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The file for the password when standard output is not a terminal.
 const PASSWORD_FILE: &str = "admin-password";
 
-/// Refuses to found a second cluster when the flags suggest that the operator wants to join one.
+/// Refuses to create a second cluster when the flags suggest that the operator wants to join one.
 /// # Errors
 /// The flags conflict. The message names the ones to use instead.
 pub fn check(config: &Config) -> anyhow::Result<()> {
@@ -36,8 +36,8 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Prints which cluster the directory now belongs to. A new cluster also gets its admin password and a link for its
-/// first owner, and in a terminal the next steps.
+/// Prints which cluster the directory now belongs to. For a new cluster, it also reports the admin password and the
+/// setup link for the first owner. In a terminal, it prints the next steps too.
 /// # Errors
 /// The password cannot be written.
 pub fn announce(
@@ -110,8 +110,8 @@ async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
         let Some(node) = node.upgrade() else { return };
         let status = node.upgrade_status();
         // Each shard logs a line when it activates the newest version. Wait for those, so that the text comes last.
-        let is_quiet = status.shards.iter().all(|(_, version)| *version == status.version);
-        if node.is_ready() && is_quiet || Instant::now() >= until {
+        let all_shards_upgraded = status.shards.iter().all(|(_, version)| *version == status.version);
+        if node.is_ready() && all_shards_upgraded || Instant::now() >= until {
             println!("{text}");
             return;
         }

@@ -99,7 +99,7 @@ impl AgentActorState {
                 let (context, agent, token, myself) = (self.context.clone(), *agent, *token, myself.clone());
                 self.reads.spawn(async move {
                     let result = attach(&context, agent, token, caller).await;
-                    // Sent before the answer, so that a detach after the answer starts a new grace period.
+                    // Send this before the reply, so that a detach after the reply starts a new grace period.
                     let _ = myself.send_message(AgentMessage::Attached);
                     reply.send(result);
                 });
@@ -157,7 +157,7 @@ async fn attach(context: &AgentArguments, agent: AgentId, token: Option<TokenHas
         logins::record_use(&context.shard, agent, &view, token);
     }
     if view.is_access_revoked && node.with_meta(|state| state.is_assignable(agent)) == Some(true) {
-        // The account may have a seat again, but this shard has not been updated yet.
+        // The agent may be assigned conversations again, but this shard has not been updated yet.
         seat_access::set(&node, agent, false).await;
     }
     context.subscribers.add_agent(context.shard.id, agent, caller);
@@ -167,7 +167,7 @@ async fn attach(context: &AgentArguments, agent: AgentId, token: Option<TokenHas
         ShardReply::Done => {}
         other => return other,
     }
-    // Read the row again: conversations assigned before the subscription must be in the answer.
+    // Read the row again: conversations assigned before the subscription must be in the reply.
     match context.shard.peek(|state, rows| state.agent(rows, agent)) {
         Ok(Some(view)) => ShardReply::AgentAttached(agent_state(view)),
         Ok(None) => ShardReply::Refused(Refused::UnknownAgent),

@@ -1,7 +1,7 @@
 //! Validates an agent's logins at the leader of the agent's shard: whether the token is theirs and whether it has
 //! expired.
-//! Invariant: an answer reflects everything that was acknowledged before, even at a leader that is partitioned from the
-//! others.
+//! Invariant: a reply reflects all previously acknowledged writes, even if the leader is partitioned from the other
+//! nodes.
 
 use chat::AgentView;
 use cluster::meta::LoginRules;
@@ -54,7 +54,7 @@ pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: T
     }
 }
 
-/// Answers whether the token is a valid login of the agent.
+/// Checks whether the token is a valid login of the agent.
 pub async fn has_token(shard: &Arc<Shard>, node: &ClusterNode, agent: AgentId, token: TokenHash) -> ShardReply {
     let reply = |view| match view {
         Some(view) if is_valid(node, agent, &view, &token) => {

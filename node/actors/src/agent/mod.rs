@@ -44,7 +44,8 @@ impl Agents {
             return reply.send(ShardReply::Overloaded { retry_after_ms: 1_000 });
         };
         if actor.send_message(AgentMessage::Call { caller, call, reply: ReplyGuard::new(reply) }).is_err() {
-            // Dropping the message asks its caller to retry. The next call starts a new actor.
+            // When the undelivered message is dropped, its reply guard tells the caller to retry. The next call starts
+            // a new actor.
             self.actors.forget(agent, actor.get_id());
         }
     }
@@ -77,7 +78,7 @@ impl Agents {
     }
 
     pub fn left(&self, shard: ShardId) {
-        for actor in self.actors.take(|one| one.shard == shard) {
+        for actor in self.actors.take(|entry| entry.shard == shard) {
             // An error means that the actor has ended already, which is fine.
             let _ = actor.send_message(AgentMessage::Leave);
         }
@@ -86,7 +87,7 @@ impl Agents {
     /// Called when a node goes down. Each actor checks whether its agent still has a socket.
     pub fn node_down(&self, _node: NodeId) {
         // An error means that the actor has ended, and there is no presence to correct.
-        let _ = self.actors.map(|one| one.actor.send_message(AgentMessage::CheckPresence).is_ok());
+        let _ = self.actors.map(|entry| entry.actor.send_message(AgentMessage::CheckPresence).is_ok());
     }
 }
 

@@ -1,6 +1,6 @@
 //! Unassigns the conversations of agents who may no longer have any: suspended or removed agents, and viewers. The meta
 //! group's state identifies them, and the leader of each agent's shard applies the change.
-//! Invariant: if a node dies in between, the next leader of the shard applies it.
+//! Invariant: if a node dies before it has applied the change, the shard's next leader applies it.
 
 use cluster::node::ClusterNode;
 use node_base::node_handle::NodeHandle;
@@ -15,7 +15,7 @@ use std::time::Duration;
 /// The accounts are checked at least this often, even without a change, because this node may have become a leader.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The barred state that was last sent to each agent's shard, and the epoch in which it was sent.
+/// For each agent, the epoch of the last update sent to their shard, and whether it barred them from conversations.
 type SentSeatAccess = BTreeMap<AgentId, (Epoch, bool)>;
 
 /// Checks the accounts whenever the meta group's state changes, for as long as the node runs.

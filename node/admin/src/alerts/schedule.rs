@@ -38,7 +38,7 @@ impl Schedule {
 mod tests {
     use super::*;
 
-    /// The seconds in which an attempt is made, within five minutes.
+    /// Simulates five minutes, and returns the seconds at which a delivery is attempted.
     fn attempts(problem_at: impl Fn(u64) -> Option<u64>, reachable_from_s: u64) -> Vec<u64> {
         let (mut schedule, start) = (Schedule::default(), Instant::now());
         let is_attempted = |second: &u64| {

@@ -38,7 +38,7 @@ const OBSERVE_AFTER_FAULT: Duration = Duration::from_secs(1);
 pub enum Fault {
     /// The node's replica of the shard sends nothing.
     Mute { shard: ShardId, for_ms: u64 },
-    /// Nothing passes between the node and the peer.
+    /// All traffic between the node and the peer is blocked.
     Pause { peer: NodeId, for_ms: u64 },
     /// Each sync of the node's log takes longer.
     SlowDisk { delay_ms: u64, for_ms: u64 },
@@ -154,9 +154,9 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
     if !DURATION_RANGE_MS.contains(&for_ms) {
         return Err(Problem::refused("for_ms must be 100 to 20000"));
     }
-    let node = |id: Option<NodeId>, what: &str| {
-        let id = id.ok_or_else(|| Problem::refused(format!("this kind of drill requires `{what}`")))?;
-        known(app, &id.to_string()).map_err(|_| Problem::refused(format!("`{what}`: no such node")))
+    let node = |id: Option<NodeId>, field: &str| {
+        let id = id.ok_or_else(|| Problem::refused(format!("this kind of drill requires `{field}`")))?;
+        known(app, &id.to_string()).map_err(|_| Problem::refused(format!("`{field}`: no such node")))
     };
     let all = (1..=app.cluster.shards).map(ShardId).collect();
     match body.kind {

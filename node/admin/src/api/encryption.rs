@@ -58,7 +58,8 @@ async fn rotate(app: Data<App>) -> Answer<EncryptionView> {
         let advice = "to change it, put the new key on the first line of the key file";
         return Err(Problem::conflict(format!("every node already uses the master key {master_key}: {advice}")));
     }
-    // Nodes that move the archive's keys in opposite directions could delete both copies.
+    // Refuse overlapping rotations: two nodes could move the archive's keys in opposite directions and delete both
+    // copies.
     let is_rotating = |report: &Report| {
         report.status.state == EncryptionState::Rotating && report.status.master_key != report.first_key
     };
@@ -98,14 +99,14 @@ async fn on_every_node(app: &App, request: Request) -> Result<Vec<Report>, Probl
 }
 
 async fn ask_members(app: &App, request: Request) -> Vec<Report> {
-    let extra = if matches!(request, Request::Status) { Duration::ZERO } else { COMMAND_TIMEOUT };
-    let question = &request;
+    let command_timeout = if matches!(request, Request::Status) { Duration::ZERO } else { COMMAND_TIMEOUT };
+    let request_ref = &request;
     let responses = members(&app.cluster).into_iter().map(|node| async move {
         if node != app.cluster.me && !app.cluster.is_reachable(node) {
             let error = format!("{node} is not responding: start it, or remove it from the cluster");
             return Report::empty(node, EncryptionState::Unknown, Some(error));
         }
-        let report = ask_within(app, node, question, RESPONSE_TIMEOUT + extra).await;
+        let report = ask_within(app, node, request_ref, RESPONSE_TIMEOUT + command_timeout).await;
         report.unwrap_or_else(|problem| Report::empty(node, EncryptionState::Unknown, Some(problem.detail)))
     });
     futures_util::future::join_all(responses).await

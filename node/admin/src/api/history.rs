@@ -62,21 +62,21 @@ pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
 }
 
 fn started(histories: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
-    histories.iter().find(|(by, _)| *by == node).map(|(_, history)| history.since_ms)
+    histories.iter().find(|(observer, _)| *observer == node).map(|(_, history)| history.since_ms)
 }
 
 /// Merges the histories of all nodes.
 fn merged(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
     let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, ObservedLeader)>> = BTreeMap::new();
-    for (by, history) in histories {
+    for (observer, history) in histories {
         for seen in &history.seen {
-            all.entry((seen.shard, seen.epoch)).or_default().push((*by, *seen));
+            all.entry((seen.shard, seen.epoch)).or_default().push((*observer, *seen));
         }
     }
     let mut changes: Vec<LeaderChange> = Vec::new();
     for ((shard, epoch), observations) in all {
         let Some(&(_, first)) = observations.iter().min_by_key(|(_, seen)| seen.from_ms) else { continue };
-        let own = observations.iter().find(|(by, seen)| *by == seen.node).map(|(_, seen)| *seen);
+        let own = observations.iter().find(|(observer, seen)| *observer == seen.node).map(|(_, seen)| *seen);
         let from_ms = own.unwrap_or(first).from_ms;
         let until_ms = match own {
             Some(own) => own.until_ms,
@@ -84,11 +84,11 @@ fn merged(histories: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
                 observations.iter().filter_map(|(_, seen)| estimate_end(seen, started(histories, first.node))).min()
             }
         };
-        let before = changes.last_mut().filter(|before| before.shard == shard);
-        let gap_ms = before.map(|before| {
+        let previous = changes.last_mut().filter(|previous| previous.shard == shard);
+        let gap_ms = previous.map(|previous| {
             // Node clocks differ slightly, and a partitioned leader finds out late that it was replaced.
-            let ended_ms = before.until_ms.map_or(from_ms, |until_ms| until_ms.min(from_ms));
-            before.until_ms = Some(ended_ms);
+            let ended_ms = previous.until_ms.map_or(from_ms, |until_ms| until_ms.min(from_ms));
+            previous.until_ms = Some(ended_ms);
             from_ms - ended_ms
         });
         changes.push(LeaderChange { shard, node: first.node, epoch, from_ms, until_ms, gap_ms });

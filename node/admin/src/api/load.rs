@@ -42,7 +42,7 @@ pub struct NodeLoad {
     pub cpu: Vec<CpuUsage>,
 }
 
-/// May wait for the storage engine.
+/// Returns this node's load. May block on the storage engine.
 pub fn local(node: &ClusterNode) -> NodeLoad {
     let sample = node_services::health::load_watch::last_sample();
     NodeLoad {

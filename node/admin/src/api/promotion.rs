@@ -1,4 +1,4 @@
-//! The routes that promote a restored cluster, and show what that would send.
+//! The routes that promote a restored cluster, and show the queued deliveries that a promotion would send.
 //! Invariant: a count is never reported as complete while a shard is missing from it.
 
 use actix_web::web::{self, Data, Json};
@@ -105,7 +105,7 @@ async fn promote(app: Data<App>, body: Json<PromotionBody>) -> Answer<PromotionV
     show(app).await
 }
 
-/// What is left to do after a restore.
+/// Returns warnings about the steps that remain after a restore.
 pub(super) fn warnings(app: &App) -> Vec<Warning> {
     let read = |state: &MetaState| {
         let (mut warnings, mut names) = (Vec::new(), state.missing_secrets());

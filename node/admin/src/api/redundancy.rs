@@ -1,5 +1,5 @@
-//! Finds what keeps a cluster from surviving the loss of a node or a zone: replicas that are behind, too few voters, or
-//! voters in one zone.
+//! Finds the problems that would keep a cluster from surviving the loss of a node or a zone: replicas that are behind,
+//! too few voters, or voters in one zone.
 
 use super::nodes::NodeView;
 use super::shards::{ReplicaView, ShardView};
@@ -8,27 +8,27 @@ use node_base::telemetry::warnings::Warning;
 use proto::ids::{NodeId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The running nodes without which a shard would lose its quorum, or no node would serve clients.
+/// Returns the running nodes that must not stop, because a shard would lose its quorum or no node would serve clients.
 /// Empty for a cluster of fewer than three nodes, which cannot survive any failure.
 pub fn required_nodes(nodes: &[NodeView], shards: &[ShardView]) -> Vec<NodeId> {
     if nodes.len() < REPLICATION {
         return Vec::new();
     }
     let is_needed_by = |node: NodeId, shard: &ShardView| {
-        let remains = |id: &&u64| {
-            shard.replicas.iter().any(|one| u64::from(one.replica.0) == **id && one.caught_up && one.node != node)
+        let is_remaining_voter = |id: &&u64| {
+            shard.replicas.iter().any(|view| u64::from(view.replica.0) == **id && view.caught_up && view.node != node)
         };
-        let votes = shard.replicas.iter().any(|one| one.node == node && one.voter != Some(false) && one.caught_up);
-        votes && shard.voter_sets.iter().any(|voters| 2 * voters.iter().filter(remains).count() <= voters.len())
+        let is_voter = shard.replicas.iter().any(|view| view.node == node && view.voter != Some(false) && view.caught_up);
+        is_voter && shard.voter_sets.iter().any(|voters| 2 * voters.iter().filter(is_remaining_voter).count() <= voters.len())
     };
     let serving = serving_nodes(nodes);
-    let up = nodes.iter().filter(|one| one.up).map(|one| one.node);
+    let up = nodes.iter().filter(|view| view.up).map(|view| view.node);
     up.filter(|node| serving == [*node] || shards.iter().any(|shard| is_needed_by(*node, shard))).collect()
 }
 
 /// The nodes that accept clients.
 pub fn serving_nodes(nodes: &[NodeView]) -> Vec<NodeId> {
-    nodes.iter().filter(|one| one.is_serving()).map(|one| one.node).collect()
+    nodes.iter().filter(|view| view.is_serving()).map(|view| view.node).collect()
 }
 
 /// The replicas on running nodes that are being copied or have not caught up, by node. Shards without a leader are
@@ -36,7 +36,7 @@ pub fn serving_nodes(nodes: &[NodeView]) -> Vec<NodeId> {
 pub fn lagging(nodes: &[NodeView], shards: &[ShardView]) -> Vec<(NodeId, Warning)> {
     let mut warnings = Vec::new();
     let mut behind: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
-    let is_up = |replica: &&ReplicaView| nodes.iter().any(|one| one.node == replica.node && one.up);
+    let is_up = |replica: &&ReplicaView| nodes.iter().any(|view| view.node == replica.node && view.up);
     for shard in shards.iter().filter(|shard| shard.leader.is_some()) {
         for replica in shard.replicas.iter().filter(is_up).filter(|replica| !replica.caught_up) {
             match replica.copy.clone() {
@@ -60,7 +60,7 @@ pub fn zone_count(nodes: &[NodeView]) -> usize {
 /// The zones that hold a majority of some group's voters, if the cluster has several zones.
 pub fn crowded_zones(nodes: &[NodeView], shards: &[ShardView]) -> Vec<Warning> {
     let zone_of =
-        |replica: &ReplicaView| nodes.iter().find(|one| one.node == replica.node).map(|one| one.zone.as_str());
+        |replica: &ReplicaView| nodes.iter().find(|view| view.node == replica.node).map(|view| view.zone.as_str());
     let mut crowded: BTreeMap<&str, Vec<ShardId>> = BTreeMap::new();
     for shard in shards.iter().filter(|_| zone_count(nodes) > 1) {
         let voters = shard.replicas.iter().filter(|replica| replica.voter == Some(true));

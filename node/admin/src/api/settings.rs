@@ -115,11 +115,11 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
                 if !permit.is_still_valid(&app).await {
                     return None;
                 }
-                let now = all(&app).ok()?;
-                if last_sent.as_ref() != Some(&now) {
-                    let data = serde_json::to_string(&now).ok()?;
+                let current = all(&app).ok()?;
+                if last_sent.as_ref() != Some(&current) {
+                    let data = serde_json::to_string(&current).ok()?;
                     let event = Bytes::from(format!("event: settings\ndata: {data}\n\n"));
-                    return Some((Ok::<_, std::convert::Infallible>(event), ((app, changes, Some(now), slot), permit)));
+                    return Some((Ok::<_, std::convert::Infallible>(event), ((app, changes, Some(current), slot), permit)));
                 }
                 match tokio::time::timeout(KEEPALIVE_INTERVAL, changes.changed()).await {
                     Ok(Ok(())) => {}

@@ -25,8 +25,8 @@ pub struct JoinToken {
 
 pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
     let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("cannot generate random numbers"))?;
-    let mark = node_backup::encryption::join_token_suffix();
-    let token = secrets::Secret::new(format!("{}{mark}.{}", secret.expose(), app.cluster.join_pins()));
+    let suffix = node_backup::encryption::join_token_suffix();
+    let token = secrets::Secret::new(format!("{}{suffix}.{}", secret.expose(), app.cluster.join_pins()));
     let expires_in_s = number(&app.cluster, JOIN_TOKEN_TTL);
     let expires_ms = now_ms() + expires_in_s * 1_000;
     propose(&app, MetaCommand::CreateJoinToken { token: token.hash(), expires_ms }).await?;

@@ -45,8 +45,8 @@ pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
     let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let nodes = status.nodes.into_iter().map(|(node, versions)| NodeVersions {
         node,
-        min: versions.map(|one| one.min),
-        max: versions.map(|one| one.max),
+        min: versions.map(|range| range.min),
+        max: versions.map(|range| range.max),
     });
     let nodes = nodes.collect();
     let shards = status.shards.into_iter().map(|(shard, version)| ShardVersion { shard, version: version.into() });

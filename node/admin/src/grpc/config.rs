@@ -25,8 +25,8 @@ const REVISIONS_SINCE: u16 = 4;
 /// The only site setting that can have no value.
 const NULLABLE: &str = "archive_files_after_hours";
 
-/// Waits until this node has every acknowledged change, so that a client that changes nodes never sees an older
-/// revision.
+/// Waits until this node has every acknowledged change, so that a client that switches to another node never sees an
+/// older revision.
 pub async fn catch_up(app: &App) -> Result<(), Problem> {
     let node = app.cluster.clone();
     if app.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await != Some(true) {
@@ -42,14 +42,14 @@ pub fn read(app: &App, site: SiteId) -> Result<Config, Problem> {
     read_meta(app, |state| Config { revision: revision(state, site), values: values(state, site) })
 }
 
-/// A restore changes the cluster's id, so no revision from before it matches.
+/// The revision includes the cluster's ID. A restore changes that ID, so earlier revisions no longer match.
 fn revision(state: &MetaState, site: SiteId) -> String {
     format!("{:032x}-{}", state.cluster.as_ref().map_or(0, |row| row.cluster), state.config_revision(site))
 }
 
 fn values(state: &MetaState, site: SiteId) -> Values {
     if site == CLUSTER_SETTINGS {
-        let value = |of: &Setting| state.setting(of.name).or(of.default).unwrap_or_default().to_owned();
+        let value = |definition: &Setting| state.setting(definition.name).or(definition.default).unwrap_or_default().to_owned();
         return node_base::settings::known().map(|setting| (setting.name.to_owned(), value(setting))).collect();
     }
     let text = |value: &Value| match value {
@@ -67,16 +67,16 @@ fn values(state: &MetaState, site: SiteId) -> Values {
 pub async fn put(
     app: Data<App>,
     caller: Option<ReqData<Caller>>,
-    Json((wanted, changes)): Json<(String, Values)>,
+    Json((expected_revision, changes)): Json<(String, Values)>,
 ) -> Result<HttpResponse, Problem> {
-    if wanted.is_empty() {
+    if expected_revision.is_empty() {
         return Err(Problem::bad_request("expected_revision is required: use the revision from Get"));
     }
     catch_up(&app).await?;
     let site = caller.as_ref().map_or(CLUSTER_SETTINGS, |caller| caller.site);
     let (current, expected, known) =
         read_meta(&app, |state| (revision(state, site), state.config_revision(site), values(state, site)))?;
-    if wanted != current {
+    if expected_revision != current {
         return Err(Problem::conflict(STALE_REVISION));
     }
     if let Some(name) = changes.keys().find(|name| !known.contains_key(*name)) {

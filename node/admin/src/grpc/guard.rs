@@ -1,4 +1,4 @@
-//! Passes each gRPC call through the guard of the HTTP API, as a request to a route that no listener serves.
+//! Authorizes each gRPC call with the guard of the HTTP API, by converting it to a request for an internal route.
 //! Invariant: a call has the access rule of the HTTP route for the same settings, and is audited by the same code.
 
 use super::config;
@@ -134,10 +134,10 @@ async fn grant(response: Result<ServiceResponse, actix_web::Error>) -> Result<Gr
         let body = actix_web::body::to_bytes(response.into_body()).await.map_err(|_| failed())?;
         return Err(serde_json::from_slice(&body).map_or_else(|_| failed(), status_of));
     }
-    let found = request.extensions();
+    let extensions = request.extensions();
     Ok((
-        found.get::<Caller>().map_or(CLUSTER_SETTINGS, |caller| caller.site),
-        *found.get::<Permit>().ok_or_else(failed)?,
+        extensions.get::<Caller>().map_or(CLUSTER_SETTINGS, |caller| caller.site),
+        *extensions.get::<Permit>().ok_or_else(failed)?,
     ))
 }
 

@@ -67,7 +67,7 @@ async fn read(app: &App, site: SiteId, (agent, number): (AgentId, u64)) -> Resul
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     let text: Option<String> = ask(app, leader, &PictureRequest { site, agent }).await?;
     let bytes = text.and_then(|text| Base64::decode_vec(&text).ok()).ok_or_else(unknown)?;
-    // A newer picture has replaced it.
+    // The number differs if a newer picture has replaced the requested one.
     if picture_number(&bytes) != number {
         return Err(unknown());
     }

@@ -64,7 +64,7 @@ impl Problem {
         Problem::new(StatusCode::GONE, detail)
     }
 
-    /// The request breaks a rule. A retry gets the same response.
+    /// Returns 422 for a well-formed request that is not allowed. A retry gets the same response.
     pub fn refused(detail: impl Into<String>) -> Problem {
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, detail)
     }
@@ -117,5 +117,5 @@ pub fn too_large() -> Problem {
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
 }
 
-/// The maximum body size in bytes. It fits a site's settings with all its routing rules.
+/// The maximum body size in bytes. It is large enough for a site's settings with all routing rules.
 pub const BODY_BYTES_MAX: usize = 256 << 10;

@@ -1,10 +1,11 @@
 //! Derives the load shedding level from one load sample per second.
-//! Invariant: the level rises if 3 of the last 5 samples are higher, and falls only after 30 lower samples in a row.
+//! Invariant: the level rises if 3 of the last 5 samples call for a higher level, and falls only after 30 lower samples
+//! in a row.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// With fewer commands in a second, load is not the cause of their latency, and shedding would not help.
+/// Below this many commands per second, latency is ignored: load is not its cause, so shedding would not help.
 const BUSY_COMMANDS_MIN: usize = 100;
 /// The high samples need not be consecutive, because a stalling disk can go a whole second without a commit.
 const RISE_SAMPLES: usize = 3;
@@ -41,8 +42,8 @@ impl Sample {
 
     fn level(self, limits: &Thresholds) -> u8 {
         let is_above =
-            |at: usize| self.latency_ms > limits.latency_ms[at] || self.memory_percent > limits.memory_percent[at];
-        (0..3).rposition(is_above).map_or(0, |at| at as u8 + 1)
+            |index: usize| self.latency_ms > limits.latency_ms[index] || self.memory_percent > limits.memory_percent[index];
+        (0..3).rposition(is_above).map_or(0, |index| index as u8 + 1)
     }
 }
 

@@ -41,10 +41,10 @@ pub const SETTINGS: &[Setting] = &[
     },
 ];
 
-/// The level that the setting, or else the node's flag, has pinned.
+/// The level that the cluster setting pins, or the node's flag if the setting is unset. `None` means `auto`.
 pub fn pinned_level(node: &ClusterNode, flag: &str) -> Option<u8> {
-    let set = node.with_meta(|state| MODES.into_iter().find(|mode| state.setting(MODE) == Some(*mode)));
-    set.flatten().unwrap_or(flag).parse().ok()
+    let configured = node.with_meta(|state| MODES.into_iter().find(|mode| state.setting(MODE) == Some(*mode)));
+    configured.flatten().unwrap_or(flag).parse().ok()
 }
 
 pub fn thresholds(node: &ClusterNode) -> Thresholds {

@@ -1,6 +1,6 @@
 //! Records metrics and writes them in the text format of Prometheus.
-//! Invariant: a declared histogram counts each value in its bucket at once. The exporter would keep every value with a
-//! timestamp until the next rendering, which took 3 % of a busy node's CPU.
+//! Invariant: a declared histogram adds each value to its bucket immediately. The exporter library would instead store
+//! every value with a timestamp until the next scrape, which costs 3 % of a busy node's CPU.
 
 use metrics::{Counter, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, SharedString, Unit};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
@@ -16,7 +16,7 @@ pub struct Buckets {
     label: Option<(&'static str, &'static str)>,
     /// The upper bounds, ascending. A value on a bound belongs to its bucket.
     bounds: &'static [f64],
-    /// One for each bound, and one for values above the last. Not cumulative.
+    /// One count for each bound, and one for values above the last bound. The counts are not cumulative.
     counts: Box<[AtomicU64]>,
     /// The bits of an `f64`.
     sum: AtomicU64,

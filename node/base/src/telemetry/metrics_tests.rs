@@ -38,8 +38,8 @@ fn collect_emitted(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static st
 
 fn emitted() -> BTreeMap<String, BTreeSet<&'static str>> {
     let mut names = BTreeMap::new();
-    for part in ["..", "../..", "../../extensions"].into_iter().flat_map(|dir| std::fs::read_dir(dir).unwrap()) {
-        let sources = part.unwrap().path().join("src");
+    for crate_dir in ["..", "../..", "../../extensions"].into_iter().flat_map(|dir| std::fs::read_dir(dir).unwrap()) {
+        let sources = crate_dir.unwrap().path().join("src");
         if sources.is_dir() {
             collect_emitted(&sources, &mut names);
         }

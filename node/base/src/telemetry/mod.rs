@@ -118,8 +118,8 @@ pub fn filter() -> Option<String> {
     FILTER.get().map(|_| CURRENT.lock().clone())
 }
 
-/// Parses a filter. A plain level does not apply to the libraries in `NOISY_LIBRARIES`, because at `info` openraft writes
-/// megabytes a minute.
+/// Parses a filter. A level without a target does not apply to the libraries in `NOISY_LIBRARIES`, because at `info`
+/// openraft writes megabytes a minute.
 /// # Errors
 /// The filter is malformed, or a word is neither a level nor a crate. Such a filter would silence all logs.
 pub fn parse(text: &str) -> Result<EnvFilter, String> {
@@ -143,8 +143,8 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
 /// # Errors
 /// The filter is invalid, or logging was not started.
 pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
-    let (handle, first) = FILTER.get().ok_or("logging is not initialized")?;
-    let text = filter.unwrap_or(first);
+    let (handle, startup_filter) = FILTER.get().ok_or("logging is not initialized")?;
+    let text = filter.unwrap_or(startup_filter);
     handle.reload(parse(text)?).map_err(|error| error.to_string())?;
     *CURRENT.lock() = text.to_owned();
     Ok(())

@@ -83,7 +83,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
     /// Removes and returns the actors that match `is_due`.
     pub fn take(&self, is_due: impl Fn(&Active<Message>) -> bool) -> Vec<ActorRef<Message>> {
         let mut active = self.active.lock();
-        let due = active.extract_if(|_, one| is_due(one)).map(|(_, one)| one.actor).collect();
+        let due = active.extract_if(|_, entry| is_due(entry)).map(|(_, entry)| entry.actor).collect();
         shrink_if_sparse(&mut active);
         (self.kind.counted)(active.len());
         due
@@ -92,7 +92,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
     /// Removes the actor of `id`, unless another one has replaced it.
     pub fn forget(&self, id: Id, actor: ActorId) {
         let mut active = self.active.lock();
-        if active.get(&id).is_some_and(|one| one.actor.get_id() == actor) {
+        if active.get(&id).is_some_and(|entry| entry.actor.get_id() == actor) {
             active.remove(&id);
             (self.kind.counted)(active.len());
         }
@@ -125,7 +125,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actor for 
             (actors.kind.failed)();
             let kind = actors.kind.name;
             tracing::error!(actor = %cell.get_id(), kind, %error, "an actor failed; the next call restarts it");
-            actors.take(|one| one.actor.get_id() == cell.get_id());
+            actors.take(|entry| entry.actor.get_id() == cell.get_id());
         }
         Ok(())
     }

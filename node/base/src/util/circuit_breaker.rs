@@ -16,7 +16,7 @@ const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// When a breaker of each name last opened or failed its trial.
+/// For each breaker name, the last time that such a breaker opened or its trial call failed.
 static LAST_OPENED: Mutex<BTreeMap<&str, Instant>> = Mutex::new(BTreeMap::new());
 
 /// The names of the breakers that opened or failed a trial in the last two minutes. A receiver that is no longer called

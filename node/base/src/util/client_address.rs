@@ -26,7 +26,8 @@ pub fn is_forwarded(request: &HttpRequest) -> bool {
     request.headers().contains_key(FORWARDED)
 }
 
-/// The part of an address that counts for limits. Each customer with IPv6 has at least a whole /64.
+/// Returns the part of an address that limits apply to. For IPv6 this is the /64, because each subscriber has at least
+/// that many addresses.
 pub fn network_of(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(v6) => IpAddr::V6(Ipv6Addr::from_bits(v6.to_bits() >> 64 << 64)),
@@ -68,7 +69,7 @@ mod tests {
 
     #[test]
     fn forwarded_header_is_trusted_only_from_trusted_proxies() {
-        let ours: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap()];
+        let trusted_proxies: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap()];
         for (peer, hops, client) in [
             ("192.0.2.1", vec!["198.51.100.7"], "192.0.2.1"),
             ("10.0.0.1", vec!["198.51.100.7"], "198.51.100.7"),
@@ -79,7 +80,7 @@ mod tests {
             ("10.0.0.1", vec![], "10.0.0.1"),
             ("::ffff:192.0.2.1", vec![], "192.0.2.1"),
         ] {
-            assert_eq!(first_untrusted(peer.parse().unwrap(), &hops, &ours).to_string(), client, "{peer} {hops:?}");
+            assert_eq!(first_untrusted(peer.parse().unwrap(), &hops, &trusted_proxies).to_string(), client, "{peer} {hops:?}");
         }
     }
 }

@@ -104,7 +104,7 @@ async fn name_that_resolves_to_loopback_is_not_dialed() {
     for host in ["localhost", "LOCALHOST", "localhost."] {
         let url: Url = format!("http://{host}:{port}/").parse().unwrap();
         let failed = egress.post(url, HeaderMap::new(), "{}").await.unwrap_err();
-        // The name with the dot is resolved by DNS, which a machine need not have.
+        // The name with a trailing dot is resolved by DNS, which may be unavailable on the test machine.
         assert!(failed.why == NOT_ALLOWED || host.ends_with('.'), "{host}: {}", failed.why);
     }
     let accepted = tokio::time::timeout(Duration::from_millis(50), listener.accept()).await;
@@ -141,10 +141,10 @@ fn retry_after_is_parsed_and_capped() {
 #[test]
 fn network_can_be_allowed_for_a_single_site() {
     let allowed = Allowed::new(vec!["shop=10.1.0.0/16".parse().unwrap(), "10.2.0.7".parse().unwrap()]);
-    let (inner, one) = ("http://10.1.0.1/".parse().unwrap(), "http://10.2.0.7/".parse().unwrap());
-    assert!(allowed.check(&inner).is_err() && allowed.check(&one).is_ok() && allowed.of_site("other").is_none());
+    let (shop_only, for_all_sites) = ("http://10.1.0.1/".parse().unwrap(), "http://10.2.0.7/".parse().unwrap());
+    assert!(allowed.check(&shop_only).is_err() && allowed.check(&for_all_sites).is_ok() && allowed.of_site("other").is_none());
     let shop = allowed.of_site("shop").unwrap();
-    assert!(shop.check(&inner).is_ok() && shop.check(&one).is_ok());
+    assert!(shop.check(&shop_only).is_ok() && shop.check(&for_all_sites).is_ok());
     for wrong in ["", "shop", "shop=", "10.1.0.0/33", "shop=a/8"] {
         assert!(wrong.parse::<AllowedNet>().is_err(), "{wrong}");
     }

@@ -53,7 +53,7 @@ pub enum GeoError {
     Compressed,
 }
 
-/// The fields of an entry that are used: nested as MaxMind writes them, or flat as others do.
+/// The fields that are read from a database entry. MaxMind nests them; other vendors store them flat.
 #[derive(Deserialize)]
 struct Entry {
     country: Option<Country>,

@@ -36,7 +36,7 @@ impl Encoding {
     }
 
     fn decode(self, bytes: &[u8]) -> Result<Cow<'_, str>, NotUnicode> {
-        let number: fn([u8; 2]) -> u16 = match self {
+        let to_code_unit: fn([u8; 2]) -> u16 = match self {
             Encoding::Utf8 => return std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|_| NotUnicode),
             Encoding::Utf16Le => u16::from_le_bytes,
             Encoding::Utf16Be => u16::from_be_bytes,
@@ -44,8 +44,8 @@ impl Encoding {
         if !bytes.len().is_multiple_of(2) {
             return Err(NotUnicode);
         }
-        let numbers: Vec<u16> = bytes.chunks_exact(2).map(|pair| number([pair[0], pair[1]])).collect();
-        String::from_utf16(&numbers).map(Cow::Owned).map_err(|_| NotUnicode)
+        let code_units: Vec<u16> = bytes.chunks_exact(2).map(|pair| to_code_unit([pair[0], pair[1]])).collect();
+        String::from_utf16(&code_units).map(Cow::Owned).map_err(|_| NotUnicode)
     }
 }
 
@@ -139,11 +139,11 @@ mod tests {
 
     /// Encodes a text in each way that editors save it: UTF-8 and both UTF-16 byte orders, with and without a mark.
     fn saved(text: &str) -> Vec<Vec<u8>> {
-        let low: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        let high: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        let little_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         let marked = |mark: &[u8], bytes: &[u8]| [mark, bytes].concat();
-        let marked = [marked(b"\xef\xbb\xbf", text.as_bytes()), marked(b"\xff\xfe", &low), marked(b"\xfe\xff", &high)];
-        marked.into_iter().chain([text.as_bytes().to_vec(), low, high]).collect()
+        let marked = [marked(b"\xef\xbb\xbf", text.as_bytes()), marked(b"\xff\xfe", &little_endian), marked(b"\xfe\xff", &big_endian)];
+        marked.into_iter().chain([text.as_bytes().to_vec(), little_endian, big_endian]).collect()
     }
 
     #[test]
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn lines_decode_the_same_in_every_unicode_encoding() {
-        // `上` and `ਲ` have the byte of a line break in UTF-16.
+        // `上` and `ਲ` contain the line feed byte (0x0A) when encoded as UTF-16.
         let text = "a上ਲ\r\n\r\n上\nlast";
         for bytes in saved(text) {
             let mut lines = Lines::new(&bytes[..], 100);
@@ -181,7 +181,7 @@ mod tests {
         }
         let mut long = Lines::new(&b"abcdef\n"[..], 4);
         assert_eq!(long.next_line().unwrap().as_deref(), Some("abcd"));
-        let old = Lines::new(&b"gr\xfc\xdfe\n"[..], 100).next_line().unwrap_err();
-        assert_eq!(old.kind(), io::ErrorKind::InvalidData);
+        let legacy_error = Lines::new(&b"gr\xfc\xdfe\n"[..], 100).next_line().unwrap_err();
+        assert_eq!(legacy_error.kind(), io::ErrorKind::InvalidData);
     }
 }

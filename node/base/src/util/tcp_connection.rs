@@ -64,9 +64,9 @@ impl Kernel {
     /// Returns the connection's statistics, or `None` if it is closed.
     pub fn connection(&self, ends: SocketAddrPair) -> Option<Connection> {
         self.socket.send(&encode_request(ends), 0).ok()?;
-        let mut answer = Vec::with_capacity(ANSWER_BYTES_MAX);
-        self.socket.recv(&mut answer, 0).ok()?;
-        match NetlinkMessage::<SockDiagMessage>::deserialize(&answer).ok()?.payload {
+        let mut response_bytes = Vec::with_capacity(ANSWER_BYTES_MAX);
+        self.socket.recv(&mut response_bytes, 0).ok()?;
+        match NetlinkMessage::<SockDiagMessage>::deserialize(&response_bytes).ok()?.payload {
             // For a closed connection, the kernel returns the listening socket on that address instead.
             NetlinkPayload::InnerMessage(SockDiagMessage::InetResponse(response))
                 if response.header.state == TCP_ESTABLISHED =>
@@ -117,18 +117,18 @@ mod tests {
         let kernel = Kernel::open().unwrap();
         for address in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(listener) = TcpListener::bind(address) else { continue };
-            let mut one = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-            let mut other = listener.accept().unwrap().0;
-            one.write_all(b"hello").unwrap();
-            other.read_exact(&mut [0; 5]).unwrap();
-            let (at, from) = (one.peer_addr().unwrap(), one.local_addr().unwrap());
-            let found = kernel.connection((from, at)).unwrap();
+            let mut client = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+            let mut server = listener.accept().unwrap().0;
+            client.write_all(b"hello").unwrap();
+            server.read_exact(&mut [0; 5]).unwrap();
+            let (server_address, client_address) = (client.peer_addr().unwrap(), client.local_addr().unwrap());
+            let found = kernel.connection((client_address, server_address)).unwrap();
             assert_eq!((found.sent, found.lost, found.is_stuck, found.received), (1, 0, false, 0));
-            assert_eq!(kernel.connection((at, from)).unwrap().received, 1, "the other end");
-            drop(other);
-            one.read_exact(&mut [0]).unwrap_err();
-            drop(one);
-            for ends in [(from, at), (at, from)] {
+            assert_eq!(kernel.connection((server_address, client_address)).unwrap().received, 1, "the other end");
+            drop(server);
+            client.read_exact(&mut [0]).unwrap_err();
+            drop(client);
+            for ends in [(client_address, server_address), (server_address, client_address)] {
                 assert!(kernel.connection(ends).is_none(), "the connection is closed: {ends:?}");
             }
         }

@@ -127,7 +127,7 @@ async fn send<E>(
             }
             let mut client = client.borrow_mut();
             if waiting.is_empty() {
-                // TLS accepts bytes that the kernel has no room for yet.
+                // Flush, because TLS may have buffered bytes that did not fit in the kernel's send buffer.
                 ready!(Pin::new(&mut *client).poll_flush(task))?;
                 return if has_ended { Poll::Ready(Ok(())) } else { Poll::Pending };
             }

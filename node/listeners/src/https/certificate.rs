@@ -30,7 +30,7 @@ pub struct Certificate {
     pub expires_ms: u64,
 }
 
-/// Which of the two inputs to replace. The text continues a sentence that begins with the input's name.
+/// Identifies the invalid input: the chain or the key. The caller prefixes the message with the input's name.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     #[error("{0}")]
@@ -79,7 +79,7 @@ impl Certificate {
     }
 }
 
-/// A configuration without early data. `protocols`: the ALPN names, the preferred one first.
+/// Builds a TLS configuration without early data (0-RTT). `protocols` lists the ALPN names in order of preference.
 pub fn server_config(family: Family, certified: CertifiedKey, protocols: &[&[u8]]) -> ServerConfig {
     let (provider, versions) = family.provider_and_versions();
     let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
@@ -146,7 +146,7 @@ fn check_match(chain: &[CertificateDer<'static>], key: &Arc<dyn SigningKey>) -> 
     }
 }
 
-/// Comments around PEM sections can be in any encoding.
+/// Decodes a PEM file without failing, because the comments around its sections can be in any encoding.
 fn text_of(bytes: &[u8]) -> Cow<'_, str> {
     saved_text::decoded(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes))
 }

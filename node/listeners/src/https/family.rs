@@ -32,7 +32,7 @@ impl Family {
     }
 
     /// # Errors
-    /// The key has another algorithm. The text continues a sentence that begins with the file's name.
+    /// The key's algorithm does not belong to this family. The caller prefixes the message with the file's name.
     pub fn signing_key(self, der: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, &'static str> {
         match self {
             Family::Standard => ring::sign::any_supported_type(der).map_err(|_| match sm_tls::signing_key(der) {

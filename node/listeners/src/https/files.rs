@@ -27,7 +27,7 @@ type Contents = (Vec<u8>, Vec<u8>);
 
 impl Files {
     /// # Errors
-    /// A sentence that names the flag, the file and the cause.
+    /// The files cannot be used. The message names the flag, the file and the cause.
     pub fn load(&self) -> Result<Certificate, String> {
         self.read().and_then(|contents| parse(self.family, &contents)).map_err(|error| self.explain(&error))
     }

@@ -35,7 +35,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const HTTP_PORT: u16 = 80;
 const HTTPS_PORT: u16 = 443;
 
-/// The open ports of HTTPS and the sources of its certificates, before the server starts.
+/// Holds the bound ports and the certificate sources until the HTTPS server starts.
 pub struct Https {
     listener: TcpListener,
     redirect: Option<TcpListener>,

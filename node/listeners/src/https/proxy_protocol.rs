@@ -35,16 +35,16 @@ pub async fn read_header(client: &mut TcpStream) -> io::Result<Option<SocketAddr
 
 fn source_v1(addresses: v1::Addresses) -> Option<SocketAddr> {
     match addresses {
-        v1::Addresses::Tcp4(ends) => Some((ends.source_address, ends.source_port).into()),
-        v1::Addresses::Tcp6(ends) => Some((ends.source_address, ends.source_port).into()),
+        v1::Addresses::Tcp4(endpoints) => Some((endpoints.source_address, endpoints.source_port).into()),
+        v1::Addresses::Tcp6(endpoints) => Some((endpoints.source_address, endpoints.source_port).into()),
         v1::Addresses::Unknown => None,
     }
 }
 
 fn source_v2(addresses: v2::Addresses) -> Option<SocketAddr> {
     match addresses {
-        v2::Addresses::IPv4(ends) => Some((ends.source_address, ends.source_port).into()),
-        v2::Addresses::IPv6(ends) => Some((ends.source_address, ends.source_port).into()),
+        v2::Addresses::IPv4(endpoints) => Some((endpoints.source_address, endpoints.source_port).into()),
+        v2::Addresses::IPv6(endpoints) => Some((endpoints.source_address, endpoints.source_port).into()),
         v2::Addresses::Unspecified | v2::Addresses::Unix(_) => None,
     }
 }

@@ -1,5 +1,5 @@
 //! Reports this node's HTTPS certificate to operators, and warns before it expires.
-//! Invariant: a warning comes after renewal should have happened, so a healthy cluster has none.
+//! Invariant: the warning appears only once renewal is overdue, so a healthy cluster never shows it.
 
 use super::certificate::Certificate;
 use super::family::Family;

@@ -35,7 +35,7 @@ impl EmbeddingPages {
     pub fn note(&self, site: SiteId, headers: &HeaderMap) {
         let text = |name| headers.get(name).and_then(|value: &header::HeaderValue| value.to_str().ok());
         let url = text("referer").and_then(sanitize_url);
-        // Browsers send this header only to secure origins.
+        // Browsers send `Sec-Fetch-Dest` only to secure origins. Without it, a referrer counts as embedding.
         let is_embedded = text("sec-fetch-dest").map_or(url.is_some(), |kind| kind == "iframe");
         let mut sites = self.0.lock();
         if !is_embedded || (sites.len() >= SITES_MAX && !sites.contains_key(&site)) {

@@ -123,13 +123,13 @@ pub async fn watch_meta(node: Weak<ClusterNode>, activity: Arc<RecentActivity>) 
         // A node that is joining has no replica of the meta group yet.
         let Some(mut leadership) = meta.map(|meta| meta.group.watch_leadership()) else { continue };
         loop {
-            let now = *leadership.borrow_and_update();
-            if !now.serving {
+            let current = *leadership.borrow_and_update();
+            if !current.serving {
                 activity.leaders.ended(META_SHARD, me);
             }
             // This node's own leadership is recorded only after it starts serving.
-            if let Some((_, leader)) = now.leader.filter(|(_, leader)| *leader != me || now.serving) {
-                activity.leaders.began(META_SHARD, leader, now.epoch);
+            if let Some((_, leader)) = current.leader.filter(|(_, leader)| *leader != me || current.serving) {
+                activity.leaders.began(META_SHARD, leader, current.epoch);
             }
             if leadership.changed().await.is_err() {
                 break;

@@ -1,4 +1,4 @@
-//! Collects what this node remembers about its recent activity. Other nodes request it for operators and admins.
+//! Holds this node's records of recent activity. Other nodes request them to answer operators and admins.
 //! Invariant: everything here is in memory and bounded, and a restart clears it.
 
 pub mod embedding_pages;

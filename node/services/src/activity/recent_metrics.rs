@@ -117,9 +117,9 @@ pub async fn follow(app: Data<App>) {
         // An error means that reading panicked. The next round tries again.
         let system = web::block(move || SystemMetrics::read(&data_dir)).await.unwrap_or_default();
         let (at, buckets) = (Instant::now(), buckets_of(&app.metrics.render()));
-        if let Some((since, cpu, known)) = &before {
+        if let Some((since, cpu, previous)) = &before {
             let seconds = at.duration_since(*since).as_secs_f64().max(f64::MIN_POSITIVE);
-            let acks = bucket_deltas(known, &buckets);
+            let acks = bucket_deltas(previous, &buckets);
             let count = acks.last().map_or(0, |bucket| bucket.count);
             app.activity.recent_metrics.add(MetricsSample {
                 at_ms: now_ms(),
@@ -157,22 +157,22 @@ fn buckets_of(metrics: &str) -> Vec<Bucket> {
 
 /// The increase of each bucket since `before`.
 fn bucket_deltas(before: &[Bucket], now: &[Bucket]) -> Vec<Bucket> {
-    let known = |at: usize| before.get(at).map_or(0, |bucket| bucket.count);
-    let new = |(at, bucket): (usize, &Bucket)| Bucket { count: bucket.count.saturating_sub(known(at)), ..*bucket };
-    now.iter().enumerate().map(new).collect()
+    let previous = |at: usize| before.get(at).map_or(0, |bucket| bucket.count);
+    let delta = |(at, bucket): (usize, &Bucket)| Bucket { count: bucket.count.saturating_sub(previous(at)), ..*bucket };
+    now.iter().enumerate().map(delta).collect()
 }
 
-/// The ack latency at the quantile `share`, in milliseconds. It is interpolated within its bucket.
-fn quantile_ms(buckets: &[Bucket], share: f64) -> Option<f64> {
-    let wanted = buckets.last().map(|bucket| bucket.count as f64 * share).filter(|wanted| *wanted > 0.0)?;
+/// The ack latency at the given quantile, in milliseconds. It is interpolated within its bucket.
+fn quantile_ms(buckets: &[Bucket], quantile: f64) -> Option<f64> {
+    let rank = buckets.last().map(|bucket| bucket.count as f64 * quantile).filter(|rank| *rank > 0.0)?;
     let mut below = Bucket { bound_s: 0.0, count: 0 };
     for bucket in buckets {
-        if bucket.count as f64 >= wanted {
+        if bucket.count as f64 >= rank {
             if bucket.bound_s.is_infinite() {
                 break;
             }
-            let part = (wanted - below.count as f64) / (bucket.count - below.count) as f64;
-            return Some((below.bound_s + (bucket.bound_s - below.bound_s) * part) * 1e3);
+            let fraction = (rank - below.count as f64) / (bucket.count - below.count) as f64;
+            return Some((below.bound_s + (bucket.bound_s - below.bound_s) * fraction) * 1e3);
         }
         below = *bucket;
     }
@@ -198,9 +198,9 @@ mod tests {
         process.record(0.005);
         process.record(0.05);
         process.record(7.0);
-        let new = bucket_deltas(&before, &buckets_of(&recorder.handle().render()));
-        assert_eq!(new.iter().map(|bucket| bucket.count).collect::<Vec<_>>(), [0, 1, 2, 3]);
-        assert_eq!((new[0].bound_s, new[3].bound_s), (0.00005, f64::INFINITY));
+        let delta = bucket_deltas(&before, &buckets_of(&recorder.handle().render()));
+        assert_eq!(delta.iter().map(|bucket| bucket.count).collect::<Vec<_>>(), [0, 1, 2, 3]);
+        assert_eq!((delta[0].bound_s, delta[3].bound_s), (0.00005, f64::INFINITY));
         assert_eq!(bucket_deltas(&[], &before), before);
     }
 

@@ -1,7 +1,7 @@
 //! Reads a site's appearance from a remaining replica while the shard of its desk has no quorum, so that the widget
 //! still loads and visitors can write to the other shards.
-//! Invariant: only a replica that has caught up at some time since its start responds. An empty one would report that
-//! any page may embed the widget.
+//! Invariant: a replica responds only if it has caught up at least once since it started. An empty replica would report
+//! that any page may embed the widget.
 
 use super::Appearance;
 use crate::app::App;
@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
-/// No page can have this origin. An empty list would allow every page.
+/// A placeholder origin that matches no page. It is used instead of an empty list, which would allow every page.
 const NO_ORIGIN: &str = "https://none.invalid";
 
 /// Requests the appearance that a node's replica has stored, whether or not it leads.
@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn an_origin_is_allowed_only_if_cache_and_replica_allow_it() {
         let (a, b, any_shop, one_shop) = ("https://a.example", "https://b.example", "https://*.shop", "https://x.shop");
-        let of = |origins: &[&str]| Appearance {
+        let with_origins = |origins: &[&str]| Appearance {
             origins: origins.iter().map(ToString::to_string).collect(),
             ..Appearance::default()
         };
@@ -95,7 +95,7 @@ mod tests {
             [&[a, any_shop], &[any_shop], &[any_shop]],
         ];
         for [cached, stored, expected] in cases {
-            assert_eq!(shared_origins(&of(cached), &of(stored)), expected, "{cached:?} and {stored:?}");
+            assert_eq!(shared_origins(&with_origins(cached), &with_origins(stored)), expected, "{cached:?} and {stored:?}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Limits new anonymous visitors. Above the rate or under overload, a visitor gets in by solving a proof-of-work
-//! challenge (ALTCHA version 2).
+//! Limits new anonymous visitors. If the rate limit is exceeded or the node is overloaded, a visitor must solve a
+//! proof-of-work challenge (ALTCHA version 2).
 //! Invariant: a solution is valid for one site and address, for two minutes, and once at each node.
 
 use crate::app::App;
@@ -22,8 +22,8 @@ const TRIES_MAX: u32 = 512;
 
 /// Counts a new visitor. `network` is `None` for private addresses.
 /// # Errors
-/// The rate is exceeded, and `solution` is missing or not valid. Up to ten times the rate, the error includes a
-/// challenge.
+/// The rate is exceeded, and `solution` is missing or not valid. The error includes a challenge unless requests exceed
+/// ten times the rate.
 pub async fn admit_visitor(
     app: &App,
     site: SiteId,
@@ -78,7 +78,8 @@ fn redeem(app: &App, solution: Value, data: &BTreeMap<String, Value>, secret: &s
         hmac_key_signature_secret: Some(format!("key {secret}")),
         ..VerifySolutionOptions::new(&challenge, &solution, secret)
     };
-    // Twice a challenge's lifetime, because the clock of the node that created it may be ahead.
+    // Remember a solution for twice the challenge's lifetime, because the clock of the node that created it may be
+    // ahead.
     let once = Rate { interval: 2 * VALID_FOR, burst: 1 };
     challenge.parameters.data.as_ref() == Some(data)
         && altcha::verify_solution(options).is_ok_and(|result| result.verified)

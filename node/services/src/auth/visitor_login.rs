@@ -40,7 +40,7 @@ pub async fn authenticate(app: &App, request: &HttpRequest) -> Result<SessionId,
     let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = resolve_token(app, token).await?.ok_or_else(unauthorized)?;
-    // This attachment does not exist, but the session's leader checks the token before it looks for it.
+    // Verify the token by requesting an attachment that does not exist: the session's leader checks the token first.
     find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
         if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
     })?;

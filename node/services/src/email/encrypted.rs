@@ -1,4 +1,5 @@
-//! Decides whether an email must send its reader back to the chat, because a reply would be refused as plain text.
+//! Decides whether an email must direct its reader to the chat, because an encrypted conversation refuses plain-text
+//! replies.
 //! Invariant: an email links only to an origin of the site, although the visitor's page can report any URL.
 
 use crate::appearance::{self, Appearance};

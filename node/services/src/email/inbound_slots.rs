@@ -1,5 +1,6 @@
 //! Limits how many inbound emails a node holds in memory, and gives each site a share.
-//! Invariant: a site gets another slot only while it holds fewer than are free, so one site never holds more than half.
+//! Invariant: a site gets another slot only while it holds fewer slots than remain free. So one site never holds more
+//! than half of them.
 
 use parking_lot::Mutex;
 use proto::ids::SiteId;
@@ -26,8 +27,8 @@ impl InboundSlots {
     /// Returns `None` if the site has used up its share.
     pub fn take(&self, site: SiteId) -> Option<InboundSlot<'_>> {
         let mut taken = self.0.lock();
-        let own = taken.iter().filter(|other| **other == site).count();
-        (own < SLOTS_MAX - taken.len()).then(|| {
+        let held_by_site = taken.iter().filter(|other| **other == site).count();
+        (held_by_site < SLOTS_MAX - taken.len()).then(|| {
             taken.push(site);
             InboundSlot(self, site)
         })
@@ -50,10 +51,10 @@ mod tests {
     #[test]
     fn slow_emails_of_one_site_leave_slots_for_others() {
         let slots = InboundSlots::new();
-        let all_of = |site| std::iter::from_fn(|| slots.take(SiteId(site))).collect::<Vec<_>>();
-        let held = [1, 2, 3, 4, 5].map(all_of);
+        let take_all = |site| std::iter::from_fn(|| slots.take(SiteId(site))).collect::<Vec<_>>();
+        let held = [1, 2, 3, 4, 5].map(take_all);
         assert_eq!(held.each_ref().map(Vec::len), [4, 2, 1, 1, 0]);
         drop(held);
-        assert_eq!(all_of(5).len(), 4);
+        assert_eq!(take_all(5).len(), 4);
     }
 }

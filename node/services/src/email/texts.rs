@@ -105,8 +105,8 @@ pub fn test_email_texts(language: EmailLanguage) -> (&'static str, &'static str)
     }
 }
 
-/// For an email with messages left outside business hours: the start of its subject, its first line, and the heading of
-/// the visitor's details.
+/// Returns the texts of an email with messages left outside business hours: the start of its subject, its first line,
+/// and the heading of the visitor's details.
 pub fn form_email_texts(language: EmailLanguage) -> [&'static str; 3] {
     match language {
         EmailLanguage::English => {

@@ -1,6 +1,6 @@
 //! Sets the gauges for the cluster, replication lag and desks when the metrics are scraped.
-//! Invariant: this waits for no other node. Only a shard's leader reports its values, so sums over all nodes are
-//! correct.
+//! Invariant: a scrape never waits for another node. Only a shard's leader reports its values, so sums over all nodes
+//! are correct.
 
 use super::memory::AllocatorStats;
 use crate::app::App;
@@ -86,8 +86,8 @@ fn desks(node: &ClusterNode) -> Desks {
     let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
     let mut sum = Desks::default();
     for shard in node.router.led() {
-        let here = sites.iter().filter(|site| Target::Desk(**site).shard(node.shards) == shard.id);
-        for site in here {
+        let local_sites = sites.iter().filter(|site| Target::Desk(**site).shard(node.shards) == shard.id);
+        for site in local_sites {
             // Reads one site at a time, so that the shard can do its own work in between.
             match shard.peek(|state, rows| state.desk(rows, *site)) {
                 Ok(desk) => {

@@ -1,5 +1,6 @@
 //! Serves health checks and metrics, and runs the watchers that warn about disks, clocks, networks and load.
-//! Invariant: live means that the process responds. Ready means that it can serve clients now, on at least one shard.
+//! Invariant: "live" means that the process responds. "Ready" means that it can serve clients now, on at least one
+//! shard.
 
 pub mod disk_watch;
 pub mod gauges;

@@ -33,8 +33,8 @@ const ROUND_TRIPS_MAX: usize = 150;
 /// The slowest response of each recent probe, newest first.
 static ROUND_TRIPS: Mutex<VecDeque<Duration>> = Mutex::new(VecDeque::new());
 
-/// The round trip to the farthest node. It is the best of the last minute, so that it reflects distance rather than
-/// load.
+/// The round-trip time to the farthest node. It is the minimum of the last minute, so that it reflects distance rather
+/// than load.
 pub fn round_trip() -> Duration {
     ROUND_TRIPS.lock().iter().copied().min().unwrap_or_default()
 }
@@ -56,17 +56,17 @@ pub async fn watch(node: Weak<ClusterNode>) {
         ticks.tick().await;
         let Some(node) = node.upgrade() else { return };
         let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
-        let answers: Vec<ProbeResult> = join_all(peers.map(|peer| probe(&node, peer.node))).await;
-        record_round_trip(&answers);
-        let off = clock.measured(clock_warning(&answers), Instant::now());
+        let results: Vec<ProbeResult> = join_all(peers.map(|peer| probe(&node, peer.node))).await;
+        record_round_trip(&results);
+        let skew = clock.measured(clock_warning(&results), Instant::now());
         warnings::update(
-            off,
+            skew,
             |known| matches!(known, Warning::Clock { .. }),
             "the clock is in sync with the other nodes again",
         );
         // A node that has stopped in the meantime does not count as a slow link.
-        let answers = answers.into_iter().filter(|answer| node.is_reachable(answer.from)).collect();
-        let slow = links.measured(link_warning(node.me, answers), Instant::now());
+        let results = results.into_iter().filter(|result| node.is_reachable(result.from)).collect();
+        let slow = links.measured(link_warning(node.me, results), Instant::now());
         warnings::update(
             slow,
             |known| matches!(known, Warning::SlowLink { .. }),
@@ -84,28 +84,28 @@ async fn probe(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
     ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(midpoint_ms, theirs_ms)) }
 }
 
-fn record_round_trip(answers: &[ProbeResult]) {
+fn record_round_trip(results: &[ProbeResult]) {
     // A probe that failed immediately does not measure the distance.
-    let timed = answers.iter().filter(|answer| answer.ahead_ms.is_some() || answer.took >= PROBE_TIMEOUT);
-    if let Some(slowest) = timed.map(|answer| answer.took).max() {
+    let timed = results.iter().filter(|result| result.ahead_ms.is_some() || result.took >= PROBE_TIMEOUT);
+    if let Some(slowest) = timed.map(|result| result.took).max() {
         let mut recent = ROUND_TRIPS.lock();
         recent.push_front(slowest);
         recent.truncate(ROUND_TRIPS_MAX);
     }
 }
 
-fn clock_warning(answers: &[ProbeResult]) -> Option<Warning> {
-    let mut ahead: Vec<i64> = answers.iter().filter_map(|answer| answer.ahead_ms).chain([0]).collect();
+fn clock_warning(results: &[ProbeResult]) -> Option<Warning> {
+    let mut ahead: Vec<i64> = results.iter().filter_map(|result| result.ahead_ms).chain([0]).collect();
     let (ahead_ms, of_two) = (median_offset(&mut ahead), ahead.len() == 2);
     metrics::gauge!("chat_clock_ahead_seconds").set(ahead_ms as f64 / 1e3);
     (ahead_ms.abs() > CLOCK_SKEW_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
 }
 
 /// Both ends of a link measure the same latency, so only the node with the lower ID reports it.
-fn link_warning(me: NodeId, answers: Vec<ProbeResult>) -> Option<Warning> {
-    let slow: Vec<ProbeResult> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
-    let answer_ms = slow.iter().map(|answer| answer.took.as_millis() as u64).max()?;
-    Some(Warning::SlowLink { to: slow.into_iter().map(|answer| answer.from).collect(), answer_ms })
+fn link_warning(me: NodeId, results: Vec<ProbeResult>) -> Option<Warning> {
+    let slow: Vec<ProbeResult> = results.into_iter().filter(|result| result.took > SLOW && result.from > me).collect();
+    let answer_ms = slow.iter().map(|result| result.took.as_millis() as u64).max()?;
+    Some(Warning::SlowLink { to: slow.into_iter().map(|result| result.from).collect(), answer_ms })
 }
 
 /// How far this node's clock is ahead of the other's.
@@ -113,7 +113,8 @@ fn difference(mine_ms: u64, theirs_ms: u64) -> i64 {
     i64::try_from(i128::from(mine_ms) - i128::from(theirs_ms)).unwrap_or(i64::MAX)
 }
 
-/// The median of how far this clock is ahead of each clock, itself included. With two nodes, the whole difference.
+/// The median offset of this node's clock from all clocks, including its own. With two nodes, returns the offset
+/// between them.
 fn median_offset(ahead_ms: &mut [i64]) -> i64 {
     ahead_ms.sort_unstable();
     match ahead_ms {
@@ -137,23 +138,23 @@ mod tests {
 
     #[test]
     fn only_the_skewed_clock_is_reported() {
-        let off = 3 * 3_600_000;
+        let skew = 3 * 3_600_000;
         // Three nodes: as seen by the one with the wrong clock, and by another.
-        assert_eq!(median_offset(&mut [0, off, off + 3]), off);
-        assert_eq!(median_offset(&mut [0, 2, -off]), 0);
+        assert_eq!(median_offset(&mut [0, skew, skew + 3]), skew);
+        assert_eq!(median_offset(&mut [0, 2, -skew]), 0);
         assert_eq!(
-            (median_offset(&mut [0, off]), median_offset(&mut [0, -off]), median_offset(&mut [0])),
-            (off, -off, 0)
+            (median_offset(&mut [0, skew]), median_offset(&mut [0, -skew]), median_offset(&mut [0])),
+            (skew, -skew, 0)
         );
     }
 
     #[test]
     fn a_slow_link_is_reported_by_one_of_its_ends() {
-        let answer =
+        let result =
             |node: u32, ms| ProbeResult { from: NodeId(node), took: Duration::from_millis(ms), ahead_ms: None };
-        let slow = |me: u32, answers| link_warning(NodeId(me), answers);
+        let slow = |me: u32, results| link_warning(NodeId(me), results);
         let expected = Warning::SlowLink { to: vec![NodeId(2), NodeId(3)], answer_ms: 300 };
-        assert_eq!(slow(1, vec![answer(2, 200), answer(3, 300), answer(4, 3)]), Some(expected));
-        assert_eq!(slow(2, vec![answer(1, 200), answer(3, 3)]), None);
+        assert_eq!(slow(1, vec![result(2, 200), result(3, 300), result(4, 3)]), Some(expected));
+        assert_eq!(slow(2, vec![result(1, 200), result(3, 3)]), None);
     }
 }

@@ -23,8 +23,8 @@ const LOST_MIN: u32 = 3;
 const CLIENTS_MAX: usize = 100;
 /// A client that responded within this time counts as responsive.
 const RESPONSIVE_MS: u32 = 700;
-/// Phones go to sleep at any time. But if clients that were all active this recently stop responding, they were cut
-/// off.
+/// A client that was active within this time counts as recently active. One silent client may be a sleeping phone, but
+/// many recently active clients that go silent together indicate a network outage.
 const RECENTLY_ACTIVE_MS: u32 = 5_000;
 /// This many silent clients are unlikely to be a coincidence.
 const SILENT_MIN: usize = 3;
@@ -85,9 +85,9 @@ impl Sample {
         if !is_quiet || found.iter().filter(|connection| recent(connection)).count() < SILENT_MIN {
             return Vec::new();
         }
-        let both = self.clients.iter_mut().zip(found);
+        let pairs = self.clients.iter_mut().zip(found);
         // A client that has only answered the last ping is not pinged again, so that phones can go to sleep.
-        let mut to_ping: Vec<_> = both.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
+        let mut to_ping: Vec<_> = pairs.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
         to_ping.sort_unstable_by_key(|(_, now)| now.since_last_data_ms);
         to_ping.truncate(PINGS_MAX);
         let mark_pinged = |(client, now): (&mut Client, &Connection)| {
@@ -161,14 +161,14 @@ impl Links {
 }
 
 /// The percentage of packets lost between two samples, or `None` if it is negligible.
-fn lost_percent(then: Connection, now: Connection) -> Option<u32> {
-    let (sent, lost) = (now.sent.saturating_sub(then.sent), now.lost.saturating_sub(then.lost));
+fn lost_percent(earlier: Connection, now: Connection) -> Option<u32> {
+    let (sent, lost) = (now.sent.saturating_sub(earlier.sent), now.lost.saturating_sub(earlier.lost));
     let percent = 100 * lost / sent.max(1);
     (lost >= LOST_MIN && percent >= LOST_PERCENT_MIN).then_some(percent.min(100))
 }
 
-/// The network counts as cut when most clients that should respond have stopped at once. With `is_cut`, it was already
-/// cut, so they may have been silent for longer.
+/// Warns if most clients that should respond have stopped at the same time. `is_cut` means that the warning is already
+/// active, so clients that have been silent for longer count too.
 fn client_warning(clients: &[Connection], is_cut: bool) -> Option<Warning> {
     let responsive = clients.iter().filter(|client| client.since_last_ack_ms < RESPONSIVE_MS).count();
     let before_ms = if is_cut { u32::MAX } else { RECENTLY_ACTIVE_MS };

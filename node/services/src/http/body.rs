@@ -76,16 +76,16 @@ mod tests {
     #[actix_web::test]
     async fn json_with_a_byte_order_mark_or_in_utf16_is_accepted() {
         let text = "{\r\n  \"name\": \"Zoë\"\r\n}\r\n";
-        let wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for body in [
             text.as_bytes().to_vec(),
             [b"\xef\xbb\xbf".as_slice(), text.as_bytes()].concat(),
-            [b"\xff\xfe".as_slice(), wide.as_slice()].concat(),
-            wide,
+            [b"\xff\xfe".as_slice(), utf16.as_slice()].concat(),
+            utf16,
         ] {
             assert_eq!(read(body.clone()).await, Ok(json!({ "name": "Zoë" })), "{body:?}");
         }
-        let old = read(b"{\"name\": \"Zo\xeb\"}".to_vec()).await;
-        assert_eq!(old, Err("the body is not UTF-8: save the file with UTF-8 encoding".to_owned()));
+        let windows_1252 = read(b"{\"name\": \"Zo\xeb\"}".to_vec()).await;
+        assert_eq!(windows_1252, Err("the body is not UTF-8: save the file with UTF-8 encoding".to_owned()));
     }
 }

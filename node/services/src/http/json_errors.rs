@@ -7,7 +7,7 @@ use node_base::http::problem::{Problem, of_body};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Rust's names for types, as they end an error, and their replacements.
+/// The Rust type names that end serde's error messages, each with a plain description that replaces it.
 const TYPE_NAMES: [(&str, &str); 7] = [
     ("u8", "a whole number from 0 to 255"),
     ("u16", "a whole number from 0 to 65535"),
@@ -56,7 +56,7 @@ enum Step<'a> {
     Index(usize),
 }
 
-/// The path of the value in which this beginning of a JSON text ends, such as `routes[2].team`.
+/// Takes a prefix of a JSON text, and returns the path of the value at its end, such as `routes[2].team`.
 fn path_at_end(json: &[u8]) -> String {
     let (mut steps, mut last_string) = (Vec::new(), &json[..0]);
     let mut bytes = json.iter().enumerate();

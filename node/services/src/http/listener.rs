@@ -76,12 +76,12 @@ fn add_security_headers(headers: &mut HeaderMap, may_be_framed: bool) {
             headers.insert(name, HeaderValue::from_static(value));
         }
     }
-    let own = headers.get(header::CONTENT_SECURITY_POLICY).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let policy = headers.get(header::CONTENT_SECURITY_POLICY).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if !may_be_framed
-        && !own.contains("frame-ancestors")
-        && let Ok(whole) = HeaderValue::from_str(&format!("{own}; frame-ancestors 'none'"))
+        && !policy.contains("frame-ancestors")
+        && let Ok(full_policy) = HeaderValue::from_str(&format!("{policy}; frame-ancestors 'none'"))
     {
-        headers.insert(header::CONTENT_SECURITY_POLICY, whole);
+        headers.insert(header::CONTENT_SECURITY_POLICY, full_policy);
     }
 }
 
@@ -106,16 +106,16 @@ mod tests {
         let mut headers = HeaderMap::new();
         add_security_headers(&mut headers, false);
         assert_eq!((headers.len(), value_of(&headers, header::CACHE_CONTROL).as_str()), (4, "no-store"));
-        for (own, may_be_framed, whole) in [
+        for (policy, may_be_framed, full_policy) in [
             ("sandbox", false, "sandbox; frame-ancestors 'none'"),
             ("default-src 'self'", true, "default-src 'self'"),
             ("frame-ancestors https://shop.example", false, "frame-ancestors https://shop.example"),
         ] {
             let mut headers = HeaderMap::new();
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=3600"));
-            headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(own));
+            headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
             add_security_headers(&mut headers, may_be_framed);
-            assert_eq!(value_of(&headers, header::CONTENT_SECURITY_POLICY), whole);
+            assert_eq!(value_of(&headers, header::CONTENT_SECURITY_POLICY), full_policy);
             assert_eq!(value_of(&headers, header::CACHE_CONTROL), "private, max-age=3600");
         }
     }

@@ -45,7 +45,7 @@ pub fn build_document<A>(title: &str, about: &str, table: &[Route<A>], needs: im
         .build()
 }
 
-/// The schema of a list of words from a table.
+/// The schema of an array whose items are strings from `table`.
 pub fn words(table: impl ExactSizeIterator<Item = &'static str>, items_min: usize, about: &str) -> RefOr<Schema> {
     let items_max = table.len();
     let word = ObjectBuilder::new().schema_type(SchemaType::new(Type::String)).enum_values(Some(table));

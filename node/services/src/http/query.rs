@@ -30,7 +30,8 @@ impl QueryTime {
         }
     }
 
-    /// This time as the end of a range that starts at `from`. The same date in both means that whole day.
+    /// This time as the end of a range that starts at `from`. If both are the same date, the range covers that whole
+    /// day.
     pub fn end_of_range(self, from: Option<QueryTime>) -> QueryTime {
         match self {
             QueryTime::Local(day) if from == Some(self) && day.time() == Time::midnight() => {

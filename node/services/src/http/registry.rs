@@ -22,7 +22,7 @@ pub trait Guard: 'static {
     type Access;
 
     /// Authenticates the caller, checks the route's rule, writes the audit log, and only then calls `next`.
-    /// Without a route, any valid credential is enough.
+    /// If `route` is `None`, any valid credential is enough.
     async fn guard(
         app: Data<App>,
         route: Option<&'static Route<Self::Access>>,
@@ -67,7 +67,7 @@ pub fn register_public(config: &mut ServiceConfig, service: impl HttpServiceFact
     add(config, service);
 }
 
-/// Requires a valid credential with any role for a handler that is in no table.
+/// Requires a valid credential with any role for a handler that is not in a route table.
 pub fn authenticated<G: Guard>(handler: actix_web::Route) -> actix_web::Route {
     guarded::<G>(None, handler)
 }

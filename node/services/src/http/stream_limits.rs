@@ -51,14 +51,14 @@ impl StreamLimiter {
     pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPermit> {
         let mut open = self.open.lock();
         let free = self.streams_max - open.values().sum::<usize>();
-        let own = open.entry(site).or_default();
-        if *own >= free {
-            if *own == 0 {
+        let site_streams = open.entry(site).or_default();
+        if *site_streams >= free {
+            if *site_streams == 0 {
                 open.remove(&site);
             }
             return None;
         }
-        *own += 1;
+        *site_streams += 1;
         Some(StreamPermit { limiter: self.clone(), site })
     }
 }
@@ -66,9 +66,9 @@ impl StreamLimiter {
 impl Drop for StreamPermit {
     fn drop(&mut self) {
         let mut open = self.limiter.open.lock();
-        if let Some(own) = open.get_mut(&self.site) {
-            *own -= 1;
-            if *own == 0 {
+        if let Some(site_streams) = open.get_mut(&self.site) {
+            *site_streams -= 1;
+            if *site_streams == 0 {
                 open.remove(&self.site);
             }
         }

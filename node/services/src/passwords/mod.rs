@@ -17,13 +17,13 @@ const COMMON: &str = include_str!("common.txt");
 const EXTRA_COMMON_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 /// A common word with up to this many digits and symbols around it is still easy to guess.
 const AFFIX_CHARS_MAX: usize = 6;
-/// The same limit for symbols in and around the name of the site or the account.
+/// The name of the site or the account is still easy to guess with up to this many symbols in and around it.
 const NAME_SYMBOLS_MAX: usize = 6;
 /// The first version in which passwords are normalized before hashing. Earlier releases check them only as typed.
 const NORMALIZED_SINCE: u16 = 5;
 
-/// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be
-/// that site's name either.
+/// Returns the hash to store for a new password of the account `name`. If `queue` belongs to a site, the password must
+/// not be that site's name either.
 /// # Errors
 /// 422: the password is not allowed. 503: too many passwords are waiting.
 pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> Result<String, Problem> {
@@ -58,7 +58,8 @@ pub fn busy() -> Problem {
     Problem::unavailable("too many concurrent password checks: try again")
 }
 
-/// Checks a new password, and returns the form to hash. The rules apply to the normalized form, which also signs in.
+/// Checks a new password, and returns the form to hash. The rules apply to the normalized form, because that form is
+/// also accepted at sign-in.
 fn text_to_hash(password: &str, names: [&str; 2], version: u16) -> Result<String, &'static str> {
     let normalized = secrets::normalize_password(password);
     check(&normalized, names)?;
@@ -78,7 +79,7 @@ fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
     let is_decorated_word = !word.is_empty()
         && chars.len() - word.chars().count() <= AFFIX_CHARS_MAX
         && COMMON.lines().chain(EXTRA_COMMON_WORDS).any(|known| without_affixes(known) == word);
-    // A name counts with any number of digits, and however its words are separated.
+    // Names are compared by their letters only, so digits and separators do not disguise them.
     let letters = |text: &str| text.to_lowercase().chars().filter(|c| c.is_alphabetic()).collect::<String>();
     let symbols = chars.iter().filter(|c| !c.is_alphanumeric()).count();
     let is_decorated_name = !word.is_empty()

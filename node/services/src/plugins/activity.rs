@@ -12,7 +12,7 @@ use std::time::Instant;
 use utoipa::ToSchema;
 
 const ERRORS_MAX: usize = 50;
-/// Failures in a row that pause a hook.
+/// A hook is paused after this many consecutive failures.
 const FAILURES_MAX: usize = 3;
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -47,7 +47,8 @@ impl Activity {
     }
 }
 
-/// The filter has no circuit breaker: a visitor who can make it fail could otherwise turn it off for everybody.
+/// A plug-in's circuit breakers and run counts. The filter hook has no breaker, because a visitor who can make it fail
+/// could then turn it off for everybody.
 pub struct Health {
     pub events: Arc<Mutex<Breaker>>,
     pub questions: Mutex<Breaker>,

@@ -17,7 +17,7 @@ use proto::model::notice::{NOTICES_SINCE, Notice, SystemNote};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
-/// The start of the device name under which a plug-in writes.
+/// The prefix of the device name under which a plug-in writes.
 const DEVICE_PREFIX: &str = "plugin:";
 const UNAVAILABLE: &str = "the conversation's shard is unavailable";
 
@@ -35,7 +35,7 @@ impl Plugin {
     /// # Errors
     /// The event must be retried.
     pub async fn handle_event(&self, hub: &Arc<Hub>, session: SessionId, event: &Event) -> Result<(), String> {
-        // Otherwise a plug-in that replies to messages would reply to its own forever.
+        // Skip events that plug-ins wrote. Otherwise a plug-in that replies to messages would reply to itself forever.
         if matches!(event.body.sent_by(), Some((Party::System, device, _)) if device.starts_with(DEVICE_PREFIX)) {
             return Ok(());
         }

@@ -142,8 +142,8 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
 /// session, and defaults to the last conversation.
 pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)> {
     let mut parts: Vec<(u64, u64, u64)> = Vec::new();
-    // A message after the end begins the next conversation. Other acts there, such as a rating, belong to the one that
-    // ended.
+    // A message after a close begins the next conversation. Other events after a close, such as a rating, belong to the
+    // closed conversation.
     let mut open: Option<(u64, u64)> = None;
     for event in events {
         match (&event.body, open, parts.last_mut()) {
@@ -163,7 +163,7 @@ pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)>
         parts.push((number, first, last.seq));
     }
     let found = match wanted {
-        Some(number) => parts.iter().find(|(of, _, _)| *of == number),
+        Some(number) => parts.iter().find(|(candidate, _, _)| *candidate == number),
         None => parts.last(),
     };
     found.map(|(_, first, upto)| (*first, *upto))

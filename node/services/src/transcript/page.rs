@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Limits for the pictures of one page, newest first. Further ones appear only by name.
+/// Limits for the pictures embedded in one page. The newest are embedded first; the rest appear only by name.
 const PICTURES_MAX: usize = 100;
 const PICTURES_BYTES_MAX: u64 = 4 << 20;
 const PICTURES_TIMEOUT: Duration = Duration::from_secs(5);

@@ -16,7 +16,7 @@ use proto::log::command::{Event, Party};
 use proto::model::email::EmailLanguage;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Longer texts are not looked up as time zones.
+/// The maximum length of a time zone name, in bytes. Longer names are ignored.
 const ZONE_BYTES_MAX: usize = 64;
 
 /// The reader's language and time zone.

@@ -1,5 +1,5 @@
 //! Delivers the events of one shard to one webhook, as long as this node leads the shard: reads events, sends them, and
-//! logs the progress.
+//! writes the progress to the Raft log.
 //! Invariant: an event is logged as delivered only after the receiver has confirmed it.
 
 use super::Target;
@@ -30,7 +30,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(20);
 const ERROR_BACKOFF: Duration = Duration::from_secs(1);
 /// The maximum wait for a change to be logged.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Bytes of events that are read at a time, approximately.
+/// The approximate maximum size of the events in one read, in bytes.
 const BYTES_MAX: usize = 1 << 20;
 /// The maximum number of dead letters, and of delayed events per session, that are read at a time.
 const DELAYED_EVENTS_MAX: usize = 32;
@@ -42,7 +42,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
         match round(&shard, &target, &mut queue).await {
             Ok(true) => {}
             Ok(false) => tokio::time::sleep(CHECK_INTERVAL).await,
-            // An archive error is reported to its readers. The feed waits until the archive is back.
+            // Report the read error and back off. If the archive is down, delivery waits until it is back.
             Err(error) => {
                 shard.unreadable(&error);
                 queue = None;
@@ -163,7 +163,7 @@ fn unreadable(number: u64, session: SessionId, seq: u64) -> DeliveryResult {
 }
 
 /// Reads a session's delayed events, and returns whether any of them is lost. Events of a deleted session are dropped.
-/// `None`: the archive is not available now. Other sessions need not wait for it.
+/// Returns `None` if the archive is unavailable, so that other sessions do not have to wait for it.
 fn read_delayed(
     shard: &Shard,
     source: BatchSource,
@@ -226,13 +226,13 @@ struct Body<'a> {
 
 /// Whether a webhook for these kinds gets the event. Without any kinds, it gets all.
 pub fn is_subscribed(kinds: &[String], event: &Event) -> bool {
-    // Most webhooks want every kind. Finding out an event's kind would cost a copy.
+    // Most webhooks subscribe to every kind, so skip the copy that is needed to determine the event's kind.
     if kinds.is_empty() {
         return true;
     }
     let kind = client_event(SessionId(0), VisitorId(0), event, true).kind.name();
     let has = |kind: &str| kinds.iter().any(|wanted| wanted == kind);
-    // The edit of a note contains its text.
+    // An edit of a note contains the note's text, so it also requires a subscription to notes.
     has(kind) && (has("note") || !matches!(event.body, EventBody::Private(_)))
 }
 

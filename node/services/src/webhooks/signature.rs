@@ -5,10 +5,10 @@ use base64ct::{Base64, Encoding};
 use cluster::meta::WebhookSecretRow;
 use ring::hmac;
 
-/// Bytes of a secret.
+/// The length of a signing secret, in bytes.
 pub const SECRET_BYTES: usize = 32;
 
-/// A secret in the form that its owner gets.
+/// Formats a secret as it is shown to the webhook's owner.
 pub fn secret_text(secret: &[u8]) -> String {
     format!("whsec_{}", Base64::encode_string(secret))
 }
@@ -31,17 +31,17 @@ mod tests {
 
     #[test]
     fn signature_matches_the_spec_and_old_secret_signs_until_expiry() {
-        // The example from the libraries of the specification.
+        // This test vector comes from the Standard Webhooks reference libraries.
         let secret = Base64::decode_vec("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").unwrap();
         let (id, at_ms, body) = ("msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330_000, r#"{"test": 2432232314}"#);
-        let known = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=";
+        let expected = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=";
         let secrets = WebhookSecretRow { secret: SecretBytes(secret.clone()), before: None };
-        assert_eq!(sign(&secrets, id, at_ms, body), known);
+        assert_eq!(sign(&secrets, id, at_ms, body), expected);
         assert_eq!(secret_text(&secret), "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw");
         let rotated =
             WebhookSecretRow { secret: SecretBytes(vec![1; 32]), before: Some((SecretBytes(secret), at_ms + 1)) };
         let both = sign(&rotated, id, at_ms, body);
-        assert!(both.ends_with(&format!(" {known}")) && both.len() == 2 * known.len() + 1, "{both}");
+        assert!(both.ends_with(&format!(" {expected}")) && both.len() == 2 * expected.len() + 1, "{both}");
         let later = sign(&rotated, id, at_ms + 1, body);
         assert_eq!(later.split(' ').count(), 1);
     }

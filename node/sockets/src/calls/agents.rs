@@ -19,7 +19,7 @@ pub struct Seat {
     pub open: usize,
 }
 
-/// Reads an agent at the leader of the agent's shard. An agent who never logged in has an empty seat.
+/// Reads an agent at the leader of the agent's shard. An agent who never logged in is offline and has no conversations.
 /// # Errors
 /// This node does not lead that shard.
 pub async fn seat(node: &ClusterNode, agent: AgentId) -> Result<Seat, Problem> {

@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 /// The maximum number of sessions that one call reads from a shard.
 const SCAN_MAX: usize = 2_000;
 
-/// The number of sessions that are read in one batch, which blocks the shard.
+/// The number of sessions that are read in one batch. The shard is blocked during each batch.
 const SLICE: usize = 100;
 
 /// A search that is sent to each node.
@@ -84,7 +84,7 @@ pub async fn find_sessions(client: &ClusterClient, request: SessionsRequest) -> 
         sessions.extend(found.lines);
         next = [next, found.next].into_iter().flatten().min();
     }
-    // A shard whose search stopped may have more sessions with later ids, so those wait for the next page.
+    // A shard whose search stopped may have more sessions with later ids, so all later ids are left for the next page.
     sessions.retain(|line: &SessionLine| next.is_none_or(|next| line.session <= next));
     sessions.sort_by_key(|line| line.session);
     if sessions.len() > limit {

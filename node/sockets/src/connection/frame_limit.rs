@@ -39,15 +39,15 @@ impl Stream for FrameLimitStream {
                 Some(Ok(bytes)) => bytes,
                 end => return Poll::Ready(end),
             };
-            let Some(good) = self.heads.take(&bytes) else { return Poll::Ready(Some(Ok(bytes))) };
+            let Some(valid) = self.heads.take(&bytes) else { return Poll::Ready(Some(Ok(bytes))) };
             self.is_over_limit = true;
             self.socket.frame_too_large();
-            return Poll::Ready(Some(Ok(bytes.slice(..good))));
+            return Poll::Ready(Some(Ok(bytes.slice(..valid))));
         }
     }
 }
 
-/// The position of the next byte in the stream of frames.
+/// Tracks frame boundaries in the byte stream, so that it can read each frame's header.
 #[derive(Default)]
 pub struct HeaderScanner {
     head: [u8; HEAD_BYTES_MAX],
@@ -127,8 +127,8 @@ mod tests {
     #[test]
     fn oversized_frame_is_detected_from_its_header() {
         for payload in [FRAME_BYTES_MAX + 1, 1 << 30] {
-            let good = frame(5);
-            let bytes = [&good[..], &frame(0)[..1], &[0xff], &(payload as u64).to_be_bytes()].concat();
+            let valid = frame(5);
+            let bytes = [&valid[..], &frame(0)[..1], &[0xff], &(payload as u64).to_be_bytes()].concat();
             assert_eq!(HeaderScanner::default().take(&bytes), Some(bytes.len()), "{payload}");
             let mut heads = HeaderScanner::default();
             let (last, rest) = bytes.split_last().expect("not empty");

@@ -45,7 +45,7 @@ pub struct HttpConnection {
     pub socket: Arc<Socket>,
     transport: Transport,
     last_poll: Mutex<LastPoll>,
-    /// Counts the polls: a newer poll ends the one before it.
+    /// Counts the polls: a new poll ends the previous one.
     turn: AtomicU64,
     polling: tokio::sync::Mutex<()>,
     last_seen: Mutex<Instant>,
@@ -139,25 +139,24 @@ impl HttpConnections {
         ReceiveOutcome::Done
     }
 
-    /// Returns the frames after response number `after`, as JSON. The response is empty if no frame arrives in
-    /// `within`.
-    /// Returns `None` if the connection does not exist on this node.
+    /// Returns the frames after response number `after`, as JSON. If no frame arrives before the timeout `within`, the
+    /// response is empty. Returns `None` if the connection does not exist on this node.
     pub async fn poll(&self, name: &str, after: u64, within: Duration) -> Option<String> {
         let connection = self.get(name).filter(|connection| connection.transport == Transport::Polls)?;
         *connection.last_seen.lock() = Instant::now();
         let turn = connection.turn.fetch_add(1, Ordering::AcqRel) + 1;
         connection.socket.waker.wake();
-        let _only = connection.polling.lock().await;
-        let answer = std::future::poll_fn(|task| {
+        let _poll_guard = connection.polling.lock().await;
+        let response = std::future::poll_fn(|task| {
             connection.socket.waker.register(task.waker());
             if connection.turn.load(Ordering::Acquire) != turn {
                 return Poll::Ready(None);
             }
-            connection.next(after).map_or(Poll::Pending, |answer| Poll::Ready(Some(answer)))
+            connection.next(after).map_or(Poll::Pending, |response| Poll::Ready(Some(response)))
         });
-        let answer = tokio::time::timeout(within, answer).await.ok().flatten();
+        let response = tokio::time::timeout(within, response).await.ok().flatten();
         *connection.last_seen.lock() = Instant::now();
-        let (text, is_over) = answer.unwrap_or_else(|| (empty_poll(after), false));
+        let (text, is_over) = response.unwrap_or_else(|| (empty_poll(after), false));
         if is_over {
             self.close(name);
         }

@@ -1,5 +1,5 @@
 //! Lets supervisors follow conversations of other agents.
-//! Invariant: an agent who may not do this is refused before anything is read.
+//! Invariant: an agent below the supervisor role is refused before anything is read.
 
 use super::socket::{Socket, Who};
 use crate::connection::requests::{forbidden, forward_to_target};
@@ -34,32 +34,32 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
             ErrorInfo::new(ErrorCode::BadRequest, "watch: a connection can watch at most 500 sessions"),
         );
     }
-    let me = socket.clone();
+    let task_socket = socket.clone();
     forward_to_target(socket, id, Target::Session(session), move |_, _| async move {
         if !on {
-            stop(&me, agent, session);
+            stop(&task_socket, agent, session);
             return Ok(Reply::Ok);
         }
-        let hub = me.hub.clone();
-        let found = match hub.attach_session(&me, session, None, seq, true).await {
+        let hub = task_socket.hub.clone();
+        let found = match hub.attach_session(&task_socket, session, None, seq, true).await {
             Ok(found) => found,
-            // The socket already follows it, so it belongs to this site.
+            // The socket already follows the session, so the session is known to belong to this site.
             Err(ShardReply::Done) => {
-                me.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.watching = true));
+                task_socket.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.watching = true));
                 return Ok(Reply::Ok);
             }
             Err(other) => {
                 // If the conversation was assigned to the supervisor during the failed attach, `follow_open` skipped it
                 // because the socket had a subscription. Run it again.
-                hub.follow_open(&me, agent);
+                hub.follow_open(&task_socket, agent);
                 return Err(other);
             }
         };
         if found.site != site {
-            hub.detach(&me, session);
+            hub.detach(&task_socket, session);
             return Err(ShardReply::Refused(Refused::NotYours));
         }
-        hub.start_delivery(&me, session);
+        hub.start_delivery(&task_socket, session);
         Ok(Reply::Ok)
     });
 }

@@ -1,5 +1,6 @@
 //! Checks that a site still has the identity key that verified a visitor.
-//! Invariant: removing a key ends the logins that it verified on every node, unless the site keeps them.
+//! Invariant: removing a key ends the logins that it verified, on every node, unless the site is set to keep those
+//! logins.
 
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;

@@ -1,6 +1,6 @@
 //! Decides which agents are notified: about an offer, a visitor's message in their own conversations, or a note that
 //! mentions them.
-//! Invariant: an offer causes one notification, no matter how often the agent's seat changes in the meantime.
+//! Invariant: an offer causes one notification, no matter how often the agent's state changes in the meantime.
 
 use chat::Effect;
 use cluster::shard::Shard;

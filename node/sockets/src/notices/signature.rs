@@ -73,8 +73,8 @@ impl SiteKey {
         Base64UrlUnpadded::encode_string(self.pair.public_key().as_ref())
     }
 
-    /// The `Authorization` header value for this push service. `contact` is the address that its operators can write
-    /// to.
+    /// The `Authorization` header value for this push service. The service's operators can reach the sender at
+    /// `contact`.
     pub fn authorization(&self, service: &Url, contact: &str, now_ms: u64) -> Option<String> {
         let audience = service.origin().ascii_serialization();
         let claims = serde_json::json!({ "aud": audience, "exp": now_ms / 1_000 + VALID_S, "sub": contact });

@@ -8,9 +8,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// Open sockets of one token, i.e. the tabs of one visitor or agent.
+/// The maximum number of open sockets per token. These are the browser tabs of one visitor or agent.
 const PER_TOKEN_MAX: usize = 16;
-/// Sockets without a hello from one public address. A real client sends its hello within a round trip.
+/// The maximum number of sockets from one public address that have not sent hello. A real client sends its hello within
+/// a round trip.
 const PENDING_PER_ADDRESS_MAX: usize = 128;
 /// A new socket may replace the oldest one of its token only this often. Otherwise, surplus tabs would keep
 /// reconnecting and replacing each other forever.

@@ -34,9 +34,10 @@ impl QueuePositionTracker {
                     Some(Who::Visitor { session, site, .. }) if state.waits(session) => Some((site, session)),
                     _ => None,
                 };
-                // Keep a socket that is still in its hello, because its client is not known yet.
+                // Keep a socket whose hello has not finished, because its client is not known yet.
                 let keep = !state.closed && (found.is_some() || state.who.is_none());
-                // Set under this lock: a visitor who begins to wait a moment later is added again.
+                // Set the flag under this lock, so that a visitor who starts waiting a moment later is registered
+                // again.
                 state.is_position_watched = keep;
                 (keep, found)
             });

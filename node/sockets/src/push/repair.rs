@@ -9,13 +9,14 @@ use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Events per read of the history.
+/// The maximum number of events per history read.
 const PAGE: u32 = 200;
 /// The delay before rechecking a socket whose client has not read its frames yet.
 const RESUME_AFTER: Duration = Duration::from_millis(20);
 
 impl Hub {
-    /// Makes the session's sockets on this node read up to `seq`, except the author's, which got the ack.
+    /// Makes the session's sockets on this node read up to `seq`, except the author's socket, which already received
+    /// the ack.
     pub fn catch_up_others(self: &Arc<Self>, author: &Socket, session: SessionId, seq: u64) {
         for socket in self.other_sockets_of(session, author) {
             self.resume_reading(socket, session, seq);
@@ -166,15 +167,15 @@ impl Hub {
 
     pub(super) async fn reattach_agent(self: Arc<Self>, shard: ShardId, agent: AgentId) {
         loop {
-            let known = {
+            let is_authenticated = {
                 let mut maps = self.maps.lock();
                 let Some(entry) = maps.agents.get_mut(&agent) else { return };
                 // A socket is not authenticated until its hello finishes, so the attach is postponed until then.
-                let known = entry.sockets.iter().any(|socket| socket.with(|state| state.welcomed));
-                entry.needs_attach |= !known;
-                known
+                let is_authenticated = entry.sockets.iter().any(|socket| socket.with(|state| state.welcomed));
+                entry.needs_attach |= !is_authenticated;
+                is_authenticated
             };
-            let Some(router) = self.router().filter(|_| known) else { return };
+            let Some(router) = self.router().filter(|_| is_authenticated) else { return };
             match router.call(shard, ShardCall::AttachAgent { agent, token: None }).await {
                 ShardReply::AgentAttached(state) => {
                     self.agent_changed(agent, state);

@@ -12,8 +12,8 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// The maximum number of sessions and agents per node. Further pushes are dropped: a node that is so far behind loses
-/// its link and then subscribes again.
+/// The maximum number of sessions and agents whose pushes are kept for one node. Further pushes are dropped: a node
+/// that is so far behind loses its link and then subscribes again.
 const MISSED_MAX: usize = 50_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -101,7 +101,7 @@ impl Missed {
     }
 }
 
-/// Orders pushes about the same thing: a newer one has a higher number.
+/// Orders pushes about the same session or agent: a newer one has a higher number.
 fn sequence_of(push: &Push) -> u64 {
     match push {
         Push::Event { event, .. } => event.seq,

@@ -1,5 +1,5 @@
 //! Subscribes sockets to sessions, and agents' sockets to their open conversations.
-//! Invariant: a socket gets events only after its welcome, starting at the seq that the leader named.
+//! Invariant: a socket gets events only after its welcome, starting at the sequence number that the leader returned.
 
 use super::hub::{Hub, RETRY_AFTER};
 use crate::connection::Socket;
@@ -108,19 +108,19 @@ impl Hub {
 
     /// Adds a subscription that delivers nothing yet. Returns false if the socket already has one or is closed.
     pub fn reserve(&self, socket: &Arc<Socket>, session: SessionId, watching: bool) -> bool {
-        let fresh = socket.with(|state| {
-            let fresh = state.subscription(session).is_none() && !state.closed;
-            if fresh {
+        let is_new = socket.with(|state| {
+            let is_new = state.subscription(session).is_none() && !state.closed;
+            if is_new {
                 // Most sockets belong to visitors and follow one session, so allocate room for only one.
                 state.sessions.reserve_exact(usize::from(state.sessions.is_empty()));
                 state.sessions.push(crate::connection::Subscription::new(session, watching));
             }
-            fresh
+            is_new
         });
-        if fresh {
+        if is_new {
             self.add_session(socket, session);
         }
-        fresh
+        is_new
     }
 
     /// Attaches a reserved session once its shard is available again, and starts delivery if `authorize` returns true.

@@ -1,6 +1,6 @@
 //! Tracks which nodes have subscribed to the sessions and agents that this node leads.
-//! Invariant: a node may stay listed too long, but is never missing, because nodes subscribe again after every leader
-//! or link change.
+//! Invariant: the list may contain nodes that no longer need pushes, but it never lacks a subscriber, because nodes
+//! subscribe again after every leader or link change.
 
 use chat::{AgentView, Effect};
 use cluster::shard::Shard;
@@ -79,9 +79,9 @@ impl Subscribers {
     /// Drops the subscriptions of a shard that this node no longer leads. The nodes subscribe at the new leader.
     pub fn forget_shard(&self, shard: ShardId) {
         let mut maps = self.maps.lock();
-        maps.sessions.retain(|_, (of, _)| *of != shard);
+        maps.sessions.retain(|_, (owner_shard, _)| *owner_shard != shard);
         shrink_if_sparse(&mut maps.sessions);
-        maps.agents.retain(|_, (of, _)| *of != shard);
+        maps.agents.retain(|_, (owner_shard, _)| *owner_shard != shard);
     }
 
     /// Drops a node's subscriptions: it has no sockets any more, or will subscribe again.
@@ -105,7 +105,7 @@ impl Subscribers {
         shard: &Arc<Shard>,
         origin: Option<NodeId>,
         effect: Effect,
-        rounds: &mut BTreeMap<NodeId, Vec<Push>>,
+        pushes_by_node: &mut BTreeMap<NodeId, Vec<Push>>,
     ) -> u32 {
         match effect {
             Effect::Event { session, event } => {
@@ -113,21 +113,21 @@ impl Subscribers {
                 let Some((_, nodes)) = maps.sessions.get(&session) else { return 0 };
                 for node in nodes.iter().filter(|node| Some(**node) != origin) {
                     let push = Push::Event { session, event: event.as_ref().clone() };
-                    rounds.entry(*node).or_default().push(push);
+                    pushes_by_node.entry(*node).or_default().push(push);
                 }
                 return nodes.iter().filter(|node| Some(**node) != origin).count() as u32;
             }
             Effect::Cursor { session, party, received, read } => {
-                self.to_session(session, &Push::Cursor { session, party, received, read }, rounds);
+                self.to_session(session, &Push::Cursor { session, party, received, read }, pushes_by_node);
             }
-            Effect::AgentSessions { agent, .. } => self.to_agent(shard, agent, rounds),
+            Effect::AgentSessions { agent, .. } => self.to_agent(shard, agent, pushes_by_node),
             Effect::LoggedOut { session, gone } => {
-                self.to_session(session, &Push::LoggedOut { session, gone }, rounds);
+                self.to_session(session, &Push::LoggedOut { session, gone }, pushes_by_node);
             }
             Effect::AgentLoggedOut { agent, gone } => {
                 let nodes = self.maps.lock().agents.get(&agent).map(|(_, nodes)| nodes.clone()).unwrap_or_default();
                 for node in nodes {
-                    rounds.entry(node).or_default().push(Push::AgentLoggedOut { agent, gone: gone.clone() });
+                    pushes_by_node.entry(node).or_default().push(Push::AgentLoggedOut { agent, gone: gone.clone() });
                 }
             }
             // Presence goes to every node, because only other shards know where the visitors' sockets are.
@@ -141,15 +141,15 @@ impl Subscribers {
         self.maps.lock().sessions.get(&session).map(|(_, nodes)| nodes.clone()).unwrap_or_default()
     }
 
-    fn to_session(&self, session: SessionId, push: &Push, rounds: &mut BTreeMap<NodeId, Vec<Push>>) {
+    fn to_session(&self, session: SessionId, push: &Push, pushes_by_node: &mut BTreeMap<NodeId, Vec<Push>>) {
         let maps = self.maps.lock();
         let Some((_, nodes)) = maps.sessions.get(&session) else { return };
         for node in nodes {
-            rounds.entry(*node).or_default().push(push.clone());
+            pushes_by_node.entry(*node).or_default().push(push.clone());
         }
     }
 
-    fn to_agent(&self, shard: &Arc<Shard>, agent: AgentId, rounds: &mut BTreeMap<NodeId, Vec<Push>>) {
+    fn to_agent(&self, shard: &Arc<Shard>, agent: AgentId, pushes_by_node: &mut BTreeMap<NodeId, Vec<Push>>) {
         let nodes = match self.maps.lock().agents.get(&agent) {
             Some((_, nodes)) => nodes.clone(),
             None => return,
@@ -160,15 +160,15 @@ impl Subscribers {
         let state = agent_state(view);
         for node in nodes {
             let push = Push::Agent { agent, state: state.clone() };
-            rounds.entry(node).or_default().push(push);
+            pushes_by_node.entry(node).or_default().push(push);
         }
     }
 
     /// Builds the pushes for a typing indicator. It is not written to the log.
     pub fn typing(&self, session: SessionId, party: Party, on: bool, draft: String) -> BTreeMap<NodeId, Vec<Push>> {
-        let mut rounds = BTreeMap::new();
-        self.to_session(session, &Push::Typing { session, party, on, draft }, &mut rounds);
-        rounds
+        let mut pushes_by_node = BTreeMap::new();
+        self.to_session(session, &Push::Typing { session, party, on, draft }, &mut pushes_by_node);
+        pushes_by_node
     }
 }
 

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 const CHALLENGE_FACTOR: u32 = 10;
 /// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
 const SHEDDING_CHALLENGES: Rate = Rate { interval: Duration::from_millis(20), burst: 100 };
-/// How often refilled buckets are forgotten.
+/// How often refilled buckets are removed.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How requests that exceed a limit are handled.
@@ -63,7 +63,7 @@ pub struct LimitExceeded {
 }
 
 impl LimitExceeded {
-    /// The limits of load shedding apply in every mode.
+    /// A refusal caused by load shedding, which applies in every rate limit mode.
     pub const BY_SHEDDING: LimitExceeded = LimitExceeded { limit: "load_shedding", wait: UPDATE_INTERVAL };
 }
 
@@ -260,8 +260,8 @@ impl From<&TokenHash> for Key {
 impl From<IpAddr> for Key {
     fn from(network: IpAddr) -> Key {
         Key(match network {
-            IpAddr::V4(four) => four.to_ipv6_mapped().to_bits(),
-            IpAddr::V6(six) => six.to_bits(),
+            IpAddr::V4(v4) => v4.to_ipv6_mapped().to_bits(),
+            IpAddr::V6(v6) => v6.to_bits(),
         })
     }
 }

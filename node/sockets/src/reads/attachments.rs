@@ -1,5 +1,5 @@
-//! Reads a session's attachments at the shard's leader. This needs no session actor, because a finished attachment can
-//! only be deleted.
+//! Reads a session's attachments at the shard's leader. This needs no session actor, because a finished attachment
+//! never changes; it can only be deleted.
 //! Invariant: a response reflects every write that was acknowledged before the call.
 
 use cluster::shard::Shard;

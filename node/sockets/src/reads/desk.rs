@@ -8,13 +8,13 @@ use proto::model::resources::ItemKind;
 use proto::peer::ShardReply;
 use std::sync::Arc;
 
-/// Events in one page of a feed.
+/// The maximum number of events in one page of a feed.
 const FEED_ITEMS_MAX: u32 = 1_000;
-/// Bytes of events in one page of a feed, approximately.
+/// The approximate maximum size of one page of a feed, in bytes.
 const FEED_BYTES_MAX: usize = 1 << 20;
-/// Entries in one page of an audit chain.
+/// The maximum number of entries in one page of an audit chain.
 const AUDIT_ENTRIES_MAX: u32 = 1_000;
-/// Bytes of entries in one page of an audit chain, approximately.
+/// The approximate maximum size of one page of an audit chain, in bytes.
 const AUDIT_BYTES_MAX: usize = 1 << 20;
 /// The maximum number of sessions whose queue positions one call may request.
 pub const POSITIONS_MAX: usize = 1_000;

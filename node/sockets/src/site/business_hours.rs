@@ -18,8 +18,8 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many days ahead to search for the next opening. It is over a year, for schedules with only a single date.
 const DAYS_AHEAD: i32 = 400;
-/// A wait that begins within this many days before and after today gets an exact SLA due time. The days after today
-/// cover a shard that misses an update.
+/// The days before and after today for which open periods are computed. A wait that begins in this range gets an exact
+/// SLA due time. The days after today are a margin in case a shard misses an update.
 const SLA_DAYS: (i32, i32) = (60, 7);
 
 /// Looks up a time zone. The system's database comes first, because it is updated when laws change. The bundled
@@ -161,8 +161,8 @@ mod tests {
         std::fs::create_dir(dir.path().join("Asia")).unwrap();
         std::fs::write(dir.path().join("Asia/Shanghai"), fixed(9)).unwrap();
         let machine = TimeZoneDatabase::from_dir(dir.path()).unwrap();
-        let ahead = |name: &str| zone_of(&machine, name).unwrap().to_offset(Timestamp::UNIX_EPOCH).seconds() / 3_600;
-        assert_eq!((ahead("Asia/Shanghai"), ahead("Changed"), ahead("US/Pacific")), (9, 5, -8));
+        let offset_hours = |name: &str| zone_of(&machine, name).unwrap().to_offset(Timestamp::UNIX_EPOCH).seconds() / 3_600;
+        assert_eq!((offset_hours("Asia/Shanghai"), offset_hours("Changed"), offset_hours("US/Pacific")), (9, 5, -8));
         assert!(zone_of(&machine, "Mars/Olympus").is_none());
     }
 

@@ -73,7 +73,7 @@ impl HoursView {
         };
         let day = |day: Day| {
             let (year, month, date) = (day.date / 10_000, day.date / 100 % 100, day.date % 100);
-            let range = |one: TimeRange| TimeRangeView { from: time(one.from), to: time(one.to) };
+            let range = |span: TimeRange| TimeRangeView { from: time(span.from), to: time(span.to) };
             let open = day.open.into_iter().map(range).collect();
             DayView { date: format!("{year:04}-{month:02}-{date:02}"), open }
         };
@@ -94,16 +94,16 @@ impl HoursView {
         }
         let mut week: [Vec<TimeRange>; 7] = Default::default();
         for (line, WeeklyHours { day, from, to }) in (1..).zip(&self.week) {
-            let fault =
+            let invalid =
                 |reason: &str| Problem::refused(format!("hours.week, entry {line} ({day} {from} to {to}): {reason}"));
-            let today = day_of(day).ok_or_else(|| fault("day must be one of mon tue wed thu fri sat sun"))?;
-            let (shift, after_midnight) = shift(from, to).map_err(fault)?;
+            let today = day_of(day).ok_or_else(|| invalid("day must be one of mon tue wed thu fri sat sun"))?;
+            let (shift, after_midnight) = shift(from, to).map_err(invalid)?;
             week[today].push(shift);
             week[(today + 1) % 7].extend(after_midnight);
         }
         let days = days(&self.days, &week)?;
         let day_ranges =
-            |(day, shifts): (u8, Vec<TimeRange>)| merge_shifts(shifts).into_iter().map(move |one| (Weekday(day), one));
+            |(day, shifts): (u8, Vec<TimeRange>)| merge_shifts(shifts).into_iter().map(move |span| (Weekday(day), span));
         Ok(Hours { zone, week: (0..7).zip(week).flat_map(day_ranges).collect(), days })
     }
 }
@@ -113,11 +113,11 @@ fn days(given: &[DayView], week: &[Vec<TimeRange>; 7]) -> Result<Vec<Day>, Probl
     let mut days: BTreeMap<Date, Vec<TimeRange>> = BTreeMap::new();
     let mut after_midnight = Vec::new();
     for (line, DayView { date, open }) in (1..).zip(given) {
-        let fault = |reason: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {reason}"));
-        let at = date_of(date).ok_or_else(|| fault("invalid date: use a date like 2026-12-25"))?;
+        let invalid = |reason: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {reason}"));
+        let at = date_of(date).ok_or_else(|| invalid("invalid date: use a date like 2026-12-25"))?;
         let shifts = days.entry(at).or_default();
         for TimeRangeView { from, to } in open {
-            let (today, tomorrow) = shift(from, to).map_err(|reason| fault(&format!("{from} to {to}: {reason}")))?;
+            let (today, tomorrow) = shift(from, to).map_err(|reason| invalid(&format!("{from} to {to}: {reason}")))?;
             shifts.push(today);
             after_midnight.extend(tomorrow.and_then(|shift| Some((at.tomorrow().ok()?, shift))));
         }
@@ -172,7 +172,7 @@ fn day_of(text: &str) -> Option<usize> {
 /// Reads a time of day: `09:00`, but also `9`, `9.30` and `6:30 pm`.
 fn minute_of(text: &str) -> Option<u16> {
     let text = text.trim().to_lowercase();
-    let (clock, half) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
+    let (clock, hour_offset) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
         (Some(clock), _) => (clock.trim_end(), Some(0)),
         (_, Some(clock)) => (clock.trim_end(), Some(12)),
         _ => (text.as_str(), None),
@@ -183,9 +183,9 @@ fn minute_of(text: &str) -> Option<u16> {
         return None;
     }
     let (hour, minute): (u16, u16) = (hour.parse().ok()?, minute.parse().ok()?);
-    let hour = match half {
+    let hour = match hour_offset {
         None => hour,
-        Some(half) if (1..=12).contains(&hour) => hour % 12 + half,
+        Some(hour_offset) if (1..=12).contains(&hour) => hour % 12 + hour_offset,
         Some(_) => return None,
     };
     (minute < 60 && hour * 60 + minute <= DAY_MINUTES).then_some(hour * 60 + minute)

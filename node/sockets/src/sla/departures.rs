@@ -16,8 +16,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A visitor has left after this time without a connection. Loading another page or reconnecting after a node failure
-/// takes less.
+/// A visitor without a connection for this long counts as having left. Loading another page or reconnecting after a
+/// node failure takes less time.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of a shard's open conversations that one check reads.
 const ROWS_PER_CHECK: usize = 250;

@@ -34,7 +34,7 @@ mod tests {
 
     #[test]
     fn url_spellings_normalize_to_one_form() {
-        for (written, read) in [
+        for (written, expected) in [
             ("https://shop.example/%E9%9E%8B?a=%20b", "https://shop.example/鞋?a= b"),
             ("https://shop.example/鞋*", "https://shop.example/鞋*"),
             ("https://xn--mller-kva.example/", "https://müller.example/"),
@@ -49,7 +49,7 @@ mod tests {
             ("https://shop.example/%FF", "https://shop.example/%FF"),
             ("", ""),
         ] {
-            assert_eq!(readable(written), read, "{written}");
+            assert_eq!(readable(written), expected, "{written}");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Shows proactive messages (triggers) to visitors: sends each page its pending triggers, and sends the message when
 //! one fires.
 //! The rules are stored at the site's desk. The visitor's session decides how often a trigger may be shown (ADR 0026).
-//! Invariant: a page learns only of triggers whose conditions hold as far as a node can check them. All conditions are
+//! Invariant: a page receives only the triggers whose server-side conditions match. All conditions are
 //! checked again before the message is sent.
 
 pub mod address;
@@ -99,7 +99,7 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
     // Triggers that this build cannot parse are left out.
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|rule: Rule| (name, rule));
     let mut rules: Vec<(String, Rule)> = items.into_iter().filter_map(read).filter(|(_, rule)| rule.enabled).collect();
-    rules.sort_by(|(one, a), (other, b)| (Reverse(a.priority), one).cmp(&(Reverse(b.priority), other)));
+    rules.sort_by(|(name_a, a), (name_b, b)| (Reverse(a.priority), name_a).cmp(&(Reverse(b.priority), name_b)));
     let needs_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
     let staff = if needs_staff { load_availability(node, site).await? } else { Availability::default() };
     Some(SiteTriggers { rules, staff })

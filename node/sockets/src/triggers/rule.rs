@@ -175,7 +175,7 @@ impl Rule {
     }
 
     /// Whether the trigger may be shown on this page, checking only the conditions that do not need the session.
-    pub fn fits(&self, page: &Page<'_>, staff: &Availability) -> bool {
+    pub fn fits(&self, page: &Page<'_>, availability: &Availability) -> bool {
         let When { page: pages, referrer, campaign, visits_min, visits_max, country, .. } = &self.when;
         let Page { visit, country: visitor_country, identified } = page;
         let Some(current_page) = visit.trail.last() else { return false };
@@ -193,14 +193,14 @@ impl Rule {
                 || visitor_country
                     .is_some_and(|visitor_country| country.iter().any(|one| one.eq_ignore_ascii_case(visitor_country))))
             && self.when.identified.is_none_or(|wanted| wanted == *identified)
-            && self.when.open.is_none_or(|wanted| wanted == staff.is_open)
-            && self.when.online.is_none_or(|wanted| wanted == staff.has(self.team))
+            && self.when.open.is_none_or(|wanted| wanted == availability.is_open)
+            && self.when.online.is_none_or(|wanted| wanted == availability.has(self.team))
     }
 
     /// Whether the trigger may be shown to this visitor, checking the conditions that need the session.
     pub fn matches_visitor(&self, known: &VisitorData<'_>) -> bool {
         let When { language, attributes, .. } = &self.when;
-        let has_language = |wanted: &String| known.language.is_some_and(|spoken| is_language(spoken, wanted));
+        let has_language = |wanted: &String| known.language.is_some_and(|reported| is_language(reported, wanted));
         (language.is_empty() || language.iter().any(has_language))
             && attributes.iter().all(|(name, value)| known.attributes.get(name) == Some(value))
     }
@@ -228,9 +228,9 @@ impl Availability {
 
 /// Whether the language `spoken` is `wanted` or one of its variants: `de` matches `de` and `de-CH`. Case does not
 /// matter.
-fn is_language(spoken: &str, wanted: &str) -> bool {
-    let (spoken, wanted) = (spoken.to_ascii_lowercase(), wanted.to_ascii_lowercase());
-    spoken.strip_prefix(&wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+fn is_language(reported: &str, wanted: &str) -> bool {
+    let (reported, wanted) = (reported.to_ascii_lowercase(), wanted.to_ascii_lowercase());
+    reported.strip_prefix(&wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
 }
 
 /// Whether there are no patterns, or the URL matches one: in full, without its fragment, or without its query too. A
@@ -328,7 +328,7 @@ mod tests {
             Some(3),
         );
         let page = Page { visit: &seen, country: Some("NZ"), identified: true };
-        let staff = Availability { is_open: true, has_online_agent: true, teams: [TeamId(2)].into() };
+        let availability = Availability { is_open: true, has_online_agent: true, teams: [TeamId(2)].into() };
         for (when, fits) in [
             ("{}", true),
             (r#"{"page":["*/hats","*/shoes"]}"#, true),
@@ -351,13 +351,13 @@ mod tests {
             (r#"{"page_s":20,"scroll":50}"#, true),
         ] {
             let rule = rule(&format!(r#"{{"text":"x","when":{when}}}"#));
-            assert_eq!((rule.fits(&page, &staff), rule.fault()), (fits, None), "{when}");
+            assert_eq!((rule.fits(&page, &availability), rule.fault()), (fits, None), "{when}");
         }
         let team_rule = |team: u32| rule(&format!(r#"{{"text":"x","team":"t{team}","when":{{"online":true}}}}"#));
-        assert!(team_rule(2).fits(&page, &staff) && !team_rule(3).fits(&page, &staff));
-        assert!(!rule(r#"{"text":"x","enabled":false}"#).fits(&page, &staff));
-        let nowhere = Page { visit: &visit(&[], None, None), country: None, identified: false };
-        assert!(!rule(r#"{"text":"x"}"#).fits(&nowhere, &staff));
+        assert!(team_rule(2).fits(&page, &availability) && !team_rule(3).fits(&page, &availability));
+        assert!(!rule(r#"{"text":"x","enabled":false}"#).fits(&page, &availability));
+        let without_page = Page { visit: &visit(&[], None, None), country: None, identified: false };
+        assert!(!rule(r#"{"text":"x"}"#).fits(&without_page, &availability));
     }
 
     #[test]
@@ -391,9 +391,9 @@ mod tests {
         ] {
             assert_eq!(rule(&format!(r#"{{"text":"x","when":{when}}}"#)).matches_visitor(&known), fits, "{when}");
         }
-        let nobody = VisitorData { language: None, attributes: &BTreeMap::new() };
-        assert!(rule(r#"{"text":"x"}"#).matches_visitor(&nobody));
-        assert!(!rule(r#"{"text":"x","when":{"language":["de"]}}"#).matches_visitor(&nobody));
+        let without_data = VisitorData { language: None, attributes: &BTreeMap::new() };
+        assert!(rule(r#"{"text":"x"}"#).matches_visitor(&without_data));
+        assert!(!rule(r#"{"text":"x","when":{"language":["de"]}}"#).matches_visitor(&without_data));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Generates the example configuration file that packages ship from the flags, and checks that it is current.
+//! Generates the packaged example configuration file from the flags, and checks that the committed copy is current.
 
 use super::ConfigFile;
 use super::keys::{Key, Kind};

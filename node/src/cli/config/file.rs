@@ -39,7 +39,7 @@ impl std::fmt::Debug for Entry {
     }
 }
 
-/// The file must be corrected. The text starts with its path and, if there is one, the line.
+/// An error in the configuration file. The message starts with the file's path and, if known, the line number.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct FileError(String);
@@ -128,7 +128,7 @@ fn setting<'a>(
     Ok((key, key.flags(value.get_ref()).map_err(|reason| format!("`{name}` {reason}"))?))
 }
 
-/// Names the likely cause where the parser's message would not.
+/// Describes a syntax error, and names its likely cause if the parser's message is unhelpful.
 fn syntax_error(line: &str, message: &str) -> String {
     let setting = line.split('#').next().unwrap_or_default();
     // Word processors and Chinese input methods produce these.

@@ -124,7 +124,7 @@ impl Key {
     }
 }
 
-/// What to write instead of a key that does not exist.
+/// Returns a hint for an unknown key, such as the most similar valid key.
 pub fn suggestion(unknown: &str, keys: &[Key]) -> String {
     let name = unknown.to_lowercase().replace('_', "-");
     let name = name.trim_start_matches('-').trim_start_matches("everdesk-");

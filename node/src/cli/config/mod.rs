@@ -33,7 +33,8 @@ pub enum ConfigCommand {
 /// # Errors
 /// The file cannot be read, or one of its settings is invalid, even if it is overridden.
 pub fn apply(command: clap::Command, args: &mut Vec<OsString>) -> Result<Option<ConfigFile>, FileError> {
-    // A flag may require another one that is in the file. The caller parses the result and reports real errors.
+    // Ignore errors in this first pass, because a required flag may be in the file. The caller parses the merged
+    // arguments and reports errors.
     let Ok(matches) = command.ignore_errors(true).try_get_matches_from(args.iter()) else { return Ok(None) };
     let Some((words, matches)) = node_flags(&matches) else { return Ok(None) };
     let Some(path) = matches.get_one::<PathBuf>(FILE_ARG) else { return Ok(None) };
@@ -43,7 +44,8 @@ pub fn apply(command: clap::Command, args: &mut Vec<OsString>) -> Result<Option<
         entry.is_overridden = source.is_some_and(|source| source != ValueSource::DefaultValue);
     }
     let flags = file.entries.iter().filter(|entry| !entry.is_overridden).flat_map(|entry| &entry.flags);
-    // After a `--` at the end of the line, clap would quote the flags, including secrets, in an error.
+    // Insert the flags directly after the command's name. If they followed a trailing `--`, clap would quote them in an
+    // error, including secrets.
     let rest = args.split_off(1 + words);
     args.extend(flags.map(OsString::from).chain(rest));
     Ok(Some(file))

@@ -23,12 +23,12 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 static LAST_CATCH_UP: Mutex<Option<Instant>> = Mutex::new(None);
 
-/// The body for a request to `HTTP_PATH`, if the open order has this token.
+/// The body for a request to `HTTP_PATH`, if the pending certificate order has this token.
 pub async fn http_response(app: &App, token: &str) -> Option<String> {
     Some(find(app, |challenge| challenge.token == token).await?.key_authorization)
 }
 
-/// The configuration for a handshake with `ALPN`, if the open order has this domain.
+/// The configuration for a handshake with `ALPN`, if the pending certificate order has this domain.
 pub async fn tls_config(app: &App, domain: &str) -> Option<Arc<ServerConfig>> {
     let challenge = find(app, |challenge| challenge.domain.eq_ignore_ascii_case(domain)).await?;
     let (mut params, key) = (CertificateParams::new([challenge.domain]).ok()?, KeyPair::generate().ok()?);

@@ -26,7 +26,7 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(600);
 /// The pause after a write to the meta group has failed.
 const META_RETRY: Duration = Duration::from_secs(5);
 
-/// This node's part in ordering the certificate.
+/// This node's settings and client for ordering the certificate.
 pub struct Acme {
     wanted: DesiredCertificate,
     client: CaClient,
@@ -124,7 +124,8 @@ async fn serve_issued(node: Arc<ClusterNode>) {
     }
 }
 
-/// Only the meta leader warns, so that the cluster's status shows a failure once.
+/// Sets or clears the warning about a failed order. Only the meta leader sets it, so that the cluster's status shows it
+/// once.
 fn report(failure: Option<&Failure>) {
     let warning =
         failure.map(|failure| Warning::HttpsOrder { why: failure.reason.clone(), retry_ms: failure.retry_ms });

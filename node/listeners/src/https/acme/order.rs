@@ -1,5 +1,5 @@
-//! One attempt of the meta leader to get a certificate: it opens or resumes an order, validates the domains, and stores
-//! the result.
+//! Runs one attempt to get a certificate. The meta group's leader creates or resumes an order, validates the domains,
+//! and stores the result.
 //! Invariant: an order is kept until the CA has ended it, so a timeout or a new leader causes no second certificate.
 
 use super::client::CaClient;
@@ -100,7 +100,7 @@ impl Attempt<'_> {
         Ok((order, key))
     }
 
-    /// Takes an order from any status to its certificate chain.
+    /// Completes the remaining steps of an order, whatever its status, and returns the certificate chain.
     async fn complete(&mut self, order: &mut Order, key: &str) -> anyhow::Result<String> {
         if order.state().status == OrderStatus::Pending {
             self.prove(order).await?;

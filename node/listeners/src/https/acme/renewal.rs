@@ -10,8 +10,8 @@ use instant_acme::{Account, CertificateIdentifier};
 /// The minimum and maximum time between two checks of the renewal window. The CA chooses a value in this range.
 const CHECK_MS_MIN: u64 = 60_000;
 const CHECK_MS_MAX: u64 = 6 * 3_600_000;
-/// A certificate is kept for at least this long, or a third of its life, so that a wrong clock or window causes no
-/// flood of orders.
+/// A certificate is kept for at least this long, or for a third of its validity period if that is shorter. This keeps a
+/// wrong clock or renewal window from causing a flood of orders.
 const KEEP_MS_MIN: u64 = 3_600_000;
 
 /// The renewal schedule of the current certificate. Only the meta leader keeps it; the next leader asks the CA again.

@@ -1,4 +1,5 @@
-//! Tests renewal windows and replacement orders against a mock CA, because Debian's Pebble has no ARI.
+//! Tests renewal windows and replacement orders against a mock CA, because Debian's build of the Pebble test CA does
+//! not support ACME Renewal Information (ARI).
 
 use super::*;
 use crate::https::family::Family;
@@ -62,7 +63,7 @@ impl HttpClient for MockCa {
     }
 }
 
-/// Valid for the 90 days from 2030-01-01.
+/// Returns a certificate that is valid for 90 days from 2030-01-01.
 fn certificate() -> Certificate {
     let (mut params, key) =
         (CertificateParams::new(["chat.example".to_owned()]).unwrap(), KeyPair::generate().unwrap());

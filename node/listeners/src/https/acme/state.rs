@@ -81,7 +81,7 @@ pub struct Failure {
     pub retry_ms: u64,
 }
 
-/// The state may or may not have been stored: read it again.
+/// A failed save. The state may still have been stored, so the caller must read it again.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct SaveError(String);
@@ -92,7 +92,7 @@ impl Stored {
         let Some(row) = node.with_meta(|state| state.acme.clone()).flatten() else {
             return Ok(Stored { revision: 0, state: State::default() });
         };
-        // The parser's message could quote a key.
+        // Discard the parser's error, because it could quote a private key.
         let state = serde_json::from_slice(&row.state.0).ok().context("the stored ACME state is not readable")?;
         Ok(Stored { revision: row.revision, state })
     }

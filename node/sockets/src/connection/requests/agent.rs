@@ -28,8 +28,8 @@ pub fn dispatch(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
         }
         _ => return socket.error(Some(id), forbidden()),
     };
-    let is_own = matches!(call, Command::AgentState { .. } | Command::DismissMention { .. });
-    let target = if is_own { Target::Agent(agent) } else { Target::Desk(site) };
+    let targets_agent = matches!(call, Command::AgentState { .. } | Command::DismissMention { .. });
+    let target = if targets_agent { Target::Agent(agent) } else { Target::Desk(site) };
     call_desk(socket, id, target, ShardCall::Propose(call));
 }
 
@@ -57,8 +57,8 @@ fn call_desk(socket: &Arc<Socket>, id: u64, target: Target, call: ShardCall) {
     });
 }
 
-fn client_waiting(one: proto::peer::Waiting) -> Waiting {
-    let proto::peer::Waiting { session, conversation, team, priority, since_ms } = one;
+fn client_waiting(entry: proto::peer::Waiting) -> Waiting {
+    let proto::peer::Waiting { session, conversation, team, priority, since_ms } = entry;
     let team = (team != TeamId(0)).then_some(team);
     Waiting { session, conversation, team, priority, since: since_ms }
 }
