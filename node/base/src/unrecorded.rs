@@ -15,7 +15,7 @@ pub const UNRECORDED_MAX: usize = 20_000;
 static QUEUE: Mutex<VecDeque<VisitorChange>> = Mutex::new(VecDeque::new());
 static PUSHED: Notify = Notify::const_new();
 
-/// Times are in milliseconds since 1970.
+/// A sign-out, block or amendment in one session. Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct VisitorChange {
     pub at_ms: u64,

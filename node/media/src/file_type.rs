@@ -9,7 +9,7 @@ const HEADER_BYTES: usize = 4 << 10;
 /// The maximum number of MP4 boxes that are searched for the track list.
 const BOXES_MAX: usize = 64;
 
-/// The type under which a stored file is played. Earlier releases stored other names for some of them.
+/// The media type with which a stored file is served for playback. Earlier releases stored aliases of some types.
 pub fn playable(stored: &str) -> Option<&'static str> {
     Some(match stored {
         "audio/mpeg" => "audio/mpeg",
@@ -38,7 +38,7 @@ pub fn detect(bytes: &[u8]) -> Option<&'static str> {
         }
         Some("audio/ogg") if has(&[b"\x80theora"]) => Some("video/ogg"),
         Some("video/mp4") => mp4_type(bytes).or(Some("video/mp4")),
-        // `infer` knows neither all MP4 brands nor all MP3 frames.
+        // `infer` does not recognize every MP4 brand or MP3 frame header.
         None if known.is_none() => mp4_type(bytes).or_else(|| is_mp3_frame(bytes).then_some("audio/mpeg")),
         other => other,
     }

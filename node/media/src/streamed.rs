@@ -1,5 +1,6 @@
 //! Detects the type of a file that is never in memory as a whole.
-//! Invariant: an image is recognized by its first chunk, so that it is not streamed with its location.
+//! Invariant: an image is recognized by its first chunk, so that it is never streamed to storage with its GPS location
+//! intact.
 
 use crate::picture::{OCTET_STREAM, is_picture, sniff_media_type};
 use crate::{file_type, strip_gps};

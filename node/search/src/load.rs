@@ -7,18 +7,19 @@ use proto::ids::ReplicaId;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The shortest measurement. In a shorter one, a burst would look like a flood.
+/// The minimum time between two samples. With a shorter interval, a brief burst would look like sustained load.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
-/// With fewer events per second, hardly any message waits for an index.
+/// Below this many events per second, indexing rarely delays a message.
 const BUSY_EVENTS_MIN: f64 = 100.0;
-/// With fewer events per second and core, messages are not what uses up the CPU, and pausing would gain little.
+/// Below this many events per second per core, messages are not the main CPU load, so pausing indexing would gain
+/// little.
 const FLOOD_EVENTS_MIN: f64 = 2_500.0;
-/// Saturation begins below the first idle share of the CPU and ends at the second. The gap is wide, because pausing
-/// the indexes itself frees the CPU.
+/// The node counts as saturated once the CPU's idle share falls below the first value, until it reaches the second. The
+/// gap is wide, because pausing the indexes itself frees the CPU.
 const IDLE_SHARE: (f64, f64) = (0.25, 0.5);
 
 impl Load {
-    /// The load that follows this one. `idle` is the idle share of the CPU, if it is known.
+    /// Returns the next load state. `idle` is the idle share of the CPU, if it is known.
     fn next(self, shedding_level: u8, events_per_s: f64, cores: usize, idle: Option<f64>) -> Load {
         let idle_min = if self == Load::Saturated { IDLE_SHARE.1 } else { IDLE_SHARE.0 };
         if events_per_s >= FLOOD_EVENTS_MIN * cores as f64 && idle.is_none_or(|idle| idle < idle_min) {

@@ -22,7 +22,8 @@ static DICTIONARY: LazyLock<Jieba> = LazyLock::new(Jieba::new);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Word {
     pub text: String,
-    /// The position. It counts characters of scripts without spaces, and words of other scripts.
+    /// The position in the text. Each word takes one position, except in scripts without spaces, where each character
+    /// takes one.
     pub at: usize,
     /// The byte range in the text.
     pub from: usize,
@@ -196,8 +197,8 @@ fn is_han(c: char) -> bool {
     matches!(c, '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{3ffff}')
 }
 
-/// `split_unspaced` adds the words of a run without spaces, given its first byte and position, and returns how many
-/// positions the run takes.
+/// Splits a text into words. `split_unspaced` adds the words of a run without spaces, given its first byte and
+/// position, and returns how many positions the run takes.
 fn words(text: &str, split_unspaced: impl Fn(&str, usize, usize, &mut Vec<Word>) -> usize) -> Vec<Word> {
     let (mut out, mut at) = (Vec::new(), 0);
     let mut before = "";

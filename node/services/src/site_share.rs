@@ -1,5 +1,6 @@
 //! Divides a node's memory budget among sites.
-//! Invariant: a site leaves at least a third as much free as it holds, so a site that holds little can get more.
+//! Invariant: a site may hold at most three times the memory that remains free, so there is room for sites that hold
+//! little.
 
 /// Whether a site may hold `own` bytes while all sites together hold `total`. One site gets up to three quarters.
 pub fn fits_share(own: usize, total: usize, max: usize) -> bool {

@@ -162,7 +162,8 @@ fn operation<'a>(route: &Route, document: &'a Value) -> &'a Value {
 
 fn fields(route: &Route, document: &Value) -> Vec<Field> {
     let operation = operation(route, document);
-    let query_params = operation["parameters"].as_array().into_iter().flatten().filter(|parameter| parameter["in"] == "query");
+    let query_params =
+        operation["parameters"].as_array().into_iter().flatten().filter(|parameter| parameter["in"] == "query");
     let mut fields: Vec<Field> = query_params
         .map(|parameter| {
             let name = parameter["name"].as_str().unwrap_or_default();
@@ -197,7 +198,11 @@ fn field(name: &str, schema: &Value, document: &Value, about: Option<&str>, is_r
         () if is("array") || is("object") => Kind::Json,
         () => Kind::Text,
     };
-    let about = about.or(schema["description"].as_str()).or(resolved_schema["description"].as_str()).unwrap_or_default().to_owned();
+    let about = about
+        .or(schema["description"].as_str())
+        .or(resolved_schema["description"].as_str())
+        .unwrap_or_default()
+        .to_owned();
     Field { name: name.into(), about, is_required, kind, choices, is_secret: resolved_schema["format"] == "password" }
 }
 

@@ -1,5 +1,5 @@
-//! Queues a record of each recall, edit and merge, so that a restore can repeat or report it. Every way to make one
-//! ends in an event, which the shard's leader passes here.
+//! Queues a record of each recall, edit and merge, so that a restore can repeat or report it. Each of these changes
+//! produces an event, which the shard's leader passes to this module.
 
 use chat::Effect;
 use cluster::meta::MetaState;
@@ -15,9 +15,10 @@ use std::time::Duration;
 
 /// A new leader checks at least this many events.
 const RECENT_EVENTS_MIN: u64 = 2_000;
-/// It also checks the events of this time before the newest one. A record normally takes under a second.
+/// A new leader also checks all events up to this much older than the newest one. Recording a change normally takes
+/// under a second.
 const RECENT_MS: u64 = 15_000;
-/// The maximum number of events that it checks.
+/// The maximum number of events that a new leader checks.
 const RECENT_EVENTS_MAX: u64 = 100_000;
 /// The maximum wait for the meta group. After it, this node's replica is used as it is.
 const META_TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,12 +59,13 @@ pub(super) async fn catch_up(node: Weak<ClusterNode>, shard: Weak<Shard>, head: 
     }
 }
 
-/// `position` and `age_ms` count from the newest event.
+/// Whether a new leader checks an event. `position` and `age_ms` are relative to the newest event.
 fn is_recent(position: u64, age_ms: u64) -> bool {
     position <= RECENT_EVENTS_MIN || age_ms <= RECENT_MS
 }
 
-/// Returns `None` for other events, and if no backup can lack the change.
+/// Returns the change for a recall, edit or merge. Returns `None` for other events, and if the cluster needs no restore
+/// records.
 fn change_of(node: &ClusterNode, shard: &Shard, session: SessionId, event: &Event) -> Option<VisitorChange> {
     let (_, act) = event.body.act()?;
     let is_amendment = matches!(act, Act::Recall { .. } | Act::Edit { .. } | Act::Merge { .. });

@@ -14,12 +14,13 @@ use proto::peer::{Refused, ShardCall};
 #[derive(Default)]
 pub struct EncryptionGate {
     site: Option<SiteId>,
-    /// The session has a message from this time or later, so keys that were replaced until then do not concern it.
+    /// The send time of the newest encrypted message seen in this session. Key replacements up to this time need no new
+    /// check.
     checked_ms: u64,
 }
 
 impl EncryptionGate {
-    /// The call to handle instead of this one, if it must change.
+    /// Returns a replacement for the call, or `None` if the call can be handled as it is.
     /// # Errors
     /// The call uploads a plain file where encryption is required.
     pub fn check(&mut self, context: &SessionArguments, call: &ShardCall) -> Result<Option<ShardCall>, Refused> {

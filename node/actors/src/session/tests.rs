@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 pub(super) const ONE: ShardId = ShardId(1);
 pub(super) const TARGET: SessionId = SessionId(1);
 const OTHER: SessionId = SessionId(2);
-/// Much longer than a loaded machine needs.
+/// The timeout for each wait. It is much longer than even a busy machine needs.
 pub(super) const DEADLINE: Duration = Duration::from_secs(30);
 /// A page size that no client asks for: it causes the panic.
 const PANIC_LIMIT: u32 = u32::MAX;
@@ -105,7 +105,7 @@ async fn visitor_who_connects_keeps_a_session_that_was_about_to_expire() {
         assert_eq!(propose(Command::RecordUse { session, at_ms: 1 }).await, ShardReply::Done);
     }
     assert!(matches!(attach(returning, [9; 32]).await, ShardReply::Attached(_)));
-    assert!(matches!(attach(absent, [8; 32]).await, ShardReply::Refused(_)), "a wrong token is no use");
+    assert!(matches!(attach(absent, [8; 32]).await, ShardReply::Refused(_)), "a wrong token is refused");
 
     let expire = |session| Command::Expire { session, kind: ExpiryKind::EmptySession, before_ms: 2 };
     assert!(matches!(propose(expire(returning)).await, ShardReply::Refused(_)));

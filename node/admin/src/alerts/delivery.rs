@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 /// No site has this name, so alerts can reach only the networks that are allowed for all sites.
 pub(super) const NO_SITE: &str = "(alerts)";
-/// WeCom's limit.
+/// The maximum length of an alert's text, in bytes. This is WeCom's limit.
 const TEXT_BYTES_MAX: usize = 2_048;
 
 pub(super) async fn send(app: &App, target: &Target, alert: &Alert) -> Result<(), String> {

@@ -76,7 +76,8 @@ pub async fn watch(app: Data<App>) {
     }
 }
 
-/// A node that does not respond keeps its last report until it is dead, because silence does not mean recovery.
+/// Builds the alerts from all nodes' reports. An unresponsive node's last report is kept until the node is declared
+/// dead, because silence does not mean recovery.
 async fn collect(app: &App, reports: &mut BTreeMap<NodeId, Report>) -> [Alert; 4] {
     reports.extend(ask_responsive(app, &AlertReportRequest, RESPONSE_TIMEOUT).await);
     let is_dead: BTreeMap<NodeId, bool> = app

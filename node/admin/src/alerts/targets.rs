@@ -85,7 +85,8 @@ pub(crate) fn routes() -> Vec<Route> {
             .audited()
             .takes::<AlertTargetBody>()
             .answers::<AlertTarget>(200),
-        Route::delete(target_path, Admin, "alerts remove", "Remove an alert target", || web::delete().to(remove)).audited(),
+        Route::delete(target_path, Admin, "alerts remove", "Remove an alert target", || web::delete().to(remove))
+            .audited(),
         Route::post(test_path, Operator, "alerts test", "Send a test alert", || web::post().to(test)).audited(),
     ]
 }

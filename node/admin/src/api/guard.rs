@@ -28,7 +28,7 @@ pub struct Bearer {
     /// The name that is recorded in the audit log.
     pub who: String,
     pub role: Role,
-    /// Differs for each token.
+    /// A hash that uniquely identifies the token.
     pub hash: TokenHash,
     pub credential: Credential,
 }

@@ -18,8 +18,13 @@ pub fn required_nodes(nodes: &[NodeView], shards: &[ShardView]) -> Vec<NodeId> {
         let is_remaining_voter = |id: &&u64| {
             shard.replicas.iter().any(|view| u64::from(view.replica.0) == **id && view.caught_up && view.node != node)
         };
-        let is_voter = shard.replicas.iter().any(|view| view.node == node && view.voter != Some(false) && view.caught_up);
-        is_voter && shard.voter_sets.iter().any(|voters| 2 * voters.iter().filter(is_remaining_voter).count() <= voters.len())
+        let is_voter =
+            shard.replicas.iter().any(|view| view.node == node && view.voter != Some(false) && view.caught_up);
+        is_voter
+            && shard
+                .voter_sets
+                .iter()
+                .any(|voters| 2 * voters.iter().filter(is_remaining_voter).count() <= voters.len())
     };
     let serving = serving_nodes(nodes);
     let up = nodes.iter().filter(|view| view.up).map(|view| view.node);

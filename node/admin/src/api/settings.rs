@@ -119,7 +119,10 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
                 if last_sent.as_ref() != Some(&current) {
                     let data = serde_json::to_string(&current).ok()?;
                     let event = Bytes::from(format!("event: settings\ndata: {data}\n\n"));
-                    return Some((Ok::<_, std::convert::Infallible>(event), ((app, changes, Some(current), slot), permit)));
+                    return Some((
+                        Ok::<_, std::convert::Infallible>(event),
+                        ((app, changes, Some(current), slot), permit),
+                    ));
                 }
                 match tokio::time::timeout(KEEPALIVE_INTERVAL, changes.changed()).await {
                     Ok(Ok(())) => {}

@@ -72,7 +72,7 @@ impl WarningView {
 fn check_redundancy(nodes: &[NodeView], shards: &[ShardView], required: &[NodeId]) -> (Vec<WarningView>, Vec<String>) {
     let mut causes: Vec<WarningView> =
         lagging(nodes, shards).into_iter().map(|(node, what)| WarningView::new(Some(node), what)).collect();
-    // If a node that is down is the only reason, the summary already says what to do.
+    // Skip this warning if its only cause is a node that is down, because the summary already says what to do.
     if !required.is_empty() && (!causes.is_empty() || nodes.iter().all(|node| node.up)) {
         causes.push(WarningView::new(None, Warning::NodesRequired { nodes: required.to_vec() }));
     }

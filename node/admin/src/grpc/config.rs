@@ -49,7 +49,8 @@ fn revision(state: &MetaState, site: SiteId) -> String {
 
 fn values(state: &MetaState, site: SiteId) -> Values {
     if site == CLUSTER_SETTINGS {
-        let value = |definition: &Setting| state.setting(definition.name).or(definition.default).unwrap_or_default().to_owned();
+        let value =
+            |definition: &Setting| state.setting(definition.name).or(definition.default).unwrap_or_default().to_owned();
         return node_base::settings::known().map(|setting| (setting.name.to_owned(), value(setting))).collect();
     }
     let text = |value: &Value| match value {

@@ -32,7 +32,7 @@ use tonic::codegen::Service as _;
 const CONNECTIONS_MAX: usize = 128;
 /// The maximum number of concurrent calls on one connection.
 const STREAMS_MAX: u32 = 16;
-/// All settings together take less than a tenth of this.
+/// The maximum size of a gRPC message. All settings together take less than a tenth of this.
 const MESSAGE_BYTES_MAX: usize = 64 << 10;
 const HEADER_BYTES_MAX: u32 = 16 << 10;
 /// A connection is closed unless it has made an authorized call within this time.
@@ -42,7 +42,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 const PING_INTERVAL: Duration = Duration::from_secs(20);
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
-/// Opens the port and starts the server. `has_tls`: the node has an HTTPS certificate to use.
+/// Opens the port and starts the server. With `has_tls`, the server uses the node's HTTPS certificate.
 /// # Errors
 /// The port cannot be opened.
 pub fn start(app: Data<App>, address: SocketAddr, has_tls: bool) -> anyhow::Result<()> {
@@ -112,7 +112,7 @@ async fn serve(app: Data<App>, listener: TcpListener, has_tls: bool) -> anyhow::
     }
 }
 
-/// Charges a call. Returns `None` if it has too many headers or does not fit.
+/// Counts a call against the memory budget. Returns `None` if it has too many headers or exceeds the budget.
 fn admit<B>(budget: &Arc<RequestBudget>, request: &http::Request<B>, address: SocketAddr) -> Option<OpenRequest> {
     if request.headers().len() > HEADERS_MAX {
         return None;

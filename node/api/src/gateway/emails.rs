@@ -318,7 +318,7 @@ async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
     localized_page(&request, |texts| button(texts.unsubscribe_prompt))
 }
 
-/// `GET /v1/confirm/{session}`: a page with a button, for the same reason.
+/// `GET /v1/confirm/{session}`: a page with a button. As with unsubscribing, a GET must change nothing.
 async fn confirm_page(request: HttpRequest) -> HttpResponse {
     localized_page(&request, |texts| button(texts.confirm))
 }

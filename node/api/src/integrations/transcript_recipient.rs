@@ -1,5 +1,6 @@
-//! Decides where a key that may not read conversations can email a transcript.
-//! Invariant: never to an address that an API key could have chosen. If its origin is unknown, it is refused.
+//! Restricts the recipients of transcripts that an API key without the scope `conversations:read` sends by email.
+//! Invariant: such a transcript is never sent to an address that an API key could have chosen, or whose source is
+//! unknown.
 
 use crate::gateway::emails::{CONFIRM_DEVICE, address_of};
 use crate::gateway::visitors::IDENTITY_DEVICE;
@@ -17,7 +18,7 @@ use proto::model::action::{Act, Whose};
 /// `to` is not the customer's address, or did not come from the customer, their identity proof or an agent.
 pub(super) async fn check_not_chosen_by_key(app: &App, view: &SessionView, to: &Address) -> Result<(), Problem> {
     let is_to = |text: &str| address(text).as_ref() == Some(to);
-    // A merge copies the details that this customer lacks, and a key chooses whom to merge.
+    // A key could plant an address through a merge, which copies missing details from the other customer.
     let has_merges = !view.merged.is_empty();
     let is_allowed = if address_of(view).as_ref() != Some(to) {
         false

@@ -10,8 +10,8 @@ use node_services::email::{ChangeEmail, Changed, address, site_email_settings};
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{AgentId, SiteId};
 
-/// Prepare it before the change, and send it afterward. It has no recipient if the account has no address or has not
-/// been set up yet, or if the site sends no email.
+/// An email about a change to an account. Prepare it before the change, and send it afterward. It has no recipient if
+/// the account has no address or has not been set up yet, or if the site sends no email.
 pub struct ChangeNotice {
     agent: AgentId,
     recipient: Result<Option<Recipient>, Problem>,

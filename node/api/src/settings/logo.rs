@@ -19,7 +19,7 @@ use proto::model::resources::ItemKind;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// A logo is stored and read like the picture of this agent. Real IDs start at 1.
+/// A logo is stored as the picture of this placeholder agent. Real agent IDs start at 1.
 pub const LOGO_OWNER: AgentId = AgentId(0);
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -1,4 +1,5 @@
-//! Records the steps of a sign-in in the site's audit log. Their routes have no caller yet, so no guard does this.
+//! Records the steps of a sign-in in the site's audit log. The sign-in routes have no authenticated caller yet, so no
+//! guard audits them.
 
 use super::gate::{Denied, internal_error};
 use actix_web::HttpRequest;
@@ -23,7 +24,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// `target` is the route's path. A query can add what the step did.
+    /// `target` is the route's path. It may include a query string that describes the step.
     pub fn new(app: &App, request: &HttpRequest, agent: AgentId, target: &str) -> Result<Step, Denied> {
         let account = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
         let (site, role) = account.ok_or_else(internal_error)?;
@@ -51,7 +52,8 @@ impl Step {
         written.ok_or_else(internal_error)?.map_err(unavailable)
     }
 
-    /// Changes an account between two entries. The change starts only when the first one is stored.
+    /// Runs `change` and writes an audit entry before and after it. The change starts only once the first entry is
+    /// stored.
     pub async fn run<T>(&self, app: &App, change: impl Future<Output = Result<T, Problem>>) -> Result<T, Denied> {
         let begun = self.record(app, AuditPhase::Begun).await?;
         let result = change.await;

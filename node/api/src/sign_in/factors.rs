@@ -26,7 +26,8 @@ impl Signed for Challenge {
     const VALID_MINUTES: u64 = 5;
 }
 
-/// Uses up a code, and the ticket if there is one. The inner error is a refusal of the code, which has been counted.
+/// Consumes a code, and the ticket if there is one. The inner error means that the code was rejected and the failed
+/// attempt was recorded.
 pub(super) async fn use_code(
     app: &App,
     agent: AgentId,
@@ -44,7 +45,8 @@ pub(super) async fn use_code(
     .await
 }
 
-/// Verifies a passkey, and uses up its challenge and the ticket. `is_only_step` requires that it verified its user.
+/// Verifies a passkey, and consumes its challenge and the ticket. With `is_only_step`, the authenticator must also have
+/// verified the user.
 pub(super) async fn use_passkey(
     app: &App,
     agent: AgentId,

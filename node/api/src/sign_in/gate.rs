@@ -1,5 +1,6 @@
 //! Issues agents' tokens, or a ticket if the sign-in needs a second step.
-//! Invariant: an account with a second factor gets no token without it, and a link changes nothing before it passes.
+//! Invariant: an account with a second factor gets no token without it, and a password link changes nothing until that
+//! factor is verified.
 
 use super::audit::{SIGNED_IN, Step};
 use super::expired;
@@ -76,7 +77,8 @@ pub(super) fn account_row(app: &App, agent: AgentId, generation: u32) -> Result<
     read_meta(app, |state| state.logged_in(agent, generation).cloned())?.ok_or_else(expired)
 }
 
-/// Signs in an agent who has entered their password. `account` has the generation at which it was checked.
+/// Signs in an agent who has entered their password. `account` is the agent's ID and the account's generation when the
+/// password was checked.
 /// # Errors
 /// See [`Denied`].
 pub async fn admit_with_password(

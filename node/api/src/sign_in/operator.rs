@@ -1,7 +1,7 @@
 //! TOTP for the admin password. A code works once, so a browser exchanges the password and a code for a temporary
 //! token.
-//! Invariant: API tokens never need a code, so they work when the meta group cannot record one. No
-//! token that they obtain here outlives them.
+//! Invariant: API tokens never need a code, so they work when the meta group cannot record one. A session token
+//! obtained with an API token is valid only while that API token is.
 
 use super::expired;
 use actix_web::http::StatusCode;

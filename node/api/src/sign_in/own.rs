@@ -1,5 +1,6 @@
 //! The routes with which agents manage their own second factors.
-//! Invariant: a stolen token and the password are not enough to change them. A confirmation also needs a factor.
+//! Invariant: a stolen token and the password are not enough to change them. Confirming a change also requires an
+//! existing second factor, if there is one.
 
 use super::factors;
 use super::gate::account_row;

@@ -50,7 +50,8 @@ pub async fn discover(app: &App, site: &str, issuer: &str) -> Result<Arc<Provide
     provider.with_keys(&keys).map(Arc::new).map_err(failed)
 }
 
-/// `outdated` is an earlier result that lacks a key. It is fetched again, once for all sign-ins that used it.
+/// Returns the provider's cached configuration. Pass an earlier result as `outdated` if it lacks a signing key. The
+/// configuration is then fetched again, once for all sign-ins that used that result.
 pub async fn cached(
     app: &App,
     site: &str,

@@ -119,7 +119,7 @@ async fn check_code(app: &App, request: &HttpRequest, agent: AgentId, body: &Cod
     };
     tracing::warn!(%agent, "login refused: {rejected}");
     let problem = Problem::from(rejected);
-    // Attempts during a block are not checked. Leaving them out limits how fast guessing fills the log.
+    // Attempts made while the account is blocked are not audited, which limits how fast guessing can fill the log.
     if !matches!(rejected, Rejected::Blocked { .. }) {
         Step::new(app, request, agent, CODE_PATH)?.record(app, AuditPhase::Refused { status: problem.status }).await?;
     }

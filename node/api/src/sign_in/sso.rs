@@ -106,7 +106,7 @@ impl Sso {
             return Err(expired());
         }
         let address = node_base::util::client_address::of(request, &app.trusted_proxies);
-        let mut counted = LIMIT.admit(site, address, Instant::now())?;
+        let mut limit_entry = LIMIT.admit(site, address, Instant::now())?;
         let mut sso = Sso::of(app, site).await?;
         let exchange = sso.provider.token_request(&sso.client, &attempt, &result.code).map_err(failed)?;
         let tokens = provider::fetch(app, &sso.site_name, exchange).await?;
@@ -116,12 +116,12 @@ impl Sso {
             identity = sso.provider.identity(&sso.client, &attempt, &tokens).map_err(failed)?;
         }
         let identity = identity.ok_or_else(|| failed("none of the provider's keys signed its ID token".into()))?;
-        counted.pass();
+        limit_entry.pass();
         catch_up(app).await;
         Ok((sso, identity))
     }
 
-    /// Stored identities outlive upgrades, so the hashed text must not change.
+    /// Hashes an identity. Stored hashes must stay valid across upgrades, so the hashed text must not change.
     fn hash(&self, identity: &Identity) -> TokenHash {
         hash_token(&format!("{}\n{}\n{}", self.site, self.client.issuer, identity.sub))
     }
@@ -141,7 +141,8 @@ impl Sso {
         let email = identity.email().filter(is_in_domain).ok_or_else(unknown)?;
         let name = email.replace(|c: char| !c.is_alphanumeric() && !"-_.@".contains(c), "-");
         let hashes = [self.hash(&identity), addresses::hash(self.site, email)];
-        // A removal stores the hash of the address before it deletes the address, so this order cannot miss both.
+        // Check the address first and its hash second. Removing an agent stores the hash before it deletes the address,
+        // so one of the two checks finds a removed agent.
         let is_in_use = addresses::is_in_use(app, self.site, email).await?;
         catch_up(app).await;
         if is_in_use || read_meta(app, |state| state.is_known_person(self.site, &hashes, &name))? {
@@ -234,7 +235,8 @@ pub async fn start_link(app: Data<App>, caller: ReqData<Caller>, body: Json<Conf
     Sso::of(&app, caller.site).await?.start(&app, Some(signed_in_agent(&caller)?)).await
 }
 
-/// Returns a new login, because the current one ends if it is older than a linked account allows.
+/// Links the account and returns a new login, because the current one may exceed the shorter login lifetime of linked
+/// accounts.
 pub async fn finish_link(
     app: Data<App>,
     caller: ReqData<Caller>,

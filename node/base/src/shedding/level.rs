@@ -41,8 +41,9 @@ impl Sample {
     }
 
     fn level(self, limits: &Thresholds) -> u8 {
-        let is_above =
-            |index: usize| self.latency_ms > limits.latency_ms[index] || self.memory_percent > limits.memory_percent[index];
+        let is_above = |index: usize| {
+            self.latency_ms > limits.latency_ms[index] || self.memory_percent > limits.memory_percent[index]
+        };
         (0..3).rposition(is_above).map_or(0, |index| index as u8 + 1)
     }
 }

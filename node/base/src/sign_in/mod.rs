@@ -1,4 +1,5 @@
-//! Decides whether the way in which an agent obtained a token still satisfies the account and the site.
+//! Decides whether the way in which an agent obtained a token still meets the sign-in requirements of the account and
+//! the site.
 //! Invariant: requests, streams, sockets and push notifications all use [`standing_of`].
 
 pub mod records;
@@ -48,7 +49,7 @@ impl Login {
     }
 }
 
-/// The standing of the login with this name, for a caller that does not have its token.
+/// Whether the login with this name is still valid. This is for callers that do not have the login's token.
 pub fn standing_of(
     state: &MetaState,
     (agent, generation): (AgentId, u32),

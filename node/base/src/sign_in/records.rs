@@ -13,7 +13,7 @@ use signin::factors::Factors;
 use url::Url;
 use utoipa::ToSchema;
 
-/// The record of an agent, or of the admin password. Its secret is that of the authenticator app.
+/// The record of an agent, or of the admin password. The secret stored with it is the authenticator app's TOTP secret.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Account {

@@ -1,5 +1,6 @@
 //! Charges the CPU time of requests to their site and agent. Shared work, such as replication, is not charged.
-//! Invariant: at most `ACCOUNTS_MAX` accounts are kept, and `REPORTED_MAX` sites and agents are reported.
+//! Invariant: usage is tracked for at most `ACCOUNTS_MAX` sites and agents, and at most `REPORTED_MAX` sites and agents
+//! are reported.
 
 use lru::LruCache;
 use parking_lot::Mutex;

@@ -80,7 +80,11 @@ mod tests {
             ("10.0.0.1", vec![], "10.0.0.1"),
             ("::ffff:192.0.2.1", vec![], "192.0.2.1"),
         ] {
-            assert_eq!(first_untrusted(peer.parse().unwrap(), &hops, &trusted_proxies).to_string(), client, "{peer} {hops:?}");
+            assert_eq!(
+                first_untrusted(peer.parse().unwrap(), &hops, &trusted_proxies).to_string(),
+                client,
+                "{peer} {hops:?}"
+            );
         }
     }
 }

@@ -142,7 +142,11 @@ fn retry_after_is_parsed_and_capped() {
 fn network_can_be_allowed_for_a_single_site() {
     let allowed = Allowed::new(vec!["shop=10.1.0.0/16".parse().unwrap(), "10.2.0.7".parse().unwrap()]);
     let (shop_only, for_all_sites) = ("http://10.1.0.1/".parse().unwrap(), "http://10.2.0.7/".parse().unwrap());
-    assert!(allowed.check(&shop_only).is_err() && allowed.check(&for_all_sites).is_ok() && allowed.of_site("other").is_none());
+    assert!(
+        allowed.check(&shop_only).is_err()
+            && allowed.check(&for_all_sites).is_ok()
+            && allowed.of_site("other").is_none()
+    );
     let shop = allowed.of_site("shop").unwrap();
     assert!(shop.check(&shop_only).is_ok() && shop.check(&for_all_sites).is_ok());
     for wrong in ["", "shop", "shop=", "10.1.0.0/33", "shop=a/8"] {

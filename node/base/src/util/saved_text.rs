@@ -142,7 +142,11 @@ mod tests {
         let little_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
         let marked = |mark: &[u8], bytes: &[u8]| [mark, bytes].concat();
-        let marked = [marked(b"\xef\xbb\xbf", text.as_bytes()), marked(b"\xff\xfe", &little_endian), marked(b"\xfe\xff", &big_endian)];
+        let marked = [
+            marked(b"\xef\xbb\xbf", text.as_bytes()),
+            marked(b"\xff\xfe", &little_endian),
+            marked(b"\xfe\xff", &big_endian),
+        ];
         marked.into_iter().chain([text.as_bytes().to_vec(), little_endian, big_endian]).collect()
     }
 

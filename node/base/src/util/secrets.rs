@@ -16,9 +16,9 @@ use std::io::Read;
 use std::path::Path;
 use std::sync::LazyLock;
 
-/// Characters of a token's secret part, 6 random bits each: 258 bits.
+/// The length of a token's secret part. Each character has 6 random bits, for 258 bits in total.
 const SECRET_CHARS: usize = 43;
-/// Characters of a generated password, 6 random bits each: 120 bits.
+/// The length of a generated password. Each character has 6 random bits, for 120 bits in total.
 const PASSWORD_CHARS: usize = 20;
 /// The alphabet of base64url: 64 characters that need no quoting anywhere.
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -45,7 +45,7 @@ pub enum Proof {
     Password,
     /// An identity at the site's provider.
     Provider,
-    /// The same, and the provider reported that it checked a second factor.
+    /// An identity at the site's provider, which also reported that it checked a second factor.
     ProviderFactor,
     /// One of the account's own second factors.
     Factor,

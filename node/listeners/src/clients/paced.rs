@@ -16,13 +16,14 @@ use tokio_util::task::AbortOnDropHandle;
 
 /// Bytes that a connection reads before it needs another permit.
 const PERMIT_BYTES: u64 = 16 << 10;
-/// At most 1 Gbit/s for each thread.
+/// The time between two permits, which limits each thread to 1 Gbit/s.
 const PERMIT_INTERVAL: Duration = Duration::from_nanos(8 * PERMIT_BYTES);
 /// Unused permits are kept for this long, because timers fire up to a millisecond late.
 const BURST: Duration = Duration::from_millis(1);
 
 thread_local! {
-    /// When the next permit is due. The lock is the queue: it is fair, and a closed connection leaves it.
+    /// When the next permit is due. Connections queue on this lock: it is fair, and a closed connection stops waiting
+    /// for it.
     static NEXT_PERMIT_AT: Rc<Mutex<Instant>> = Rc::new(Mutex::new(Instant::now()));
 }
 
@@ -30,7 +31,8 @@ thread_local! {
 pub struct Throttled<C> {
     connection: Take<C>,
     waiting: Option<AbortOnDropHandle<()>>,
-    /// Counts the bytes that are read, because the HTTP layer buffers them before any route sees a request.
+    /// Counts the bytes that are read against the memory budget, because the HTTP layer buffers them before any route
+    /// sees a request.
     pub charge: Option<Rc<OpenConnection>>,
 }
 

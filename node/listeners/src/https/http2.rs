@@ -55,7 +55,7 @@ pub async fn serve<R>(
 {
     let (streams, was_used) = (Arc::new(Semaphore::new(STREAMS_MAX as usize)), Cell::new(false));
     let stalled = Rc::new(Notify::new());
-    let (charge, closes) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
+    let (charge, abort_registration) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
     let service = hyper::service::service_fn(|request| {
         was_used.set(true);
         respond(routes.clone(), streams.clone(), stalled.clone(), admit(budget, &charge, request, peer))
@@ -77,8 +77,9 @@ pub async fn serve<R>(
         }
     };
     tokio::select! {
-        // An error means that the client has disconnected or violated the protocol, or that the budget needs the room.
-        _ = Abortable::new(connection.as_mut(), closes) => return,
+        // An error means that the client has disconnected or violated the protocol, or that the connection was evicted
+        // to free memory.
+        _ = Abortable::new(connection.as_mut(), abort_registration) => return,
         () = stalled.notified() => return,
         () = idle => {}
         () = stops.notified() => {}
@@ -117,7 +118,8 @@ impl Refusal {
 
 type Admitted = Result<(Request, Rc<OpenRequest>), Refusal>;
 
-/// Charges a request as soon as it is decoded, because its task may wait behind those of many other connections.
+/// Counts a request against the memory budget as soon as it is decoded, because its task may wait behind those of many
+/// other connections.
 fn admit(
     budget: &Arc<RequestBudget>,
     connection: &Rc<OpenConnection>,
@@ -163,7 +165,7 @@ where
         if head_sender.send(translate_response(&response, body.size(), Parts { receiver, _open: open })).is_ok() {
             send_body(if is_head { BoxBody::new(()) } else { body }, &parts, stall_timeout).await;
         }
-        // hyper keeps an unread response, and so its charge, until the connection closes.
+        // hyper keeps an unread response, and its share of the memory budget, until the connection closes.
         if is_short_of_time && timeout(SHORT_TIMEOUT, parts.closed()).await.is_err() {
             stalled.notify_one();
         }
@@ -225,7 +227,7 @@ async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>, stall
             return parts.send_timeout(None, stall_timeout).await.ok();
         };
         for part in bytes.chunks(PART_BYTES_MAX) {
-            // A copy, because a slice would keep the whole body in memory.
+            // Copy the bytes, because a slice would keep the whole body in memory.
             parts.send_timeout(Some(Bytes::copy_from_slice(part)), stall_timeout).await.ok()?;
         }
     }
@@ -235,7 +237,7 @@ async fn send_body(mut body: BoxBody, parts: &mpsc::Sender<Option<Bytes>>, stall
 /// incomplete.
 struct Parts {
     receiver: mpsc::Receiver<Option<Bytes>>,
-    /// Keeps the request charged for as long as hyper holds its response.
+    /// Keeps the request counted in the memory budget for as long as hyper holds its response.
     _open: Option<Rc<OpenRequest>>,
 }
 

@@ -31,7 +31,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent handshakes per thread, so that a wave of reconnects leaves time for open
 /// connections.
 const HANDSHAKES_MAX: usize = 256;
-/// After this time a handshake only waits for its client, and no longer counts toward `HANDSHAKES_MAX`.
+/// After this time, a handshake is assumed to be waiting for its client, and no longer counts toward `HANDSHAKES_MAX`.
 const HANDSHAKE_SLOT_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Boxed, because otherwise every future that holds it would be 1 KiB larger for as long as the connection is open.
@@ -115,15 +115,15 @@ async fn accept<H, R>(mut client: TcpStream, worker: &Worker<H, R>) -> io::Resul
     Ok((handshake(client, peer, worker).await?, peer))
 }
 
-/// Charges a step of a handshake that waits for its client. Handshakes that wait for this thread are not charged, so
-/// that a wave of reconnects does not close them.
+/// Counts a handshake against the memory budget while `step` waits for the client. Handshakes that are waiting for this
+/// thread are not counted, so that a wave of reconnects does not evict them.
 async fn charged<T>(
     budget: &RequestBudget,
     peer: SocketAddr,
     step: impl Future<Output = io::Result<T>>,
 ) -> io::Result<T> {
-    let (_charge, closes) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
-    Abortable::new(step, closes).await.map_err(io::Error::other)?
+    let (_charge, abort_registration) = budget.open_connection(Some(peer.ip()), TLS_BYTES);
+    Abortable::new(step, abort_registration).await.map_err(io::Error::other)?
 }
 
 async fn handshake<H, R>(client: TcpStream, peer: SocketAddr, worker: &Worker<H, R>) -> io::Result<TlsStream> {

@@ -21,7 +21,8 @@ impl OpenIndex {
     ) -> Result<(), IndexError> {
         let (pace, age) = (&self.worker.pace, now.duration_since(self.committed_at));
         let is_due = self.is_deferred || self.is_changed && age >= pace.commit_interval();
-        // The purge delay begins with the commit of a deletion, so deferring must not multiply it.
+        // The purge delay starts only when a deletion is committed, so a commit is never deferred for longer than that
+        // delay.
         let can_wait = pace.load() != Load::Quiet && age < DEFERRED_COMMIT_INTERVAL.min(purge_after);
         self.is_deferred = is_due && can_wait && may_defer && self.has_caught_up;
         if is_due && !self.is_deferred { self.commit(now) } else { Ok(()) }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 /// The number of sessions that are read while the state is locked.
 const SESSIONS_PER_READ: usize = 64;
-/// The time between two checks, in purge delays.
+/// The time between two checks, as a multiple of the purge delay (`purge_after`).
 const DELAYS_PER_CHECK: u32 = 2;
 
 impl OpenIndex {

@@ -95,7 +95,11 @@ mod tests {
             [&[a, any_shop], &[any_shop], &[any_shop]],
         ];
         for [cached, stored, expected] in cases {
-            assert_eq!(shared_origins(&with_origins(cached), &with_origins(stored)), expected, "{cached:?} and {stored:?}");
+            assert_eq!(
+                shared_origins(&with_origins(cached), &with_origins(stored)),
+                expected,
+                "{cached:?} and {stored:?}"
+            );
         }
     }
 }

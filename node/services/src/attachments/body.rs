@@ -20,7 +20,7 @@ use proto::log::command::Party;
 use proto::model::attachment::{CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX, LARGE_FILES_SINCE};
 use proto::model::end_to_end::FILE_MAGIC;
 
-/// The size of the largest image or form, which are processed as a whole.
+/// The maximum size of an image or a form. Both are buffered and processed as a whole.
 const BUFFERED_BYTES_MAX: u64 = 32 << 20;
 
 /// The size of the largest file that this sender can upload, in bytes.
@@ -96,7 +96,7 @@ impl<'r> Body<'r> {
         self.fill(head, usize::MAX, permit).await
     }
 
-    /// Returns the memory of a chunk that was stored to the budgets.
+    /// Releases a chunk's bytes from the memory budgets once the chunk has been stored.
     pub fn release(&self, bytes: usize, permit: &mut UploadPermit<'_>) {
         permit.release_bytes(bytes);
         body_budget::release(self.request, bytes);

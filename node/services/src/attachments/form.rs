@@ -51,7 +51,8 @@ pub async fn extract_file(request: &HttpRequest, body: Vec<u8>) -> Result<(Optio
 fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
     let kind = request.mime_type().ok().flatten();
     let boundary = kind.as_ref().and_then(|kind| kind.get_param("boundary")).map(|boundary| boundary.as_str());
-    let missing_boundary = || Problem::bad_request("the Content-Type has no boundary: let your HTTP client set this header");
+    let missing_boundary =
+        || Problem::bad_request("the Content-Type has no boundary: let your HTTP client set this header");
     boundary
         .filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
         .map(str::to_owned)

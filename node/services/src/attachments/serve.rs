@@ -295,7 +295,7 @@ impl Reader {
     /// The error for a missing archive object: either the file was deleted in the meantime, or the object is lost.
     async fn missing(&self, object: &str) -> Problem {
         match find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await {
-            Ok(Some(state)) if state.objects.iter().any(|now| now.name == object) => {
+            Ok(Some(state)) if state.objects.iter().any(|stored_object| stored_object.name == object) => {
                 self.app.archive.report_lost(object);
                 Problem::unavailable(Refused::ArchiveUnavailable.error_parts().2)
             }

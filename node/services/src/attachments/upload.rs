@@ -260,7 +260,8 @@ async fn receive(mut upload: Upload<'_>, known: Option<AttachmentState>, mut bod
     let app = upload.app;
     let mut permit = app.uploads.begin(upload.site, upload.sender)?;
     let head = body.chunk(&mut permit).await?;
-    // Before that version, an erasure does not stop an upload that the shard has begun to store.
+    // Streaming requires `LARGE_FILES_SINCE`: in earlier versions, an erasure does not stop an upload that the shard
+    // has begun to store.
     let (source, state) = if body.classify(&head)? && app.cluster.version() >= LARGE_FILES_SINCE {
         Box::pin(upload.stream(&mut permit, known, head, &mut body)).await?
     } else {

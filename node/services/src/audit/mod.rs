@@ -232,7 +232,8 @@ pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &Se
         return;
     }
     if let Ok(act) = build_entry(app, actor, route, request) {
-        // The query of a search can have a customer's name, address or text, and erasure cannot change the log.
+        // Log only the path: a search query can contain a customer's name, address or text, which could never be erased
+        // from the log.
         let act = AuditAction { target: bounded(request.uri().path()), ..act };
         // The task is detached, and ends by itself.
         drop(write_in_background(app, actor.chain, AuditAction { phase: AuditPhase::Refused { status }, ..act }));

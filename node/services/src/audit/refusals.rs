@@ -7,16 +7,17 @@ use proto::ids::SiteId;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-/// Refusals that may be logged at once.
+/// The maximum number of refusals that may be logged in a burst.
 const BURST: u32 = 60;
-/// One more refusal may be logged after each interval. At this rate, one node needs more than a year to fill a chain.
+/// One more refusal may be logged after each interval. At this rate, one node needs more than a year to fill an audit
+/// log.
 const REFILL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Has separate token buckets for operators, for each site's agents and keys, and for anonymous callers, so that none
 /// can use up the tokens of the others.
 pub struct Refusals {
     started: Instant,
-    /// By chain. The entry without a chain is for anonymous callers.
+    /// One bucket for each audit chain. The key `None` is for anonymous callers.
     buckets: Mutex<HashMap<Option<SiteId>, Bucket>>,
 }
 
@@ -43,7 +44,7 @@ impl Refusals {
         Refusals { started: now, buckets: Mutex::default() }
     }
 
-    /// Whether one more refusal may be logged in the chain. `is_known`: the caller had a credential.
+    /// Whether one more refusal may be logged in the chain. `is_known` is true if the caller had a credential.
     pub fn admit(&self, chain: SiteId, is_known: bool, now: Instant) -> bool {
         let full = Bucket { tokens: BURST, since: self.started };
         self.buckets.lock().entry(is_known.then_some(chain)).or_insert(full).take(now)

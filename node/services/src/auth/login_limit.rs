@@ -18,10 +18,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// The maximum failed logins of one account from one address per window. Further attempts are refused until the window
 /// ends.
 const FAILURES_MAX: u32 = 10;
-/// The same limit summed over all addresses where the account has never logged in. It stops distributed guessing.
+/// The maximum failed logins of one account per window, summed over all addresses where it has never logged in. This
+/// stops distributed guessing.
 const FAILURES_TOTAL_MAX: u32 = 100;
-/// The same limit for one address, summed over all accounts that have never logged in there. Logins in progress count,
-/// so it must exceed the number of simultaneous logins from one office.
+/// The maximum failed logins from one address per window, summed over all accounts that have never logged in there.
+/// Logins in progress count, so it must exceed the number of simultaneous logins from one office.
 const FAILURES_PER_ADDRESS_MAX: u32 = 200;
 /// A window starts with the first failure.
 const WINDOW: Duration = Duration::from_secs(60);
@@ -31,7 +32,8 @@ const COUNTS_MAX: usize = 32_768;
 const KNOWN_ADDRESS_TTL: Duration = Duration::from_secs(30 * 86_400);
 /// The maximum number of known addresses.
 const KNOWN_MAX: usize = 16_384;
-/// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core, or up to 90 ms with accents.
+/// The maximum concurrent password checks. Each takes 19 MiB and 30 ms of a core, or up to 90 ms if the password has
+/// accented letters.
 const CHECKS_MAX: usize = 4;
 /// The maximum number of waiting or running checks in one queue, such as when a whole team starts its shift.
 const QUEUED_MAX: usize = 256;

@@ -23,7 +23,7 @@ const EARLY_RECORD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Revokes a visitor's token, and returns the shard's reply.
 pub async fn sign_out(app: &App, session: SessionId, token: TokenHash) -> ShardReply {
-    // This attachment does not exist, but the session's leader checks the token before it looks for it.
+    // Verify the token by requesting an attachment that does not exist: the session's leader checks the token first.
     let checked = find_attachment(app, session, AttachmentId(0), Some(token)).await;
     let shard = app.cluster.router.shard_of(Target::Session(session));
     let revoke = Box::pin(call_shard(app, shard, ShardCall::Propose(Command::Logout { session, token })));
@@ -35,18 +35,19 @@ pub async fn sign_out(app: &App, session: SessionId, token: TokenHash) -> ShardR
 }
 
 /// The widget deletes its token and does not retry, so the token is revoked even if nothing can be recorded.
-/// `is_confirmed`: the session's leader has confirmed that it has the token.
+/// `is_confirmed` is true if the session's leader has confirmed that it has the token.
 async fn revoke_and_record<R: Future<Output = Result<(), Problem>>>(
     is_confirmed: bool,
     revoke: impl Future<Output = ShardReply>,
     record: impl Fn() -> R,
 ) -> ShardReply {
-    // If this node stops after revoking the token, no other node can tell a retry from a made-up token.
+    // Record before revoking too. If this node stopped right after the revocation, no other node could record the
+    // sign-out, because a retry would look like a made-up token.
     if is_confirmed {
         let _ = tokio::time::timeout(EARLY_RECORD_TIMEOUT, record()).await;
     }
     let reply = revoke.await;
-    // A backup that began after the first record may still have the token.
+    // Record again, because a backup that began after the first record may still contain the token.
     if reply == ShardReply::Done && record().await.is_err() {
         tracing::error!("failed to record a visitor's sign-out: restoring a backup could undo it");
     }

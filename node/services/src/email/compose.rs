@@ -40,14 +40,15 @@ pub struct EmailContext {
     /// Signs the links and the reply address.
     pub key: Option<EmailKey>,
     pub ids: OutgoingIds,
-    /// The time from which their expiry is counted, in milliseconds since 1970.
+    /// The time from which the expiry of the links and the reply address is counted, in milliseconds since 1970.
     pub now_ms: u64,
     /// Set if the visitor cannot reply by email because of end-to-end encryption.
     pub encrypted: Option<EncryptedChat>,
 }
 
 impl EmailContext {
-    /// The part of a Message-ID before the `@`. A restore reuses the numbers of emails, so the newest event counts too.
+    /// The part of a Message-ID before the `@`. Email numbers repeat after a restore, so it also depends on the time of
+    /// the newest event.
     fn message_id(&self, site: SiteId, email: &Email, kind: &str) -> String {
         let Email { session, first, number, upto, .. } = email;
         let newest_ms = self.events.iter().rfind(|event| event.seq <= *upto).map_or(0, |event| event.ts_ms);
@@ -63,7 +64,8 @@ impl EmailContext {
         self.facts.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    /// All attributes and facts, one per line. A typed value that contradicts the visitor's attribute names its source.
+    /// All attributes and facts, one per line. A value that differs from the visitor's attribute of the same name is
+    /// prefixed with its source.
     fn details(&self) -> String {
         let attributes = self.attributes.iter().map(|(_, name, value)| ("conversation.", name, value));
         let facts = self.facts.iter().map(|(name, value)| ("form.", name, value));
@@ -111,7 +113,7 @@ pub struct Site<'a> {
 }
 
 impl Site<'_> {
-    /// The name in subjects, and of agents who have no display name.
+    /// The name that is used in subjects, and for agents who have no display name.
     pub fn sender(&self) -> String {
         let chosen = Some(self.rules.sender.as_str()).filter(|sender| !sender.is_empty());
         one_line(chosen.or(self.names.site.as_deref()).unwrap_or(self.name))

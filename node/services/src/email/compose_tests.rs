@@ -195,7 +195,7 @@ fn form_email_has_visitor_details_and_replies_go_to_the_visitor() {
 }
 
 #[test]
-fn form_email_marks_typed_values_that_contradict_the_visitors() {
+fn form_email_marks_values_that_differ_from_visitor_attributes() {
     let mut context = facts(vec![message_event(1, Party::Visitor, "are you there?")]);
     context.attributes.push((Whose::Conversation, "email".into(), "bob@example.com".into()));
     context.facts.push(("name".into(), "Bob".into()));

@@ -32,7 +32,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// The maximum pause within an upload, and the time limit for all of it.
 const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(30);
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3_600);
-/// An upload that holds more gets only the time of other bodies while more than half of the node's budget is used.
+/// While more than half of the node's budget is used, an upload that holds more bytes than this gets the shorter
+/// timeout of ordinary bodies.
 const SLOW_UPLOAD_BYTES_MAX: usize = 1 << 20;
 /// Bodies up to this size pass even when the budget is used up, so that a flood does not stop logins and chat messages.
 const SMALL_BYTES_MAX: usize = 8 << 10;
@@ -83,7 +84,7 @@ type Source = (Option<IpAddr>, Option<SiteId>);
 pub struct BodyBudget(Mutex<HashMap<(Sender, Holder), usize>>);
 
 impl BodyBudget {
-    /// Counts bytes. Returns false if that exceeds a limit; they are counted in any case.
+    /// Adds bytes to the budget. Returns false if that exceeds a limit, but counts them even then.
     fn add(&self, sender: Sender, (network, site): Source, bytes: usize) -> bool {
         let (node_max, address_max) = sender.bytes_max();
         let mut used = self.0.lock();
@@ -98,8 +99,8 @@ impl BodyBudget {
         self.0.lock().get(&(sender, Holder::Node)).is_some_and(|used| *used > sender.bytes_max().0 / 2)
     }
 
-    /// The time limit of a whole body, its longest pause, and the error for a late one. `upload_bytes` is what the body
-    /// holds if it is an upload.
+    /// The time limit of a whole body, its longest pause, and the error for a late one. For an upload, `upload_bytes`
+    /// is the number of bytes that it holds in memory.
     fn deadlines(&self, sender: Sender, upload_bytes: Option<usize>) -> (Duration, Duration, ErrorCode) {
         match upload_bytes {
             None => (sender.body_timeout(), PAUSE_MAX, sender.timeout_code()),
@@ -123,7 +124,8 @@ impl BodyBudget {
     }
 }
 
-/// Charges the request and its body to their budgets, and refuses it when the body is late or either does not fit.
+/// Counts the request and its body against their memory budgets. Refuses the request if the body times out or a budget
+/// is exceeded.
 /// # Errors
 /// Any error from the route.
 pub async fn limit_body<B: MessageBody + 'static>(
@@ -137,7 +139,7 @@ pub async fn limit_body<B: MessageBody + 'static>(
     if matches!(request.match_info().as_str(), "/v1/ws" | "/health/live" | "/health/ready") {
         return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
     }
-    // HTTP/2 has charged its requests already.
+    // The HTTP/2 server has already counted its requests against the budget.
     let open = request.extensions().get::<Rc<OpenRequest>>().cloned();
     let Some(open) = open.or_else(|| requests.open_http(request.head(), request.conn_data::<Rc<OpenConnection>>()))
     else {
@@ -199,7 +201,7 @@ pub fn set_sender(request: &HttpRequest, sender: Sender, site: Option<SiteId>) {
     }
 }
 
-/// Gives the body the time of an upload, which may be slow as long as it makes progress.
+/// Gives the body the longer timeouts of an upload, which may be slow as long as it makes progress.
 pub(crate) fn begin_upload(request: &HttpRequest) {
     if let Some(charge) = request.extensions().get::<Rc<BudgetReservation>>() {
         charge.is_upload.set(true);
@@ -213,7 +215,7 @@ pub(crate) fn release(request: &HttpRequest, bytes: usize) {
     }
 }
 
-/// Keeps a request charged, and so its connection open, until a long response has ended.
+/// Keeps a request in its budget until a long response has ended, which protects its connection from eviction.
 struct ChargedBody {
     body: BoxBody,
     _open: Rc<OpenRequest>,

@@ -11,14 +11,14 @@ use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// The charge for an HTTP/1 connection. It includes one step of received bytes.
+/// The bytes counted for an HTTP/1 connection, including the first `STEP_BYTES` that it receives.
 pub const HTTP1_BYTES: usize = 32 << 10;
-/// The charge for an HTTP/2 connection, or for a TLS handshake that waits for its client.
+/// The bytes counted for an HTTP/2 connection, or for a TLS handshake that waits for its client.
 pub const TLS_BYTES: usize = 64 << 10;
-/// Received bytes are charged in steps of this size, so that small requests take no lock for it.
+/// Received bytes are counted in steps of this size, so that small requests do not need to lock the budget.
 const STEP_BYTES: usize = 16 << 10;
-/// The room for the next request's head. A connection with less is not reused, because a chat on it would lose its
-/// protection.
+/// The buffer space reserved for the next request's headers. A connection with less space left is not reused, because a
+/// chat on it would not be protected from eviction.
 const HEAD_BYTES: usize = STEP_BYTES / 2;
 /// HTTP/1 buffers at most 16 pipelined requests and one incomplete request, of 128 KiB each.
 const BUFFERED_BYTES_MAX: usize = 17 * (128 << 10);
@@ -33,7 +33,7 @@ pub struct ConnectionBudget(Mutex<State>);
 struct State {
     next_ticket: u64,
     charges: HashMap<u64, Charge>,
-    /// By network. The entry without a network has all connections.
+    /// One eviction queue for each network. The key `None` is the queue of all connections.
     queues: HashMap<Option<IpAddr>, Queue>,
 }
 
@@ -51,7 +51,7 @@ struct Queue {
 }
 
 impl ConnectionBudget {
-    /// Charges a connection. Serve it in an `Abortable` with the returned registration.
+    /// Counts a connection against the budget. Serve it in an `Abortable` with the returned registration.
     pub fn open(self: &Arc<Self>, network: Option<IpAddr>, bytes: usize) -> (Rc<OpenConnection>, AbortRegistration) {
         let (close, registration) = AbortHandle::new_pair();
         let connection = OpenConnection {
@@ -74,7 +74,7 @@ impl State {
     fn insert(&mut self, ticket: u64, charge: Charge) {
         let (network, bytes) = (charge.network, charge.bytes);
         self.charges.insert(ticket, charge);
-        // The address comes first, so that it makes room with its own connections.
+        // Apply the address's limit first, so that an address evicts its own connections before those of others.
         for (key, max) in network.map(|_| (network, BYTES_MAX.1)).into_iter().chain([(None, BYTES_MAX.0)]) {
             while let Some(queue) = self.queues.get(&key).filter(|queue| queue.bytes + bytes > max)
                 && let Some(&oldest) = queue.tickets.first()
@@ -145,8 +145,8 @@ impl OpenConnection {
         self.buffered.get().max(self.received.get()) <= self.allowance.get() + HEAD_BYTES
     }
 
-    /// Accepts the buffers that a request of an agent, an API key or an operator has grown, so that the connection stays
-    /// reusable.
+    /// Raises the buffer allowance after a request from an agent, an API key or an operator, so that the connection
+    /// stays reusable.
     pub(super) fn accept_buffers(&self) {
         self.allowance.set(self.buffered.get() + STEP_BYTES);
     }
@@ -156,7 +156,7 @@ impl OpenConnection {
         self.update(true);
     }
 
-    /// Ends the charge for good, because the connection has become a WebSocket.
+    /// Permanently stops counting the connection, because the connection has become a WebSocket.
     pub fn end_charge(&self) {
         self.begin_use(Use::Trusted);
     }
@@ -176,7 +176,7 @@ impl OpenConnection {
         self.update(true);
     }
 
-    /// Replaces the charge. `is_active` moves the connection to the end of its queues.
+    /// Updates the connection's entry in the budget. With `is_active`, it moves to the end of the eviction queues.
     fn update(&self, is_active: bool) {
         let [trusted, chats] = self.uses.get();
         let is_protected = trusted > 0 || chats > 0 && self.buffered.get() <= self.allowance.get();

@@ -101,7 +101,7 @@ impl OriginCheck for ForeignPage {
 }
 
 /// Whether `origin` serves a site's pages: it is a node's address, or that of one of the site's `public_urls`. The
-/// request's headers decide only for a site that has none, because the client chooses them.
+/// client controls the request's headers, so they are consulted only if the site has no public URL.
 pub fn is_own_page(app: &App, origin: &str, public_urls: &[String], headers: &HeaderMap) -> bool {
     let has_origin = |url: &String| url::Url::parse(url).is_ok_and(|url| url.origin().ascii_serialization() == origin);
     let is_public =

@@ -152,13 +152,13 @@ struct StoredViewId {
 async fn refresh_view(app: &Data<App>, view: View, caller: Option<Caller>, stored: Option<String>) -> Option<String> {
     let stored = stored?;
     let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
-    let Ok(now) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
+    let Ok(current) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
     let text = match (view, caller) {
-        (View::Operator, _) => serde_json::to_string(&now),
-        (View::Site, Some(caller)) => serde_json::to_string(&conversation_for(&caller, now.shown)),
+        (View::Operator, _) => serde_json::to_string(&current),
+        (View::Site, Some(caller)) => serde_json::to_string(&conversation_for(&caller, current.shown)),
         (View::Customer, Some(caller)) => {
-            let request = CustomerRequest { site: now.site, session };
-            let Ok((customer, _)) = ask(app, now.leader, &request).await else { return Some(stored) };
+            let request = CustomerRequest { site: current.site, session };
+            let Ok((customer, _)) = ask(app, current.leader, &request).await else { return Some(stored) };
             serde_json::to_string(&customer_for(&caller, customer, Vec::new()))
         }
         (View::Site | View::Customer, None) => return Some(stored),

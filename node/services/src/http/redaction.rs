@@ -8,8 +8,8 @@ use node_sockets::site::desk::ChannelName;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// Replaces a contact detail that the caller did not send, whether or not one is stored. Null would remove the detail
-/// when a program sends the response back.
+/// Replaces a contact detail that the caller did not send, whether or not one is stored. Null is not used, because a
+/// program that sends the response back would then delete the detail.
 const HIDDEN: &str = "[hidden]";
 
 /// Whether a write must ignore this value, because the caller got it in place of a contact detail.

@@ -26,11 +26,12 @@ use std::time::Duration;
 pub const HEADERS_MAX: usize = 96;
 /// How long a request that [is short of time](OpenRequest::is_short_of_time) may wait for its client.
 pub const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
-/// The charge for a request's tasks, and for a small body, which the budget for bodies always accepts.
+/// The bytes counted for every request. They cover its tasks and a small body, which the body budget always accepts.
 const REQUEST_BYTES: usize = 12 << 10;
-/// The charge for each header and for the path, in addition to its text.
+/// The bytes counted for each header and for the path, in addition to their text.
 const FIELD_BYTES: usize = 128;
-/// The budgets for the listener, and for one public address. They fit 16,384 and 2,000 requests of a browser.
+/// The budgets for the listener, and for one public address. They fit 16,384 and 2,000 typical browser requests,
+/// respectively.
 const BYTES_MAX: (usize, usize) = (256 << 20, 32 << 20);
 /// The budget for each socket that the node accepts.
 const SOCKET_BYTES: usize = 32 << 10;
@@ -48,16 +49,18 @@ const KNOWN_MAX: NonZeroUsize = NonZeroUsize::new(SOCKETS_MAX).expect("not zero"
 pub enum Pool {
     /// Every request starts here, if it fits.
     Anonymous,
-    /// Otherwise, a request with a credential starts here.
+    /// A request with a credential starts here if the anonymous pool is full.
     Reserve(Reserve),
     Authenticated,
     /// Long polls and event streams that carry a socket. They stay open, so their budget follows the socket limits.
     Sockets,
-    /// Authorized downloads of attachments. They can be slow, so they protect their connection while they fit here.
+    /// Authorized downloads of attachments. They can be slow, so a download in this pool protects its connection from
+    /// eviction.
     Downloads,
 }
 
-/// Anyone can invent a credential or open a chat, so each kind has a reserve of its own.
+/// The extra budgets for requests that do not fit in the anonymous pool. Anyone can send a made-up credential or open a
+/// chat, so each kind of caller has a separate reserve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Reserve {
     Members,
@@ -79,7 +82,7 @@ enum Holder {
     Credential(Credential),
 }
 
-/// What one request is charged, and to whom.
+/// The bytes that one request counts for, and the network and credential that they count against.
 #[derive(Clone, Copy)]
 struct Charge {
     network: Option<IpAddr>,
@@ -119,13 +122,13 @@ impl RequestBudget {
         }
     }
 
-    /// Charges a connection. Serve it in an `Abortable` with the returned registration.
+    /// Counts a connection against the budget. Serve it in an `Abortable` with the returned registration.
     pub fn open_connection(&self, peer: Option<IpAddr>, bytes: usize) -> (Rc<OpenConnection>, AbortRegistration) {
         let is_client = |peer: &IpAddr| !self.trusted_proxies.iter().any(|net| net.contains(&peer.to_canonical()));
         self.connections.open(peer.filter(is_client).and_then(client_address::public_network), bytes)
     }
 
-    /// Charges an HTTP request. Returns `None` if it does not fit.
+    /// Counts an HTTP request against the budget. Returns `None` if it does not fit.
     pub fn open_http(
         self: &Arc<Self>,
         head: &RequestHead,
@@ -145,7 +148,7 @@ impl RequestBudget {
         Some(Rc::new(open))
     }
 
-    /// Charges a request whose headers and path have these sizes. Returns `None` if it does not fit.
+    /// Counts a request whose headers and path have these sizes against the budget. Returns `None` if it does not fit.
     pub fn open(
         self: &Arc<Self>,
         address: Option<IpAddr>,
@@ -231,8 +234,8 @@ pub struct OpenRequest {
 }
 
 impl OpenRequest {
-    /// Whether the request is in a reserve or in the second half of an anonymous budget, where [`SHORT_TIMEOUT`]
-    /// applies.
+    /// Whether [`SHORT_TIMEOUT`] applies: the request is in a reserve, or an anonymous budget was more than half full
+    /// when it arrived.
     pub fn is_short_of_time(&self) -> bool {
         matches!(self.pool.get(), Pool::Reserve(_)) || self.is_over_half && self.pool.get() == Pool::Anonymous
     }
@@ -247,7 +250,7 @@ impl OpenRequest {
     }
 
     fn move_to(&self, pool: Pool) {
-        // Anyone can poll an invented name.
+        // Anyone can poll a made-up connection name, so such requests stay in their current pool.
         let is_invented = matches!(self.charge.credential, Some(chat @ Credential::Chat(_)) if self.budget.reserve_of(chat) != Reserve::Chats);
         if is_invented || self.budget.add(pool, self.charge).is_none() {
             return;
@@ -376,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn known_credentials_pass_a_flood_with_and_without_invented_ones() {
+    fn known_credentials_are_admitted_during_a_request_flood() {
         let budget = budget();
         let open_as = |credential| budget.open_with(None, Some(credential), repeat_n(50, 20));
         let chat_of = |name: &str| Credential::Chat(budget.hasher.hash_one(name));

@@ -21,7 +21,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 const RUN_TIMEOUT: Duration = Duration::from_secs(20);
 const ERROR_BYTES_MAX: usize = 200;
 
-/// The threads of all sites, for other hooks and for filters. Each can hold 16 MiB of a module's memory.
+/// The thread limits that all sites share: index 1 is for filters, and index 0 for the other hooks. Each thread can
+/// hold 16 MiB of module memory.
 static THREADS: [Semaphore; 2] = [Semaphore::const_new(8), Semaphore::const_new(8)];
 
 pub struct Plugin {
@@ -33,7 +34,7 @@ pub struct Plugin {
     pub health: Arc<Health>,
     /// The site's share of `THREADS`.
     pub(super) thread_permits: [Arc<Semaphore>; 2],
-    /// The settings and secrets as they are stored, which show whether they have changed.
+    /// The settings and secrets in their stored form, for detecting changes.
     stored: (String, Option<ConnectorSecretRow>),
     pub(super) code: Arc<Code>,
     outbound: Arc<Outbound>,
@@ -49,7 +50,7 @@ pub(super) struct Code {
 pub(super) type ThreadPermit = (OwnedSemaphorePermit, SemaphorePermit<'static>);
 
 impl Plugin {
-    /// `code`: the module, if it is loaded already.
+    /// Pass the module as `code` if it is already loaded.
     pub(super) fn new(
         state: &MetaState,
         key: &ConnectorKey,
@@ -124,7 +125,8 @@ impl Plugin {
             .inspect_err(|error| self.health.count_failure(input, error.clone()))
     }
 
-    /// Waits for the site's turn first, so that a site has only one slot in the node's queue.
+    /// Acquires a thread permit. It takes the site's permit first, so that a site has only one slot in the node's
+    /// queue.
     pub(super) async fn turn(&self, is_filter: bool) -> Option<ThreadPermit> {
         let site_permit = self.thread_permits[usize::from(is_filter)].clone().acquire_owned().await.ok()?;
         Some((site_permit, THREADS[usize::from(is_filter)].acquire().await.ok()?))

@@ -7,9 +7,10 @@ const INTERVAL_MIN: Duration = Duration::from_secs(3);
 const INTERVAL_MAX: Duration = Duration::from_secs(30);
 /// Up to this round-trip time, the interval is the longest. Above it, the interval shrinks in proportion.
 const FAST_ROUND_TRIP: Duration = Duration::from_millis(300);
-/// A slower answer counts as this, so that the interval soon recovers after a phone has slept.
+/// Round-trip samples are capped at this value, so that the interval soon recovers after a phone has slept.
 const SLOW_ROUND_TRIP: Duration = Duration::from_secs(3);
-/// An agent gets conversations while they count as online, so no client type extends their deadline.
+/// The deadline for agents, whatever their client type. It is short because agents are assigned conversations for as
+/// long as they count as online.
 const AGENT_DEADLINE: Duration = Duration::from_secs(45);
 
 /// What to do next for a socket.
@@ -71,7 +72,8 @@ impl Heartbeat {
         self.round_trip = Some(self.round_trip.map_or(sample, |known| (known + sample) / 2));
     }
 
-    /// Slow networks lose connections more often, so they are checked more often. So is one that was not measured yet.
+    /// Slow networks lose connections more often, so they are checked more often. A connection without a measurement
+    /// yet gets the shortest interval.
     fn interval(&self) -> Duration {
         let Some(round_trip) = self.round_trip else { return INTERVAL_MIN };
         let share = FAST_ROUND_TRIP.div_duration_f64(round_trip.max(FAST_ROUND_TRIP));

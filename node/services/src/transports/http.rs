@@ -32,9 +32,9 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 const BODY_BYTES_MAX: usize = 4 * FRAME_BYTES_MAX;
 /// The maximum time that a poll waits for frames. It is shorter than the timeouts of common proxies.
 const POLL_TIMEOUT: Duration = Duration::from_secs(25);
-/// The same limit for a forwarded poll, because the forwarding node waits only this long for a response.
+/// The maximum time that a forwarded poll waits for frames. It is shorter because of the forwarding node's timeout.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(4);
-/// Some proxies hold back the first bytes of a response until there are this many.
+/// A stream starts with this much padding, because some proxies buffer a response until it reaches this size.
 const PADDING_BYTES: usize = 2 << 10;
 
 /// Adds the routes to the client listener.

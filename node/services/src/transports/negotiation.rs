@@ -32,7 +32,7 @@ pub(super) fn heartbeat(request: &HttpRequest) -> Option<Heartbeat> {
     Heartbeat::for_client(&query.find(|(name, _)| name == "client")?.1)
 }
 
-/// The hello that the headers stand for, as a JSON frame. Nothing is validated here: the frame gets the same checks as
+/// Builds a JSON hello frame from the handshake's headers. Nothing is validated here: the frame gets the same checks as
 /// one that the client sends. `Authorization` alone is not a hello, because it may be meant for a proxy.
 pub(super) fn hello(headers: &HeaderMap) -> Option<String> {
     let device = std::str::from_utf8(headers.get("everdesk-device")?.as_bytes()).ok();

@@ -36,7 +36,7 @@ const IDLE_BEFORE_PING: Duration = Duration::from_secs(10);
 /// The payload of a heartbeat's ping. It tells the answer apart from the answers to other pings.
 const HEARTBEAT_PAYLOAD: &[u8] = b"h";
 
-/// Characters of the `User-Agent` header that are kept. A header that is not ASCII is ignored.
+/// The maximum number of characters kept from the `User-Agent` header. A header that is not ASCII is ignored.
 const USER_AGENT_CHARS_MAX: usize = 256;
 
 /// Upgrades a request to a WebSocket of protocol v1.

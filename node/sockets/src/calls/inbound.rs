@@ -59,7 +59,8 @@ async fn find_once(client: &ClusterClient, request: &InboundRequest) -> Result<I
         Err(problem) if problem.detail == UNSUPPORTED_TEXT => {}
         found => return found,
     }
-    // During an upgrade, an older leader describes only the sender. It still drops a duplicate when it is sent.
+    // During an upgrade, an older leader does not support this request, so read only the sender's state. That leader
+    // still drops a duplicate message when it is proposed.
     match sessions::of(client, request.session).await {
         Ok(view) => Ok(InboundState {
             is_linked: view.link.is_some(),

@@ -293,8 +293,8 @@ pub async fn inspect(
 }
 
 impl Conversation {
-    /// The value of the variable `visitor.NAME`: an attribute, else the page's data. Attributes have the verified values,
-    /// with the corrections of agents.
+    /// The value of the variable `visitor.NAME`: the attribute of that name, or else the value that the page reported.
+    /// Attributes hold the verified values and agents' corrections.
     pub fn visitor_value(&self, name: &str) -> Option<String> {
         let attribute = self.attributes.visitor.get(name).map(String::as_str);
         let fact = self.facts.iter().find(|fact| fact.name == name).map(|fact| fact.value.as_str());

@@ -1,6 +1,6 @@
 //! Applies the rate limits and a site's moderation on the node that receives a message. The shard's leader then applies
 //! encryption and filters: see `chat::admission`.
-//! Invariant: every rule matches all ways in without a wildcard, so a new one needs a decision for each rule.
+//! Invariant: every rule matches on `WayIn` without a wildcard arm, so a new variant must be handled in each rule.
 
 use super::socket::{Socket, Who};
 use crate::push::Hub;
@@ -62,7 +62,7 @@ impl WayIn {
             WayIn::Visitor { site, is_identified, address, .. } => {
                 !is_blocked(hub, site, address, text) && (is_identified || !requires_verification(hub, site))
             }
-            // The network address is that of the platform, which also identifies its users.
+            // Check only the text: the network address is the platform's, and the platform identifies its own users.
             WayIn::Platform { site, .. } => !is_blocked(hub, site, None, text),
             WayIn::Agent(_) | WayIn::ApiKey(_) => true,
         }

@@ -45,7 +45,7 @@ pub struct VerifiedIdentity {
     pub signed_by: SecretBytes,
 }
 
-/// Why a proof is refused. The text names what is wrong, for the developer of the page.
+/// Why a proof is refused. The message tells the page's developer what is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IdentityError {
     #[error("the site has no identity key: create one with PUT /v1/identity-keys/NAME")]

@@ -60,8 +60,8 @@ impl Browser {
         is_deactivated || state.generation(self.agent) > self.generation
     }
 
-    /// Whether the login satisfies the account's and the site's rules for second factors. That can change back, so a
-    /// browser that fails this is kept.
+    /// Whether the login satisfies the account's and the site's rules for second factors. The rules can be relaxed
+    /// again, so a browser that fails this check is not deleted.
     fn is_allowed_in(&self, state: &MetaState) -> bool {
         let proof = Proof::ALL.into_iter().find(|proof| self.proof.as_deref() == Some(proof.name()));
         let name = u64::from_str_radix(&self.login, 16);

@@ -77,7 +77,10 @@ pub async fn watch_accounts(hub: Weak<Hub>) {
 impl Hub {
     fn sockets_of_agents(&self) -> Vec<(AgentId, Arc<Socket>)> {
         let maps = self.maps.lock();
-        let all = maps.agents.iter().flat_map(|(agent, entry)| entry.sockets.iter().map(|one| (*agent, one.clone())));
+        let all = maps
+            .agents
+            .iter()
+            .flat_map(|(agent, entry)| entry.sockets.iter().map(|agent_socket| (*agent, agent_socket.clone())));
         all.collect()
     }
 
@@ -116,7 +119,8 @@ impl Hub {
     /// Asks a new leader whether each login is still valid. The old one may have died before it pushed a logout.
     pub(super) async fn check_logins(self: &Arc<Self>, agent: AgentId) {
         let Some(router) = self.router() else { return };
-        let logins = self.agent_sockets(agent).into_iter().filter_map(|one| one.with(|state| state.login));
+        let logins =
+            self.agent_sockets(agent).into_iter().filter_map(|agent_socket| agent_socket.with(|state| state.login));
         let mut tokens: Vec<TokenHash> = logins.map(|login| login.token).collect();
         tokens.sort_unstable();
         tokens.dedup();

@@ -405,7 +405,7 @@ impl Hub {
         }
     }
 
-    /// Closes those of `sockets` that belong to the session's visitor and use a revoked token.
+    /// Closes each socket in `sockets` that belongs to the session's visitor and uses a revoked token.
     pub(super) fn log_out(&self, sockets: &Sockets, session: SessionId, is_revoked: impl Fn(&TokenHash) -> bool) {
         for socket in sockets {
             let who = socket.with(|state| state.who);

@@ -161,7 +161,8 @@ mod tests {
         std::fs::create_dir(dir.path().join("Asia")).unwrap();
         std::fs::write(dir.path().join("Asia/Shanghai"), fixed(9)).unwrap();
         let machine = TimeZoneDatabase::from_dir(dir.path()).unwrap();
-        let offset_hours = |name: &str| zone_of(&machine, name).unwrap().to_offset(Timestamp::UNIX_EPOCH).seconds() / 3_600;
+        let offset_hours =
+            |name: &str| zone_of(&machine, name).unwrap().to_offset(Timestamp::UNIX_EPOCH).seconds() / 3_600;
         assert_eq!((offset_hours("Asia/Shanghai"), offset_hours("Changed"), offset_hours("US/Pacific")), (9, 5, -8));
         assert!(zone_of(&machine, "Mars/Olympus").is_none());
     }

@@ -23,7 +23,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// # Errors
 /// 507: a disk is almost full.
 pub fn check(hub: &Hub, node: &ClusterNode, session: SessionId) -> Result<(), Problem> {
-    // Until then, the limit on the files of a site protects the disks.
+    // Before that version, the limit on each site's files protects the other nodes' disks.
     if node.version() < LARGE_FILES_SINCE {
         return check_disk(hub);
     }
@@ -41,7 +41,7 @@ fn has_replica_on(state: &MetaState, shard: ShardId, nodes: &[NodeId]) -> bool {
 }
 
 /// Asks the other nodes about their disks, until the node stops. A node that is down stores nothing, so it does not
-/// count. One that is only slow keeps its last response.
+/// count. For a node that is only slow, its last response still applies.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(INTERVAL).await;

@@ -102,8 +102,9 @@ impl HoursView {
             week[(today + 1) % 7].extend(after_midnight);
         }
         let days = days(&self.days, &week)?;
-        let day_ranges =
-            |(day, shifts): (u8, Vec<TimeRange>)| merge_shifts(shifts).into_iter().map(move |span| (Weekday(day), span));
+        let day_ranges = |(day, shifts): (u8, Vec<TimeRange>)| {
+            merge_shifts(shifts).into_iter().map(move |span| (Weekday(day), span))
+        };
         Ok(Hours { zone, week: (0..7).zip(week).flat_map(day_ranges).collect(), days })
     }
 }

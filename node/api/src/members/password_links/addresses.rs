@@ -37,8 +37,8 @@ const APPROVED_URL_ITEM: &str = "url";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct StoredAddress {
     pub email: String,
-    /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the
-    /// admin may own the mailbox.
+    /// The admin who entered the address. `None` once the agent has saved it. Using an emailed link does not prove that
+    /// the address is the agent's, because the admin may own the mailbox.
     entered_by: Option<AgentId>,
 }
 
@@ -95,7 +95,8 @@ impl AddressBook {
     }
 }
 
-/// A password would let such an agent sign in after the provider has blocked them.
+/// Whether the agent has single sign-on and no password. Such an agent gets no password reset, because a password would
+/// let them sign in after the provider has blocked them.
 fn is_sso_only(state: &MetaState, agent: AgentId) -> bool {
     state.agents.get(&agent).is_some_and(|row| row.password.is_empty() && is_linked(state, row.site, agent))
 }
@@ -134,7 +135,7 @@ pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Probl
     resources::put::<StoredAddress>(app, site, KIND, agent.to_string(), None).await.map(drop)
 }
 
-/// Stored hashes outlive upgrades, so the hashed text must not change.
+/// Hashes an address. Stored hashes must stay valid across upgrades, so the hashed text must not change.
 pub fn hash(site: SiteId, email: &str) -> TokenHash {
     secrets::hash_token(&format!("address\n{site}\n{}", email.to_lowercase()))
 }
@@ -146,7 +147,8 @@ pub async fn is_in_use(app: &App, site: SiteId, email: &str) -> Result<bool, Pro
     Ok(AddressBook::read(app, site).await?.addresses.values().any(|stored| stored.email.eq_ignore_ascii_case(email)))
 }
 
-/// Deletes an address that was saved from the agent's own account, because an earlier holder may have saved it.
+/// Deletes an address that was saved from the agent's own account, because someone who previously had access to the
+/// account may have saved it.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_self_saved(app: &App, agent: AgentId) -> Result<(), Problem> {

@@ -227,7 +227,8 @@ fn creators(state: &MetaState, now_ms: u64, account: &AgentRow) -> impl Iterator
     agents.map(|agent| Creator::Agent(agent, state.generation(agent))).chain(operators).chain([Creator::Node])
 }
 
-/// Links outlive upgrades, so the hashed text must not change.
+/// Hashes the account's state and the creator's credential. Links must stay valid across upgrades, so the hashed text
+/// must not change.
 fn stamp(state: &MetaState, agent: AgentId, creator: Creator) -> String {
     let creator = match creator {
         Creator::Agent(agent, generation) => format!("{agent}/{generation}"),

@@ -1,5 +1,6 @@
 //! Applies a password link to its account.
-//! Invariant: after an admin's link, no earlier password, identity or self-saved address leads into the account.
+//! Invariant: once an admin's link is used, no earlier password, identity or self-saved address gives access to the
+//! account.
 
 use super::{LINK_PATH, RESET_SUFFIX, addresses, check};
 use crate::members::accounts::change;
@@ -14,7 +15,8 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, MetaCommand, TokenHash};
 use serde::{Deserialize, Serialize};
 
-/// A link, and what its holder has chosen. A ticket carries this until the second factor passes.
+/// A password link and the sign-in method that its holder chose. A sign-in ticket carries this until the second factor
+/// is verified.
 #[derive(Serialize, Deserialize)]
 pub struct LinkUse {
     pub link: String,
@@ -64,7 +66,7 @@ impl LinkUse {
         };
         notice.send(app, changed);
         tracing::info!(%agent, "a password link was used");
-        // An earlier login could have added a method again before it ended.
+        // Repeat this step, because an existing login could have added a sign-in method before it was revoked.
         self.replace_methods(app, site, agent).await
     }
 
