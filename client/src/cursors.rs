@@ -1,4 +1,5 @@
 //! Tracks the last delivered event of each session, and checks every new event against it.
+//! A seq is the sequence number of an event in its session, and the head is the newest seq on the node.
 //! Invariant: a seq is delivered once. A gap, a duplicate or a decreasing timestamp is always reported.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,9 +34,10 @@ pub enum Violation {
     NotAFrame { reason: String },
 }
 
-/// What to do with a seq.
+/// The result of comparing a received seq with the last delivered one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum SeqCheck {
+    /// The expected next event, which is delivered.
     Next,
     /// An ack for an event that was delivered before.
     Known,
@@ -48,9 +50,9 @@ struct SessionState {
     ts: u64,
     /// The agent's subscription ended. The next one may start at a higher seq.
     ended: bool,
-    /// The conversation is assigned to us, as an agent.
+    /// The conversation is assigned to this client's agent.
     is_ours: bool,
-    /// The newest seq in the last pong, if it was above ours.
+    /// The head that the last pong reported, if it was higher than `seq`.
     reported_head: Option<u64>,
 }
 
@@ -73,24 +75,24 @@ impl Cursors {
 
     /// The last delivered seq of a session.
     pub fn head(&self, session: SessionId) -> Option<u64> {
-        self.tracks.get(&session).map(|track| track.seq)
+        self.tracks.get(&session).map(|state| state.seq)
     }
 
     /// Like `head`, but only while we are subscribed to the session. Otherwise the seq may not match what the person
     /// sees.
     pub fn live_head(&self, session: SessionId) -> Option<u64> {
-        self.tracks.get(&session).filter(|track| !track.ended).map(|track| track.seq)
+        self.tracks.get(&session).filter(|state| !state.ended).map(|state| state.seq)
     }
 
-    /// The node confirms that we now watch the session, or no longer do.
+    /// Records that the node has confirmed a request to start or stop watching the session.
     pub fn watch(&mut self, session: SessionId, on: bool) {
-        let track = self.tracks.get_mut(&session);
+        let state = self.tracks.get_mut(&session);
         if on {
             self.watched.insert(session);
-            track.into_iter().for_each(|track| track.ended = false);
+            state.into_iter().for_each(|state| state.ended = false);
         } else {
             self.watched.remove(&session);
-            track.into_iter().for_each(|track| track.ended = !track.is_ours);
+            state.into_iter().for_each(|state| state.ended = !state.is_ours);
         }
     }
 
@@ -106,37 +108,37 @@ impl Cursors {
     }
 
     pub fn resume_list(&self) -> Vec<SessionSeq> {
-        let live = self.tracks.iter().filter(|(_, track)| !track.ended);
-        let entry = |(&session, track): (&SessionId, &SessionState)| SessionSeq {
+        let live = self.tracks.iter().filter(|(_, state)| !state.ended);
+        let entry = |(&session, state): (&SessionId, &SessionState)| SessionSeq {
             session,
-            seq: track.seq,
+            seq: state.seq,
             watch: self.watched.contains(&session),
         };
-        // If there are too many, our own conversations are more important than watched ones.
+        // If the list exceeds the limit, assigned conversations take priority over watched ones.
         let (watched, own): (Vec<SessionSeq>, Vec<SessionSeq>) = live.map(entry).partition(|entry| entry.watch);
         own.into_iter().chain(watched).take(RESUME_SESSIONS_MAX).collect()
     }
 
     pub fn on_event(&mut self, event: &Event<'_>) -> SeqCheck {
-        let verdict = self.step(event.session, event.seq, event.ts, false);
-        let ends = match (&event.kind, self.me) {
+        let seq_check = self.step(event.session, event.seq, event.ts, false);
+        let ends_subscription = match (&event.kind, self.me) {
             (EventKind::Closed { .. } | EventKind::Queued { .. }, Party::Agent(_)) => true,
             (EventKind::Assigned { agent, .. }, Party::Agent(me)) => *agent != me,
             _ => false,
         };
-        if let Some(track) = self.tracks.get_mut(&event.session) {
-            track.ended = ends && !self.watched.contains(&event.session);
+        if let Some(state) = self.tracks.get_mut(&event.session) {
+            state.ended = ends_subscription && !self.watched.contains(&event.session);
             match event.kind {
-                EventKind::Assigned { agent, .. } => track.is_ours = self.me == Party::Agent(agent),
-                EventKind::Closed { .. } | EventKind::Queued { .. } => track.is_ours = false,
+                EventKind::Assigned { agent, .. } => state.is_ours = self.me == Party::Agent(agent),
+                EventKind::Closed { .. } | EventKind::Queued { .. } => state.is_ours = false,
                 _ => {}
             }
         }
-        verdict
+        seq_check
     }
 
     pub fn on_ack(&mut self, session: SessionId, seq: u64, ts: u64) -> SeqCheck {
-        let is_live = self.tracks.get(&session).is_some_and(|track| !track.ended);
+        let is_live = self.tracks.get(&session).is_some_and(|state| !state.ended);
         let is_subscribed = is_live || self.watched.contains(&session);
         if matches!(self.me, Party::Agent(_)) && !is_subscribed {
             // The message was sent between two subscriptions, so the ack only confirms it.
@@ -147,18 +149,18 @@ impl Cursors {
     }
 
     fn step(&mut self, session: SessionId, seq: u64, ts: u64, is_ack: bool) -> SeqCheck {
-        let Some(track) = self.tracks.get_mut(&session) else {
+        let Some(state) = self.tracks.get_mut(&session) else {
             self.tracks.insert(session, SessionState { seq, ts, ..SessionState::default() });
             return SeqCheck::Next;
         };
-        if seq <= track.seq {
-            let duplicate = Violation::Double { session, got: seq, cursor: track.seq };
+        if seq <= state.seq {
+            let duplicate = Violation::Double { session, got: seq, cursor: state.seq };
             return if is_ack { SeqCheck::Known } else { SeqCheck::Broken(duplicate) };
         }
-        let expected = track.seq + 1;
-        let time_went_back = ts < track.ts;
-        (track.seq, track.ts) = (seq, ts.max(track.ts));
-        if seq > expected && !track.ended {
+        let expected = state.seq + 1;
+        let time_went_back = ts < state.ts;
+        (state.seq, state.ts) = (seq, ts.max(state.ts));
+        if seq > expected && !state.ended {
             return SeqCheck::Broken(Violation::Gap { session, expected, got: seq });
         }
         if time_went_back { SeqCheck::Broken(Violation::TimeWentBack { session, seq }) } else { SeqCheck::Next }
@@ -172,8 +174,8 @@ impl Cursors {
         for entry in resumed {
             let Some(head) = sessions.iter().find(|head| head.session == entry.session) else {
                 missing += 1;
-                if let Some(track) = self.tracks.get_mut(&entry.session) {
-                    track.ended = true;
+                if let Some(state) = self.tracks.get_mut(&entry.session) {
+                    state.ended = true;
                 }
                 continue;
             };
@@ -181,7 +183,7 @@ impl Cursors {
                 violation = Some(Violation::HeadBehind { session: entry.session, head: head.head, cursor: entry.seq });
             }
         }
-        self.tracks.values_mut().for_each(|track| track.reported_head = None);
+        self.tracks.values_mut().for_each(|state| state.reported_head = None);
         (missing, violation)
     }
 
@@ -189,9 +191,9 @@ impl Cursors {
     pub fn on_pong(&mut self, heads: &[SessionHead]) -> bool {
         let mut stalled = false;
         for head in heads {
-            let Some(track) = self.tracks.get_mut(&head.session).filter(|track| !track.ended) else { continue };
-            stalled |= track.reported_head.is_some_and(|reported_head| track.seq < reported_head);
-            track.reported_head = Some(head.head).filter(|&reported_head| reported_head > track.seq);
+            let Some(state) = self.tracks.get_mut(&head.session).filter(|state| !state.ended) else { continue };
+            stalled |= state.reported_head.is_some_and(|reported_head| state.seq < reported_head);
+            state.reported_head = Some(head.head).filter(|&reported_head| reported_head > state.seq);
         }
         stalled
     }

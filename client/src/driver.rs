@@ -31,7 +31,7 @@ const MISSED_PINGS_MAX: u32 = 3;
 /// Why a connection was closed.
 enum Disconnect {
     Broken(String),
-    /// The node asked us to leave. Wait this long before the next connection.
+    /// The node is draining its connections. The value is the delay before reconnecting.
     Drained(Duration),
     /// All handles were dropped, or the token is invalid.
     Finished,
@@ -52,7 +52,9 @@ pub(super) struct Driver {
     cid_prefix: String,
     /// The format of the current connection.
     format: Format,
+    /// Frames that are ready to be written.
     out: Vec<Encoded>,
+    /// The number of connections established so far.
     sockets: u64,
     /// The page on which our visitor was last reported.
     visit: Option<Visit<'static>>,
@@ -178,7 +180,7 @@ impl Driver {
         if self.sockets > 1 {
             Stats::add(&self.stats.reconnects);
         }
-        let (missing, broken) = self.cursors.on_welcome(resumed, &welcome.sessions);
+        let (missing, violation_found) = self.cursors.on_welcome(resumed, &welcome.sessions);
         self.stats.reloads_needed.fetch_add(missing as u64, Ordering::Relaxed);
         if missing == 0 && !resumed.is_empty() {
             Stats::add(&self.stats.resumed_ok);
@@ -196,7 +198,7 @@ impl Driver {
         }
         self.ping_every = clamp_retry_after(welcome.ping_s.max(1).saturating_mul(1_000));
         self.emit(Item::Connected { node: welcome.node.into_owned(), addr: addr.to_owned() }).await;
-        if let Some(violation) = broken {
+        if let Some(violation) = violation_found {
             self.violation(violation).await;
         }
     }
@@ -292,7 +294,7 @@ impl Driver {
                 if let Some(fault) = validation_error(session, &cid, &content) {
                     // Refuse it before it gets a number (`n`). A node would not consume that number, which would leave
                     // a gap before later messages.
-                    // The caller may have stopped waiting, and then nobody needs the answer.
+                    // The caller may have stopped waiting, in which case the error is discarded.
                     let _ = reply.send(Err(ClientError::Refused(fault)));
                     return None;
                 }
@@ -304,8 +306,8 @@ impl Driver {
                     Verb::Visit(visit) => self.visit = Some(visit.clone()),
                     Verb::Inbox(watch) => self.follows_inbox = watch.on,
                     Verb::Watch(watch) => watch.seq = watch.seq.or_else(|| self.cursors.head(watch.session)),
-                    // `seen` stays the same across retries, so that a retry does not take the conversation from an
-                    // agent who got it in the meantime.
+                    // `seen` is the last seq that this client received. It stays the same across retries, so that a
+                    // retry does not take the conversation from an agent who was assigned in the meantime.
                     Verb::Transfer(transfer) => {
                         transfer.seen = transfer.seen.or_else(|| self.cursors.live_head(transfer.session));
                     }
@@ -314,8 +316,8 @@ impl Driver {
                 if let Verb::Close(close) = &mut verb {
                     // `seen` stays the same across retries. The request must not close a conversation that opens later,
                     // except the one that our own pending message opens.
-                    let own = u64::from(self.outbox.has_any(close.session));
-                    close.seen = close.seen.or_else(|| Some(self.cursors.head(close.session)? + own));
+                    let pending_messages = u64::from(self.outbox.has_any(close.session));
+                    close.seen = close.seen.or_else(|| Some(self.cursors.head(close.session)? + pending_messages));
                 }
                 self.request(verb, reply);
             }
@@ -341,10 +343,10 @@ impl Driver {
         let mut disconnect = None;
         match (frame.body, frame.id) {
             (Reply::Event(event), _) => {
-                let verdict = self.cursors.on_event(&event);
+                let seq_check = self.cursors.on_event(&event);
                 let event = event.into_owned();
                 let settled = self.settle(&event);
-                self.deliver_event(verdict, event).await;
+                self.deliver_event(seq_check, event).await;
                 if let Some((reply, ack)) = settled {
                     // The caller may have stopped waiting. The event was delivered in any case.
                     let _ = reply.send(Ok(ack));
@@ -377,8 +379,8 @@ impl Driver {
             (reply, Some(id)) => self.requests.on_reply(id, reply),
             (_, None) => self.violation(Violation::NotAFrame { reason: "a response has no id".to_owned() }).await,
         }
-        let waits = self.outbox.awaits_answers() || self.requests.awaits_answers();
-        self.waiting_since = waits.then(Instant::now);
+        let awaits_response = self.outbox.awaits_answers() || self.requests.awaits_answers();
+        self.waiting_since = awaits_response.then(Instant::now);
         disconnect
     }
 
@@ -403,11 +405,11 @@ impl Driver {
             Ok(acked) => acked,
             Err(violation) => return self.violation(violation).await,
         };
-        let verdict = self.cursors.on_ack(ack.session, ack.seq, ack.ts);
+        let seq_check = self.cursors.on_ack(ack.session, ack.seq, ack.ts);
         let Some(Acked { cid, content, reply }) = acked else {
             // The ack of a repeated send.
             // Its seq must already be known; otherwise the node gave the message a second seq.
-            if verdict != SeqCheck::Known {
+            if seq_check != SeqCheck::Known {
                 let (session, got) = (ack.session, ack.seq);
                 self.violation(Violation::TwoSeqs { session, first: 0, second: got }).await;
             }
@@ -422,12 +424,12 @@ impl Driver {
         let event = own_event::from_ack(&ack, self.config.me, content);
         // Deliver the event before the ack, because the caller may expect the event as soon as it has the ack.
         // A caller that stopped waiting misses only the ack.
-        self.deliver_event(verdict, event).await;
+        self.deliver_event(seq_check, event).await;
         let _ = reply.send(Ok(ack));
     }
 
-    async fn deliver_event(&mut self, verdict: SeqCheck, event: Event<'static>) {
-        match verdict {
+    async fn deliver_event(&mut self, seq_check: SeqCheck, event: Event<'static>) {
+        match seq_check {
             SeqCheck::Next => self.emit(Item::Event(event)).await,
             SeqCheck::Known => {}
             SeqCheck::Broken(violation) => {
@@ -467,7 +469,7 @@ enum Step {
     Clock,
 }
 
-/// Returns half to all of `pause`, at random, so that the clients of a failed node don't all return at once.
+/// Returns a random 50% to 100% of `pause`, so that the clients of a failed node do not all reconnect at once.
 fn jittered(pause: Duration) -> Duration {
     let share = random() as u32 % 1024;
     pause / 2 + pause / 2 * share / 1024

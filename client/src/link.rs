@@ -19,7 +19,7 @@ use super::socket::{self, Socket};
 
 /// The start of a compressed frame. Source: RFC 8878, section 3.1.1.
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// Far above the largest history page.
+/// The size limit of a decompressed frame. It is far above the size of the largest history page.
 const DECOMPRESSED_BYTES_MAX: u64 = 4 << 20;
 
 pub(super) enum Link {
@@ -28,9 +28,9 @@ pub(super) enum Link {
 }
 
 impl Link {
-    /// Connects.
+    /// Connects to the node at `addr`, using the transport `via`.
     /// # Errors
-    /// The reason as text for the log. The caller tries the next node in any case.
+    /// Returns the reason for the failure as text. The caller tries the next node in any case.
     pub async fn open(addr: &str, via: Via, within: Duration) -> Result<Link, String> {
         let connecting = async {
             match via {
@@ -131,9 +131,9 @@ impl WebSocket {
     }
 }
 
-fn decompress(packed: &[u8]) -> Result<Bytes, String> {
-    let len = zstd_safe::get_frame_content_size(packed).ok().flatten().filter(|len| *len <= DECOMPRESSED_BYTES_MAX);
-    let mut plain = vec![0; len.ok_or("a compressed frame has an invalid size")? as usize];
-    zstd_safe::decompress(&mut plain[..], packed).map_err(|_| "a compressed frame is corrupt")?;
-    Ok(plain.into())
+fn decompress(compressed: &[u8]) -> Result<Bytes, String> {
+    let len = zstd_safe::get_frame_content_size(compressed).ok().flatten().filter(|len| *len <= DECOMPRESSED_BYTES_MAX);
+    let mut decompressed = vec![0; len.ok_or("a compressed frame has an invalid size")? as usize];
+    zstd_safe::decompress(&mut decompressed[..], compressed).map_err(|_| "a compressed frame is corrupt")?;
+    Ok(decompressed.into())
 }

@@ -1,5 +1,5 @@
-//! Keeps messages that are not acked yet, with their order, numbers and retries.
-//! Invariant: messages of a session are sent in order, each always with the same cid.
+//! Queues outgoing messages until they are acknowledged, and retries them.
+//! Invariant: messages of a session are sent in order, and a retry reuses the client message ID (`cid`).
 //! A message is removed only by an ack or a final refusal.
 
 use std::borrow::Cow;
@@ -23,6 +23,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 pub(super) type AckReply = oneshot::Sender<Result<Ack<'static>, ClientError>>;
 
 pub(super) struct Outbox {
+    /// Whether messages carry a counter (`n`), so that several can be in flight without being reordered.
     numbered: bool,
     lanes: BTreeMap<SessionId, Lane>,
     /// Attempts on the current connection: frame id -> message.
@@ -33,11 +34,13 @@ pub(super) struct Outbox {
     len: usize,
 }
 
+/// The send queue of one session.
 #[derive(Default)]
 struct Lane {
     queue: VecDeque<Entry>,
     /// How many messages at the front of the queue were sent and await their ack.
     sent: usize,
+    /// The counter (`n`) of the most recently queued message.
     n_last: u64,
     refusals: u32,
     not_before: Option<Instant>,
@@ -48,11 +51,11 @@ struct Entry {
     cid: String,
     content: Content<'static>,
     n: u64,
-    /// The newest attempt. Only its refusal counts.
+    /// The frame ID of the newest attempt. Refusals of other attempts are ignored.
     frame: Option<u64>,
     attempts: u32,
     reply: AckReply,
-    /// The closes that wait for this message's seq.
+    /// The `close` calls that are waiting for this message's seq.
     waiters: Vec<oneshot::Sender<u64>>,
 }
 
@@ -134,7 +137,8 @@ impl Outbox {
         self.lanes.get(&session).is_some_and(|lane| !lane.queue.is_empty())
     }
 
-    /// Sends the seq of the session's last queued message to `waiter` once it is acked. Acts do not count.
+    /// Sends the seq of the session's last queued message to `waiter` once it is acked.
+    /// Actions (`Content::Act`), such as edits and reactions, are skipped.
     pub fn report_last_seq(&mut self, session: SessionId, waiter: oneshot::Sender<u64>) {
         let Some(lane) = self.lanes.get_mut(&session) else { return };
         if let Some(entry) = lane.queue.iter_mut().rfind(|entry| !matches!(entry.content, Content::Act(_))) {
@@ -147,14 +151,14 @@ impl Outbox {
     }
 
     /// Calls `write` for every message that may be sent now, in order.
-    /// `write` returns the frame ids it used; the first is the one whose refusal counts.
+    /// `write` returns the frame ids it used; only a refusal of the first one is acted on.
     pub fn send_ready(&mut self, now: Instant, mut write: impl FnMut(Outgoing<'_>) -> Vec<u64>) {
         for (&session, lane) in &mut self.lanes {
-            if lane.not_before.is_some_and(|at| at > now) {
+            if lane.not_before.is_some_and(|due| due > now) {
                 continue;
             }
             lane.not_before = None;
-            // After a refusal, one message is sent as a probe. Its ack reopens the window.
+            // After a refusal, one message is sent as a probe. Once it is acked, several may be in flight again.
             let window = if self.numbered && lane.refusals == 0 { UNACKED_PER_SESSION_MAX } else { 1 };
             while lane.sent < window.min(lane.queue.len()) {
                 let entry = &mut lane.queue[lane.sent];
@@ -180,16 +184,16 @@ impl Outbox {
         let session = ack.session;
         let Some(attempt) = self.attempts.remove(&frame) else { return Ok(None) };
         let lane = self.lanes.entry(attempt.session).or_default();
-        let Some(at) = lane.queue.iter().position(|entry| entry.key == attempt.key) else {
+        let Some(index) = lane.queue.iter().position(|entry| entry.key == attempt.key) else {
             return self.check_settled(attempt.key, session, ack.seq).map_or(Ok(None), Err);
         };
-        if lane.queue[at].cid != ack.cid || attempt.session != session {
-            let sent = lane.queue[at].cid.clone();
+        if lane.queue[index].cid != ack.cid || attempt.session != session {
+            let sent = lane.queue[index].cid.clone();
             return Err(Violation::ForeignAck { session, sent, got: ack.cid.clone().into_owned() });
         }
         lane.refusals = 0;
-        lane.sent -= usize::from(at < lane.sent);
-        let Some(entry) = lane.queue.remove(at) else { return Ok(None) };
+        lane.sent -= usize::from(index < lane.sent);
+        let Some(entry) = lane.queue.remove(index) else { return Ok(None) };
         self.len -= 1;
         if entry.attempts > 1 {
             self.settled.insert(entry.key, Settled { seq: ack.seq, attempts: entry.attempts - 1 });
@@ -200,10 +204,10 @@ impl Outbox {
     /// Handles our own message when it arrives as an event after a resume. This replaces the ack that was lost.
     pub fn on_own_event(&mut self, session: SessionId, cid: &str, seq: u64) -> Option<Acked> {
         let lane = self.lanes.get_mut(&session)?;
-        let at = lane.queue.iter().position(|entry| entry.cid == cid)?;
+        let index = lane.queue.iter().position(|entry| entry.cid == cid)?;
         lane.refusals = 0;
-        lane.sent -= usize::from(at < lane.sent);
-        let entry = lane.queue.remove(at)?;
+        lane.sent -= usize::from(index < lane.sent);
+        let entry = lane.queue.remove(index)?;
         self.len -= 1;
         if entry.attempts > 0 {
             self.settled.insert(entry.key, Settled { seq, attempts: entry.attempts });
@@ -216,24 +220,24 @@ impl Outbox {
     pub fn on_refusal(&mut self, frame: u64, error: &ErrorInfo<'static>, now: Instant) -> bool {
         let Some(attempt) = self.attempts.remove(&frame) else { return false };
         let lane = self.lanes.entry(attempt.session).or_default();
-        let Some(at) = lane.queue.iter().position(|entry| entry.key == attempt.key) else {
+        let Some(index) = lane.queue.iter().position(|entry| entry.key == attempt.key) else {
             self.drop_settled(attempt.key);
             return true;
         };
-        lane.queue[at].attempts -= 1;
-        if lane.queue[at].frame != Some(frame) {
-            // The refusal is for an older or a duplicate attempt. The one that counts is still unanswered.
+        lane.queue[index].attempts -= 1;
+        if lane.queue[index].frame != Some(frame) {
+            // The refusal is for an older or a duplicate attempt. The current attempt is still unanswered.
             return true;
         }
         if !error.code.retryable() {
-            lane.sent -= usize::from(at < lane.sent);
-            if let Some(entry) = lane.queue.remove(at) {
+            lane.sent -= usize::from(index < lane.sent);
+            if let Some(entry) = lane.queue.remove(index) {
                 self.len -= 1;
                 let _ = entry.reply.send(Err(ClientError::Refused(error.clone())));
             }
             return true;
         }
-        lane.rewind(at, error, now);
+        lane.rewind(index, error, now);
         true
     }
 
@@ -269,12 +273,12 @@ impl Outbox {
 }
 
 impl Lane {
-    /// Marks the messages from `at` on as not sent, so that they are resent in order after a refusal.
-    fn rewind(&mut self, at: usize, error: &ErrorInfo<'_>, now: Instant) {
+    /// Marks the messages from `index` on as not sent, so that they are resent in order after a refusal.
+    fn rewind(&mut self, index: usize, error: &ErrorInfo<'_>, now: Instant) {
         let is_gap = error.code == ErrorCode::CidGap;
         // After a `cid_gap`, start with the first message.
         // If a final refusal left a number unused, the node expects a lower one, so renumber the queue.
-        let from = if is_gap { 0 } else { at };
+        let from = if is_gap { 0 } else { index };
         self.sent = self.sent.min(from);
         for entry in self.queue.iter_mut().skip(from) {
             entry.frame = None;

@@ -1,6 +1,6 @@
 //! Tracks unanswered requests other than sends.
-//! Invariant: each is answered once.
-//! After a broken connection or a temporary refusal it is sent again, except typing notices, which are dropped.
+//! Invariant: the caller receives one response per request.
+//! Requests are retried after a retryable error or a disconnect. Typing notices are dropped on a disconnect.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -72,7 +72,7 @@ impl PendingRequests {
             Reply::Queue(queue) => Response::Queue(queue),
             _ => Response::Ok,
         };
-        // The caller may have stopped waiting, and then nobody needs the answer.
+        // The caller may have stopped waiting, in which case the response is discarded.
         let _ = request.reply.send(Ok(answer));
     }
 

@@ -24,15 +24,15 @@ const KINDS: [Kind; 12] = [
 #[test]
 fn a_dozen_mixed_faults_lose_and_duplicate_nothing() -> anyhow::Result<()> {
     let capabilities = Capabilities::detect();
-    let mut possible = Vec::new();
+    let mut supported_kinds = Vec::new();
     for kind in KINDS {
         match kind.possible(&capabilities) {
-            Ok(()) => possible.push(kind),
+            Ok(()) => supported_kinds.push(kind),
             Err(reason) => println!("SKIPPED {}: {reason}", kind.name()),
         }
     }
     let dir = tempfile::tempdir()?;
-    let ended = run(Settings {
+    let outcome = run(Settings {
         seed: 20,
         faults_for: Duration::from_secs(150),
         faults_max: Some(KINDS.len() as u64),
@@ -41,15 +41,15 @@ fn a_dozen_mixed_faults_lose_and_duplicate_nothing() -> anyhow::Result<()> {
         agents: 8,
         pace: Duration::from_millis(400),
         fault_duration_max: Duration::from_secs(6),
-        required: possible.iter().map(|kind| (kind.name().to_owned(), 1)).collect(),
-        kinds: possible,
+        required: supported_kinds.iter().map(|kind| (kind.name().to_owned(), 1)).collect(),
+        kinds: supported_kinds,
         out: dir.path().to_path_buf(),
         command: "cargo nextest run -E 'test(a_dozen_mixed_faults)'".to_owned(),
     })?;
-    if ended != RunOutcome::Passed {
+    if outcome != RunOutcome::Passed {
         // The report and the history are kept, so that the cause can be found.
         println!("kept: {}", dir.keep().display());
     }
-    ensure!(ended == RunOutcome::Passed, "the run ended as {ended:?}; see the summary above");
+    ensure!(outcome == RunOutcome::Passed, "the run ended as {outcome:?}; see the summary above");
     Ok(())
 }

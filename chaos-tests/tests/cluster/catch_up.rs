@@ -1,4 +1,5 @@
-//! Tests of nodes that restart or get a snapshot while visitors write, in a cluster whose upgrade is not finalized.
+//! Tests how a node catches up after a restart or data loss: from the Raft log, or from a snapshot.
+//! The main test runs on data from an earlier release, before the upgrade is finalized.
 
 use std::time::{Duration, Instant};
 
@@ -13,11 +14,11 @@ use crate::released;
 use crate::rest_api::admin_call;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
-/// Longer than the time between two flushes, after each of which the log is purged.
+/// How long the node stays down. It exceeds the flush interval, because the Raft log is purged after each flush.
 const DOWNTIME: Duration = Duration::from_secs(35);
-/// More entries than a log keeps when no member needs them.
+/// The number of log entries that the stopped node misses. A log keeps this many only if a member still needs them.
 const ENTRIES_MISSED: u64 = 3_000;
-/// More entries than the idle groups get, and fewer than one purge deletes.
+/// The increase in `PURGED` that indicates a purge of the busy shard. Idle Raft groups receive fewer entries than this.
 const PURGED_MIN: f64 = 500.0;
 const PURGED: &str = "chat_log_purged_index";
 
@@ -55,29 +56,29 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
         cluster.run_in("").await?;
     }
     cluster.wait_settled().await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    upload(&cluster, &new.token).await?;
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
+    upload(&cluster, &created.token).await?;
     let snapshots = |cluster: &Cluster| [1, 2].map(|node| cluster.log_lines_with(node, "sending snapshot"));
     let before = snapshots(&cluster);
-    // The metric is the sum of all groups, which may already have purged for their first copies.
+    // Record a baseline: the metric sums all Raft groups, which may have purged their logs during initial replication.
     let purged_before = [cluster.metric(1, PURGED).await?, cluster.metric(2, PURGED).await?];
 
     cluster.kill(3);
     for number in 0..ENTRIES_MISSED {
-        visitor.client.send(new.session, format!("message {number}")).await?;
+        visitor.client.send(created.session, format!("message {number}")).await?;
     }
     let since = Instant::now();
     while since.elapsed() < DOWNTIME {
-        visitor.client.send(new.session, "still here").await?;
+        visitor.client.send(created.session, "still here").await?;
         wait::pause(Duration::from_millis(200)).await;
     }
     cluster.restart(&[3]).await?;
     wait_healthy(&cluster).await?;
     ensure!(snapshots(&cluster) == before, "node 3 got a snapshot:\n{}", cluster.log_tail(3));
 
-    // Once the others have purged their logs, a node that loses its database needs a copy.
-    for (node, earlier) in [1, 2].into_iter().zip(purged_before) {
-        let is_purged = async || (cluster.metric(node, PURGED).await.ok()? > earlier + PURGED_MIN).then_some(());
+    // Once the others have purged their logs, a node that loses its database needs a snapshot.
+    for (node, purged_earlier) in [1, 2].into_iter().zip(purged_before) {
+        let is_purged = async || (cluster.metric(node, PURGED).await.ok()? > purged_earlier + PURGED_MIN).then_some(());
         wait::until("the node has purged its log", WAIT_TIMEOUT, is_purged).await?;
     }
     cluster.kill(3);
@@ -98,7 +99,7 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
     cluster.command(&["admin", "drain", "n2", "--cancel"], "").await?;
     cluster.wait_ready(3).await?;
     wait_healthy(&cluster).await?;
-    visitor.client.send(new.session, "after the copy").await?;
+    visitor.client.send(created.session, "after the copy").await?;
     visitor.check()
 }
 

@@ -37,9 +37,9 @@ async fn visitor_and_agent_chat_through_different_nodes() -> anyhow::Result<()> 
     let login = http::login(&third[0], SITE, "ann", "correct horse battery staple").await?;
     let me = Party::Agent(login.agent);
     let (agent, mut to_agent) = ChatClient::start(Config::new(third, login.token, me));
-    let new = http::create_visitor(&second[0], SITE).await?;
-    let (session, party) = (new.session, Party::Visitor(new.visitor));
-    let (visitor, mut to_visitor) = ChatClient::start(Config::new(second, new.token.clone(), party));
+    let created = http::create_visitor(&second[0], SITE).await?;
+    let (session, party) = (created.session, Party::Visitor(created.visitor));
+    let (visitor, mut to_visitor) = ChatClient::start(Config::new(second, created.token.clone(), party));
 
     assert_eq!(visitor.send(session, "is anybody there?").await?.seq, 1);
     let first = next_event(&mut to_agent).await?;
@@ -59,7 +59,7 @@ async fn visitor_and_agent_chat_through_different_nodes() -> anyhow::Result<()> 
     assert_eq!(received.iter().map(|event| event.seq).collect::<Vec<_>>(), [1, 2, 3, 4]);
     assert_eq!(received[3].kind, EventKind::Closed { by: me, reason: None });
     for node in cluster.nodes() {
-        let config = Config::new(vec![node.client.clone()], new.token.clone(), party);
+        let config = Config::new(vec![node.client.clone()], created.token.clone(), party);
         let (reader, _items) = ChatClient::start(config);
         let page = reader.history(session, HistoryFrom::After(0), None).await?;
         assert_eq!(page.head, 4, "node {}", node.number);
@@ -72,9 +72,9 @@ async fn visitor_and_agent_chat_through_different_nodes() -> anyhow::Result<()> 
 async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let clients = cluster.clients_from(0);
-    let new = http::create_visitor(&clients[0], SITE).await?;
-    let (session, party) = (new.session, Party::Visitor(new.visitor));
-    let (visitor, mut received) = ChatClient::start(Config::new(clients, new.token, party));
+    let created = http::create_visitor(&clients[0], SITE).await?;
+    let (session, party) = (created.session, Party::Visitor(created.visitor));
+    let (visitor, mut received) = ChatClient::start(Config::new(clients, created.token, party));
     for seq in [1, 3] {
         let pending = visitor.enqueue(session, "never mind").await?;
         visitor.close(session).await?;
@@ -82,12 +82,12 @@ async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<(
         assert_eq!(next_event(&mut received).await?.seq, seq);
         assert_eq!(next_event(&mut received).await?.kind, EventKind::Closed { by: party, reason: None });
     }
-    // Repeat this with `close` frames that omit `seen`. The node knows what it has sent to the socket, and which sends
-    // are still in progress.
+    // Repeat this with `close` frames that omit `seen`, the last seq that the client has received. The node infers it
+    // from the events that it has sent to the socket and the sends that are still in progress.
     let addr = &cluster.node(1).client;
-    let new = http::create_visitor(addr, SITE).await?;
-    let mut socket = Socket::hello(addr, &new.token, None).await?;
-    let session = new.session.to_string();
+    let created = http::create_visitor(addr, SITE).await?;
+    let mut socket = Socket::hello(addr, &created.token, None).await?;
+    let session = created.session.to_string();
     for id in [2, 4] {
         socket
             .send(&json!({"id": id, "send": {"session": session, "cid": id.to_string(), "text": "never mind"}}))
@@ -114,17 +114,17 @@ async fn close_right_after_a_message_ends_its_conversation() -> anyhow::Result<(
 async fn rejected_hello_does_not_affect_other_sockets() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (first, second) = (&cluster.node(1).client, &cluster.node(2).client);
-    let new = http::create_visitor(first, SITE).await?;
-    let mut listener = Socket::hello(first, &new.token, None).await?;
+    let created = http::create_visitor(first, SITE).await?;
+    let mut listener = Socket::hello(first, &created.token, None).await?;
     // Keep the token well-formed, but replace its last character with another character of the secret.
-    let (kept, last) = new.token.split_at(new.token.len() - 1);
+    let (prefix, last) = created.token.split_at(created.token.len() - 1);
     let other =
-        kept.chars().rev().find(|character| !last.contains(*character)).expect("a secret has different characters");
-    let wrong = format!("{kept}{other}");
-    let refused = Socket::hello(first, &wrong, None).await;
+        prefix.chars().rev().find(|character| !last.contains(*character)).expect("a secret has different characters");
+    let wrong_token = format!("{prefix}{other}");
+    let refused = Socket::hello(first, &wrong_token, None).await;
     assert!(refused.is_err(), "a wrong token was accepted");
-    let mut sender = Socket::hello(second, &new.token, None).await?;
-    let message = json!({"session": new.session.to_string(), "cid": "1", "text": "do you hear me?"});
+    let mut sender = Socket::hello(second, &created.token, None).await?;
+    let message = json!({"session": created.session.to_string(), "cid": "1", "text": "do you hear me?"});
     sender.send(&json!({"id": 2, "send": message})).await?;
     match listener.next(TIMEOUT).await? {
         Incoming::Frame(frame) => {

@@ -1,4 +1,4 @@
-//! Tests that a leader that was paused while another took over serves and pushes nothing stale when it resumes.
+//! Pauses a leader until another node takes over, and checks that it sends no stale data after it resumes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,10 +34,13 @@ async fn paused_leader_serves_and_pushes_no_stale_data() -> anyhow::Result<()> {
         let socket = Socket::hello(&cluster.node(victim).client, &visitor.token, Some((visitor.session, 0))).await?;
         watchers.push(Watcher { socket, visitor: visitor.clone(), pushes: Vec::new() });
     }
-    let before = load.acks();
+    let acks_before = load.acks();
     cluster.freeze(victim, Duration::from_secs(10)).await?;
-    let meanwhile = load.acks() - before;
-    ensure!(meanwhile > 1_000, "only {meanwhile} acks while n{victim} was paused: the others did not take over");
+    let acks_during_pause = load.acks() - acks_before;
+    ensure!(
+        acks_during_pause > 1_000,
+        "only {acks_during_pause} acks while n{victim} was paused: the others did not take over"
+    );
 
     // The old leader resumes and gets requests at once. It must not answer from its old state.
     let mut fresh_reads = 0;
@@ -46,12 +49,12 @@ async fn paused_leader_serves_and_pushes_no_stale_data() -> anyhow::Result<()> {
             fresh_reads += usize::from(history_is_fresh(watcher, &load).await?);
         }
     }
-    ensure!(fresh_reads > 0, "no watcher got a history: the test proved nothing");
+    ensure!(fresh_reads > 0, "no history request succeeded, so stale reads were not tested");
     load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!(
-        "paused n{victim}, leader of {shards:?}; {meanwhile} acks meanwhile, {fresh_reads} history reads; {tally:?}"
+        "paused n{victim}, leader of {shards:?}; {acks_during_pause} acks meanwhile, {fresh_reads} history reads; {tally:?}"
     );
 
     let histories = oracle::histories(&cluster, victim, &load.visitors).await?;
@@ -98,15 +101,15 @@ fn acked_seqs(load: &Workload) -> BTreeMap<SessionId, u64> {
 fn check_pushes(watcher: &Watcher, histories: &Histories) -> anyhow::Result<()> {
     let session = watcher.visitor.session;
     let history = histories.get(&session).context("no history")?;
-    let mut before = 0;
+    let mut previous_seq = 0;
     for event in watcher.pushes.iter().map(|push| &push["event"]).filter(|event| !event.is_null()) {
         let seq = event["seq"].as_u64().context("no seq")?;
-        ensure!(seq == before + 1, "{session}: seq {seq} was pushed after {before}");
-        before = seq;
-        let stored = history.get(seq as usize - 1).context("pushed, but not stored")?;
+        ensure!(seq == previous_seq + 1, "{session}: seq {seq} was pushed after {previous_seq}");
+        previous_seq = seq;
+        let stored = history.get(seq as usize - 1).context("an event was pushed but is not stored")?;
         let text = if let EventKind::Message { text, .. } = &stored.kind { Some(&**text) } else { None };
         ensure!(event["text"].as_str() == text, "{event} was pushed, {stored:?} is stored");
     }
-    ensure!(before > 0, "{session}: the watcher received nothing: the test proved nothing");
+    ensure!(previous_seq > 0, "{session}: the watcher received no events to check");
     Ok(())
 }

@@ -39,24 +39,28 @@ async fn setup_link_creates_exactly_one_owner_on_any_node() -> anyhow::Result<()
         set_up(&cluster, 3, &link, "shop", "otto"),
     );
     let (one, other) = both.await?;
-    let (done, refused) = if one.status == 200 { (one, other) } else { (other, one) };
-    ensure!(done.status == 200, "{} and {}", done.text(), refused.text());
+    let (accepted, refused) = if one.status == 200 { (one, other) } else { (other, one) };
+    ensure!(accepted.status == 200, "{} and {}", accepted.text(), refused.text());
     ensure!([409, 422].contains(&refused.status), "a second owner was created: {}", refused.text());
-    let token = json_of(&done)?["token"].as_str().context("no token")?.to_owned();
+    let token = json_of(&accepted)?["token"].as_str().context("no token")?.to_owned();
     let agents = call(&cluster.node(2).client, &token, "GET", "/v1/agents", None).await?;
     let agents = json_of(&agents)?;
-    let all = agents["agents"].as_array().context("no agents")?;
-    ensure!(all.len() == 1 && all[0]["role"] == "owner", "{agents}");
-    let name = all[0]["name"].as_str().context("no name")?;
+    let listed = agents["agents"].as_array().context("no agents")?;
+    ensure!(listed.len() == 1 && listed[0]["role"] == "owner", "{agents}");
+    let name = listed[0]["name"].as_str().context("no name")?;
     http::login(&cluster.node(1).client, "shop", name, PASSWORD).await?;
 
     for node in 1..=3 {
-        let late = set_up(&cluster, node, &link, "other", "eve").await?;
-        ensure!(late.status == 422 && late.text().contains("already has an owner"), "n{node}: {}", late.text());
+        let late_attempt = set_up(&cluster, node, &link, "other", "eve").await?;
+        ensure!(
+            late_attempt.status == 422 && late_attempt.text().contains("already has an owner"),
+            "n{node}: {}",
+            late_attempt.text()
+        );
     }
     let admin = cluster.admin_token()?;
-    let another = call(&cluster.node(2).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
-    ensure!(another.status == 422, "{}", another.text());
+    let new_link_response = call(&cluster.node(2).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
+    ensure!(new_link_response.status == 422, "{}", new_link_response.text());
     wait::until("the file with the link is removed", TIMEOUT, async || (!file.exists()).then_some(())).await
 }
 
@@ -78,8 +82,12 @@ async fn owner_created_by_an_operator_invalidates_the_setup_link() -> anyhow::Re
         anyhow::Ok(())
     };
     set_role("owner").await?;
-    let late = set_up(&cluster, 1, &link, SITE, "olga").await?;
-    ensure!(late.status == 422 && late.text().contains("already has an owner"), "{}", late.text());
+    let late_attempt = set_up(&cluster, 1, &link, SITE, "olga").await?;
+    ensure!(
+        late_attempt.status == 422 && late_attempt.text().contains("already has an owner"),
+        "{}",
+        late_attempt.text()
+    );
     Ok(())
 }
 
@@ -133,7 +141,7 @@ async fn first_start_in_a_terminal_prints_the_next_steps() -> anyhow::Result<()>
     // The output must not contain the raw bytes of a certificate.
     ensure!(!text.contains("[48, 130"), "{text}");
     let rows = |line: &str| 1 + line.chars().count().saturating_sub(1) / 80;
-    let steps: usize = text[position_of("Everdesk is ready")?..].lines().map(rows).sum();
-    ensure!(steps <= 20, "{steps} rows of 80 columns: {text}");
+    let row_count: usize = text[position_of("Everdesk is ready")?..].lines().map(rows).sum();
+    ensure!(row_count <= 20, "{row_count} rows of 80 columns: {text}");
     Ok(())
 }

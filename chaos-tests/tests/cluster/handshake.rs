@@ -8,7 +8,7 @@ use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
 use serde_json::{Value, json};
 
-/// Longer than two heartbeats, because the first one has no `pong` if it precedes the welcome.
+/// Covers two heartbeat intervals, because a heartbeat that is due before the `welcome` frame sends no `pong`.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns the next frame that has this field.
@@ -40,11 +40,11 @@ async fn handshake_authenticates_and_turns_on_heartbeats() -> anyhow::Result<()>
     assert_eq!(heartbeat["pong"]["heads"][0]["session"], welcome["welcome"]["sessions"][0]["session"]);
     assert_eq!(socket.ask(&hello, TIMEOUT, &mut Vec::new()).await?["error"]["code"], "already_hello");
 
-    let long = "d".repeat(65);
+    let too_long_device_id = "d".repeat(65);
     for (headers, code) in [
         (vec![("authorization", "Bearer wrong"), device], "unauthorized"),
         (vec![device], "bad_request"),
-        (vec![token, ("everdesk-device", long.as_str())], "bad_request"),
+        (vec![token, ("everdesk-device", too_long_device_id.as_str())], "bad_request"),
         (vec![token, device, ("everdesk-resume", "[")], "bad_request"),
     ] {
         let mut refused = Socket::open_with(addr, &headers).await?;

@@ -16,14 +16,14 @@ async fn acked_messages_survive_the_kill_of_the_busiest_leader() -> anyhow::Resu
     load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     let (victim, shards) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    // The other nodes continue without the victim, which then restarts while clients are still writing.
+    // The other nodes keep serving. The killed node then restarts while clients are still writing.
     load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
     load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("killed n{victim}, leader of {shards:?}: {tally:?}");
-    assert!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
+    assert!(tally.reconnects > 0, "no client reconnected, so failover was not tested");
     Ok(())
 }
 
@@ -39,6 +39,6 @@ async fn acked_messages_survive_when_all_three_are_killed_at_once() -> anyhow::R
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");
-    assert!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
+    assert!(tally.reconnects > 0, "no client reconnected, so failover was not tested");
     Ok(())
 }

@@ -1,5 +1,5 @@
 //! Tests of sockets whose packets are silently dropped, in one direction or both.
-//! Invariant: the test fails if a network cut dropped no packets.
+//! The test also checks that the simulated network faults really dropped packets.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -28,7 +28,7 @@ fn client(cluster: &Cluster, nodes: &[u64], token: &str, me: Party) -> Person {
     Person::start(Config::new(nodes, token.to_owned(), me))
 }
 
-/// Opens another tab of a visitor. It knows only `nodes`, and connects to the first of them.
+/// Opens another tab of a visitor. It is configured with only `nodes`, and connects to the first one.
 fn tab(cluster: &Cluster, nodes: &[u64], visitor: &VisitorCreated) -> Person {
     client(cluster, nodes, &visitor.token, Party::Visitor(visitor.visitor))
 }
@@ -64,9 +64,10 @@ async fn wait_for_sockets(cluster: &Cluster, number: u64, count: u64, within: Du
     waited.with_context(|| format!("it has {now}"))
 }
 
+/// Returns the total number of dropped packets. Fails unless it has grown since `before`.
 async fn dropped(cluster: &Cluster, before: u64) -> anyhow::Result<u64> {
     let now = cluster.network()?.dropped()?.by_cuts;
-    ensure!(now > before, "no packet was dropped: this proved nothing");
+    ensure!(now > before, "no packet was dropped, so the fault had no effect");
     Ok(now)
 }
 
@@ -92,59 +93,63 @@ async fn blackholed_socket_is_replaced_without_a_restart() -> anyhow::Result<()>
     cluster.network()?.heal_all()
 }
 
-/// Drops all packets between n1 and its clients for longer than the node's timeout. The clients are an agent who knows
-/// only n1, a visitor who also knows the other nodes, and an idle visitor.
+/// Drops all packets between n1 and its clients for longer than the node's timeout. The clients are an agent who can
+/// use only n1, a visitor who can fail over to the other nodes, and an idle visitor.
 async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.add_agent("ann", PASSWORD).await?;
     let login = http::login(&cluster.node(2).client, SITE, "ann", PASSWORD).await?;
     let ann = client(cluster, &[1], &login.token, Party::Agent(login.agent));
     ann.wait("the agent has a seat", |received| received.seat.clone()).await?;
     let visitor = http::create_visitor(&cluster.node(2).client, SITE).await?;
-    let quiet = http::create_visitor(&cluster.node(2).client, SITE).await?;
-    let (roaming, other) = (tab(cluster, &[1, 2, 3], &visitor), tab(cluster, &[2], &visitor));
-    roaming.client.send(visitor.session, "hello").await?;
-    for person in [&roaming, &other, &ann] {
+    let idle_visitor = http::create_visitor(&cluster.node(2).client, SITE).await?;
+    let (failover_tab, other_tab) = (tab(cluster, &[1, 2, 3], &visitor), tab(cluster, &[2], &visitor));
+    failover_tab.client.send(visitor.session, "hello").await?;
+    for person in [&failover_tab, &other_tab, &ann] {
         person.wait("the agent is assigned", |received| received.assignee(visitor.session)).await?;
     }
-    let idle = tab(cluster, &[1, 3], &quiet);
+    let idle = tab(cluster, &[1, 3], &idle_visitor);
     wait_for_sockets(cluster, 1, 3, SLACK).await?;
 
     cluster.network()?.set_cuts(&shapes::clients_of(1))?;
     let cut_at = Instant::now();
-    let left = |within: Duration| within.saturating_sub(cut_at.elapsed());
+    let remaining = |within: Duration| within.saturating_sub(cut_at.elapsed());
     let (from_ann, session) = (ann.client.clone(), visitor.session);
     let mut pending_send = JoinSet::new();
     pending_send.spawn(async move { from_ann.send(session, "from the dark").await });
-    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, roaming.client.send(session, "into the dark")).await;
+    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, failover_tab.client.send(session, "into the dark")).await;
     sent.context("the visitor's send was not acked in time")??;
     println!("both ways: acked elsewhere after {:?}", cut_at.elapsed());
-    other.client.send(session, "from the other tab").await?;
+    other_tab.client.send(session, "from the other tab").await?;
     for text in ["into the dark", "from the other tab"] {
-        expect_once(&roaming, &visitor, text, SLACK).await?;
-        expect_once(&other, &visitor, text, SLACK).await?;
+        expect_once(&failover_tab, &visitor, text, SLACK).await?;
+        expect_once(&other_tab, &visitor, text, SLACK).await?;
     }
-    let noticed = async || (idle.client.stats().reconnects.load(Ordering::Relaxed) > 0).then_some(());
-    let within = left(PING_INTERVAL + RESPONSE_TIMEOUT + SLACK);
-    wait::until("the idle client notices at its next ping", within, noticed).await?;
+    let has_reconnected = async || (idle.client.stats().reconnects.load(Ordering::Relaxed) > 0).then_some(());
+    let within = remaining(PING_INTERVAL + RESPONSE_TIMEOUT + SLACK);
+    wait::until("the idle client notices at its next ping", within, has_reconnected).await?;
     println!("both ways: the idle client noticed after {:?}", cut_at.elapsed());
 
-    wait_for_sockets(cluster, 1, 0, left(IDLE_TIMEOUT + SLACK)).await?;
+    wait_for_sockets(cluster, 1, 0, remaining(IDLE_TIMEOUT + SLACK)).await?;
     println!("both ways: the node closed the sockets after {:?}", cut_at.elapsed());
     let is_offline = |received: &Received| received.presence.last().filter(|presence| !presence.online).map(drop);
-    other.wait_for("the agent is offline", left(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
+    other_tab.wait_for("the agent is offline", remaining(IDLE_TIMEOUT + PRESENCE_GRACE + SLACK), is_offline).await?;
     println!("both ways: the agent is offline after {:?}", cut_at.elapsed());
     let process = cluster.process(1).context("not running")?;
     let has_no_connections = async || process.remote_ports_of(CLIENT_PORT).is_empty().then_some(());
-    wait::until("no connection is left at n1", left(IDLE_TIMEOUT + WRITE_STALL_TIMEOUT + SLACK), has_no_connections)
-        .await?;
+    wait::until(
+        "no connection is left at n1",
+        remaining(IDLE_TIMEOUT + WRITE_STALL_TIMEOUT + SLACK),
+        has_no_connections,
+    )
+    .await?;
 
     // The same clients continue once packets get through again.
     cluster.network()?.heal_all()?;
     let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, pending_send.join_next()).await;
     sent.context("the agent's send was not acked in time")?.context("nothing was sent")???;
     let is_online = |received: &Received| received.presence.last().filter(|presence| presence.online).map(drop);
-    other.wait("the agent is online again", is_online).await?;
-    for person in [&ann, &roaming, &other] {
+    other_tab.wait("the agent is online again", is_online).await?;
+    for person in [&ann, &failover_tab, &other_tab] {
         for text in ["into the dark", "from the other tab", "from the dark"] {
             expect_once(person, &visitor, text, SLACK).await?;
         }
@@ -157,18 +162,18 @@ async fn drop_both_directions(cluster: &mut Cluster) -> anyhow::Result<()> {
 /// Drops packets from n3 to clients, but not from clients to n3. A message is therefore stored, and its ack is lost.
 async fn drop_from_node(cluster: &Cluster) -> anyhow::Result<()> {
     let visitor = http::create_visitor(&cluster.node(2).client, SITE).await?;
-    let (roaming, other) = (tab(cluster, &[3, 1], &visitor), tab(cluster, &[1], &visitor));
-    for (person, text) in [(&roaming, "one"), (&other, "two")] {
+    let (failover_tab, other_tab) = (tab(cluster, &[3, 1], &visitor), tab(cluster, &[1], &visitor));
+    for (person, text) in [(&failover_tab, "one"), (&other_tab, "two")] {
         person.client.send(visitor.session, text).await?;
     }
-    expect_once(&roaming, &visitor, "two", SLACK).await?;
+    expect_once(&failover_tab, &visitor, "two", SLACK).await?;
     cluster.network()?.cut(&[(Endpoint::Node(3), Endpoint::Harness)])?;
     let cut_at = Instant::now();
-    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, roaming.client.send(visitor.session, "three")).await;
+    let sent = tokio::time::timeout(RESPONSE_TIMEOUT + SLACK, failover_tab.client.send(visitor.session, "three")).await;
     let ack = sent.context("no ack in time")??;
     println!("from the node only: acked elsewhere after {:?}, dup {}", cut_at.elapsed(), ack.dup);
-    ensure!(ack.dup, "the first copy was not stored: this proved nothing");
-    for person in [&roaming, &other] {
+    ensure!(ack.dup, "the first attempt was not stored, so a lost ack was not tested");
+    for person in [&failover_tab, &other_tab] {
         expect_once(person, &visitor, "three", SLACK).await?;
     }
     Ok(())
@@ -178,23 +183,23 @@ async fn drop_from_node(cluster: &Cluster) -> anyhow::Result<()> {
 /// acknowledgments.
 async fn drop_from_client(cluster: &Cluster) -> anyhow::Result<()> {
     let visitor = http::create_visitor(&cluster.node(1).client, SITE).await?;
-    let (roaming, other) = (tab(cluster, &[2, 1], &visitor), tab(cluster, &[1], &visitor));
-    for (person, text) in [(&roaming, "one"), (&other, "two")] {
+    let (failover_tab, other_tab) = (tab(cluster, &[2, 1], &visitor), tab(cluster, &[1], &visitor));
+    for (person, text) in [(&failover_tab, "one"), (&other_tab, "two")] {
         person.client.send(visitor.session, text).await?;
     }
-    expect_once(&roaming, &visitor, "two", SLACK).await?;
+    expect_once(&failover_tab, &visitor, "two", SLACK).await?;
     cluster.network()?.cut(&[(Endpoint::Harness, Endpoint::Node(2))])?;
     let cut_at = Instant::now();
-    let (chat, session) = (roaming.client.clone(), visitor.session);
+    let (chat, session) = (failover_tab.client.clone(), visitor.session);
     let mut sending = JoinSet::new();
     sending.spawn(async move { chat.send(session, "three").await });
     let within = PING_INTERVAL * 2 + RESPONSE_TIMEOUT + SLACK;
     let mut texts = BTreeSet::new();
-    // Others write meanwhile, so that the client still has something to receive.
+    // The other tab keeps writing, so the affected client still receives events while its own packets are dropped.
     loop {
         ensure!(cut_at.elapsed() < within, "no ack in time");
         let text = format!("meanwhile {}", texts.len());
-        other.client.send(session, text.clone()).await?;
+        other_tab.client.send(session, text.clone()).await?;
         texts.insert(text);
         if let Ok(Some(sent)) = tokio::time::timeout(Duration::from_millis(500), sending.join_next()).await {
             sent??;
@@ -202,7 +207,7 @@ async fn drop_from_client(cluster: &Cluster) -> anyhow::Result<()> {
         }
     }
     println!("from the client only: acked elsewhere after {:?}", cut_at.elapsed());
-    for person in [&roaming, &other] {
+    for person in [&failover_tab, &other_tab] {
         for text in texts.iter().map(String::as_str).chain(["three"]) {
             expect_once(person, &visitor, text, SLACK).await?;
         }

@@ -31,19 +31,20 @@ fn a_node_whose_clock_jumps_keeps_serving() -> anyhow::Result<()> {
     let mut visible_jumps = 0;
     for jump_ms in [0, 100, -100, HOUR_MS, 0, -HOUR_MS, 0] {
         clock.set(jump_ms)?;
-        let mut seen = Vec::new();
+        let mut offsets_ms = Vec::new();
         for _ in 0..8 {
-            seen.push(rig.send_message(&[1], ACK_TIMEOUT)?.ts_ms - now_ms()?);
+            offsets_ms.push(rig.send_message(&[1], ACK_TIMEOUT)?.ts_ms - now_ms()?);
         }
         let logged = last_logged(&rig.log_tail(1));
-        println!("clock of node 1 off by {jump_ms} ms: messages are off by {seen:?} ms; last log line {logged}");
+        println!("clock of node 1 off by {jump_ms} ms: messages are off by {offsets_ms:?} ms; last log line {logged}");
         // A message gets its timestamp from the leader of its shard. Node 1 leads every shard at first, but some move
         // to other nodes.
-        let moved = seen.iter().filter(|seen| (**seen - jump_ms).abs() < 1_000).count();
-        visible_jumps += usize::from(moved > 0);
+        let shifted_messages = offsets_ms.iter().filter(|offset_ms| (**offset_ms - jump_ms).abs() < 1_000).count();
+        visible_jumps += usize::from(shifted_messages > 0);
         ensure!(rig.exit_status(1).is_none() && rig.is_ready(1), "node 1 does not serve:\n{}", rig.log_tail(1));
     }
     ensure!(visible_jumps >= 4, "message timestamps showed only {visible_jumps} jumps");
+    // Switch the clock back and forth by an hour, every 200 ms.
     let strobing = clock.strobe(HOUR_MS, Duration::from_millis(200))?;
     for _ in 0..5 {
         rig.send_message(&[1], ACK_TIMEOUT)?;
@@ -80,6 +81,7 @@ fn clock_that_is_hours_ahead_is_reported_on_every_node() -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the timestamp of the last log line.
 fn last_logged(log: &str) -> String {
     log.lines().last().and_then(|line| line.split_whitespace().next()).unwrap_or_default().to_owned()
 }

@@ -1,4 +1,5 @@
-//! Tests that `owner::sweep` removes the leftovers of a killed lab, and nothing that a running lab uses.
+//! Tests that `owner::sweep` removes the network namespaces, mounts and files left by a killed test process.
+//! It must not remove the resources of a test process that is still running.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
@@ -17,20 +18,22 @@ const CHILD: &str = "LAB_TEST_LEAVE_EVERYTHING";
 
 /// Finds everything on the machine that is named after a lab of process `pid`.
 fn traces(pid: u32) -> anyhow::Result<Vec<String>> {
-    let mark = format!("{}{pid}-", owner::PREFIX);
+    let name_prefix = format!("{}{pid}-", owner::PREFIX);
     let mut found = Vec::new();
     for dir in ["/run/netns", "/var/tmp", "/tmp"] {
         let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-        found.extend(entries.map(|entry| entry.path().display().to_string()).filter(|path| path.contains(&mark)));
+        found
+            .extend(entries.map(|entry| entry.path().display().to_string()).filter(|path| path.contains(&name_prefix)));
     }
     let mounts = std::fs::read_to_string("/proc/self/mounts")?;
-    found.extend(mounts.lines().filter(|line| line.contains(&mark)).map(str::to_owned));
-    let loops = Command::new("losetup").args(["-a"]).output()?;
-    let loops = String::from_utf8_lossy(&loops.stdout).into_owned();
-    found.extend(loops.lines().filter(|line| line.contains(&mark)).map(str::to_owned));
+    found.extend(mounts.lines().filter(|line| line.contains(&name_prefix)).map(str::to_owned));
+    let loop_devices = Command::new("losetup").args(["-a"]).output()?;
+    let loop_devices = String::from_utf8_lossy(&loop_devices.stdout).into_owned();
+    found.extend(loop_devices.lines().filter(|line| line.contains(&name_prefix)).map(str::to_owned));
     Ok(found)
 }
 
+/// Counts the network devices that belong to any lab.
 fn devices() -> anyhow::Result<usize> {
     let out = Command::new("ip").args(["-o", "link"]).output()?;
     Ok(String::from_utf8_lossy(&out.stdout).lines().filter(|line| line.contains(": edlab")).count())
@@ -42,7 +45,7 @@ fn has_exited(pid: &str) -> bool {
     status.is_empty() || status.contains("State:\tZ")
 }
 
-/// This is not a real test, but the process that the next test starts and kills.
+/// Creates lab resources and blocks. The next test runs this function in a child process, and then kills it.
 #[test]
 fn leave_everything() -> anyhow::Result<()> {
     if std::env::var_os(CHILD).is_none() {
@@ -55,8 +58,8 @@ fn leave_everything() -> anyhow::Result<()> {
     let _delaying = network.delay(&shapes::all_links(&[1, 2]), Delay::fixed(Duration::from_millis(5)))?;
     let prefix = network.exec_in(Endpoint::Node(1));
     // This process outlives its parent, because nothing kills it.
-    let stray = Command::new(&prefix[0]).args(&prefix[1..]).args(["sleep", "300"]).spawn()?;
-    println!("stray {}", stray.id());
+    let orphan = Command::new(&prefix[0]).args(&prefix[1..]).args(["sleep", "300"]).spawn()?;
+    println!("stray {}", orphan.id());
     std::thread::park();
     Ok(())
 }
@@ -67,7 +70,7 @@ fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
     if is_skipped(&[Network::can_delay(), PowerDisk::available()]) {
         return Ok(());
     }
-    let own = Network::new(1)?;
+    let own_network = Network::new(1)?;
     let before = devices()?;
     let mut child = Command::new(std::env::current_exe()?)
         .args(["--exact", "leftovers::leave_everything", "--nocapture"])
@@ -76,12 +79,12 @@ fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
         .spawn()?;
     let pid = child.id();
     let mut lines = BufReader::new(child.stdout.take().context("piped")?).lines().map_while(Result::ok);
-    let stray = lines
+    let orphan = lines
         .find_map(|line| Some(line.split_once("stray ")?.1.trim().to_owned()))
         .context("the child process failed")?;
     owner::sweep();
     let resources = traces(pid)?;
-    ensure!(resources.len() >= 8, "a running lab was swept: {resources:?}");
+    ensure!(resources.len() >= 8, "the sweep removed resources of a running lab: {resources:?}");
     child.kill()?;
     child.wait()?;
     let start = Instant::now();
@@ -90,11 +93,11 @@ fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
     println!("{} resources of a killed lab swept in {took:?}", resources.len());
     until("nothing is left", Duration::from_secs(5), || traces(pid).ok()?.is_empty().then_some(()))
         .with_context(|| format!("left: {:?}", traces(pid)))?;
-    until("the stray process has exited", Duration::from_secs(5), || has_exited(&stray).then_some(()))?;
+    until("the stray process has exited", Duration::from_secs(5), || has_exited(&orphan).then_some(()))?;
     ensure!(devices()? <= before, "the killed lab's device was not removed");
     let own_pid = std::process::id();
-    ensure!(!traces(own_pid)?.is_empty(), "our own network was swept");
-    drop(own);
+    ensure!(!traces(own_pid)?.is_empty(), "the sweep removed this test's network");
+    drop(own_network);
     ensure!(devices()? < before, "our own device was not removed");
     ensure!(traces(own_pid)?.is_empty(), "our own network was not removed: {:?}", traces(own_pid)?);
     Ok(())

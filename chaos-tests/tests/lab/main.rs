@@ -1,5 +1,5 @@
-//! Tests that the lab's faults take effect on real nodes. Invariant: one test runs at a time, and it leaves nothing
-//! behind.
+//! Tests the fault injection lab (`chaos_tests::lab`): its network, disk and clock faults must affect real nodes.
+//! The tests run one at a time, and each removes the resources that it created.
 
 mod rig;
 

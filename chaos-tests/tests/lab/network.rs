@@ -1,4 +1,4 @@
-//! Tests clusters whose packets are cut off, lost, delayed or limited.
+//! Tests clusters under network partitions, packet loss, latency and bandwidth limits.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -66,10 +66,10 @@ fn partitioned_leader_is_replaced_and_rejoins() -> anyhow::Result<()> {
     println!("all groups have new leaders after {:?}", start.elapsed());
     let others: Vec<u64> = nodes.iter().copied().filter(|&node| node != victim).collect();
     println!("without n{victim}: {:?}", rig.send_message(&others, ACK_TIMEOUT)?);
-    // This client tries the isolated node first, and knows another one.
+    // This client tries the isolated node first, and then fails over to another one.
     let sent_at = Instant::now();
-    let found = rig.send_message(&[victim, other], Duration::from_secs(60))?.took;
-    println!("a client of n{victim}, then n{other}, after {:?}: {found:?}", sent_at.elapsed());
+    let failover_time = rig.send_message(&[victim, other], Duration::from_secs(60))?.took;
+    println!("a client of n{victim}, then n{other}, after {:?}: {failover_time:?}", sent_at.elapsed());
     until("the isolated node reports that it is not ready", Duration::from_secs(10), || {
         (rig.ready_status(victim) == Some(503)).then_some(())
     })?;
@@ -82,7 +82,7 @@ fn partitioned_leader_is_replaced_and_rejoins() -> anyhow::Result<()> {
     println!("healed in {healed:?}; all ready after {:?}", start.elapsed());
     rig.wait_replicated()?;
     println!("replicated after {:?}; {:?}", start.elapsed(), rig.network.dropped()?);
-    ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
+    ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped, so the partition had no effect");
     rig.send_message(&[victim], ACK_TIMEOUT)?;
     Ok(())
 }
@@ -108,7 +108,7 @@ fn leader_without_a_quorum_yields_to_the_only_node_with_one() -> anyhow::Result<
     println!("n{hub} leads meta in place of n{leader} after {:?}", start.elapsed());
     rig.network.heal_all()?;
     rig.wait_replicated()?;
-    ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped: this proved nothing");
+    ensure!(rig.network.dropped()?.by_cuts > 0, "no packet was dropped, so the partition had no effect");
     rig.send_message(&nodes, ACK_TIMEOUT).map(drop)
 }
 
@@ -134,7 +134,7 @@ fn cluster_recovers_from_every_partition_shape() -> anyhow::Result<()> {
         rig.network.set_cuts(&pairs)?;
         pause(Duration::from_secs(2));
         let ready: Vec<Option<u16>> = nodes.iter().map(|&node| rig.ready_status(node)).collect();
-        let administered = nodes.iter().filter(|&&node| rig.leaders(node).is_ok()).count();
+        let responding_nodes = nodes.iter().filter(|&&node| rig.leaders(node).is_ok()).count();
         let served = rig.send_message(&nodes, Duration::from_secs(8)).map(|acked| acked.took);
         rig.network.heal_all()?;
         let start = Instant::now();
@@ -144,7 +144,7 @@ fn cluster_recovers_from_every_partition_shape() -> anyhow::Result<()> {
         let dropped = rig.network.dropped()?.by_cuts - before;
         println!("{name}: ready {ready:?}, message {served:?}, {dropped} packets dropped, recovered in {healed:?}");
         ensure!(dropped > 0, "{name}: no packet was dropped");
-        ensure!(administered == 3, "{name}: only {administered} nodes answered the administrator");
+        ensure!(responding_nodes == 3, "{name}: only {responding_nodes} nodes responded on the admin API");
         rig.send_message(&nodes, ACK_TIMEOUT)?;
     }
     let flapping = rig.network.flap(&shapes::isolate(2, &nodes), Duration::from_millis(700))?;
@@ -177,7 +177,7 @@ fn cluster_survives_20_percent_packet_loss() -> anyhow::Result<()> {
     let start = Instant::now();
     rig.wait_replicated()?;
     println!("messages took {took:?}; {dropped:?}; recovered {:?} after the loss ended", start.elapsed());
-    ensure!(dropped.by_loss > 20, "only {} packets were lost: this proved nothing", dropped.by_loss);
+    ensure!(dropped.by_loss > 20, "only {} packets were lost, too few to test recovery", dropped.by_loss);
     Ok(())
 }
 
@@ -190,19 +190,19 @@ fn cluster_survives_a_50_ms_packet_delay() -> anyhow::Result<()> {
     let rig = Rig::started(3)?;
     let nodes = rig.network.numbers();
     let target = rig.network.host_port(2, CLIENT_PORT);
-    let (quick, start) = (connect_time(&target)?, Instant::now());
+    let (without_delay, start) = (connect_time(&target)?, Instant::now());
     let clients = rig.network.delay(&shapes::clients_of(2), Delay::fixed(Duration::from_millis(50)))?;
-    let set = start.elapsed();
-    let slow = connect_time(&target)?;
-    println!("set in {set:?}: a connection took {quick:?}, now {slow:?}");
-    ensure!(slow >= Duration::from_millis(100), "the round trip took {slow:?} with 50 ms each way");
-    ensure!(slow < Duration::from_millis(150), "the round trip took {slow:?} with 50 ms each way");
+    let setup_time = start.elapsed();
+    let with_delay = connect_time(&target)?;
+    println!("delay applied in {setup_time:?}: a connection took {without_delay:?}, now {with_delay:?}");
+    ensure!(with_delay >= Duration::from_millis(100), "the round trip took {with_delay:?} with 50 ms each way");
+    ensure!(with_delay < Duration::from_millis(150), "the round trip took {with_delay:?} with 50 ms each way");
     let start = Instant::now();
     drop(clients);
     println!("undone in {:?}: a connection takes {:?}", start.elapsed(), connect_time(&target)?);
     let before = rig.send_message(&nodes, ACK_TIMEOUT)?.took;
-    let between = Delay { fixed: Duration::from_millis(50), jitter: Duration::from_millis(20), reorder: true };
-    let peers = rig.network.delay(&shapes::all_links(&nodes), between)?;
+    let peer_delay = Delay { fixed: Duration::from_millis(50), jitter: Duration::from_millis(20), reorder: true };
+    let peers = rig.network.delay(&shapes::all_links(&nodes), peer_delay)?;
     let mut took = Vec::new();
     for _ in 0..5 {
         took.push(rig.send_message(&nodes, ACK_TIMEOUT)?.took);
@@ -255,14 +255,14 @@ fn a_dead_delayer_lets_packets_pass() -> anyhow::Result<()> {
         let start = Instant::now();
         std::net::TcpStream::connect(&target).map_or_else(|_| start.elapsed(), |_| Duration::MAX)
     };
-    let slow = refused();
+    let with_delay = refused();
     std::process::Command::new("sh").args(["-c", r#"kill -KILL "$0""#, &delaying.pid().to_string()]).status()?;
-    let quick = until("packets pass again", Duration::from_secs(5), || {
+    let without_delay = until("packets pass again", Duration::from_secs(5), || {
         let took = refused();
         (took < Duration::from_millis(50)).then_some(took)
     })?;
-    println!("a reply took {slow:?}, and {quick:?} once the delayer was killed");
-    ensure!(slow >= Duration::from_millis(400), "the round trip took {slow:?} with 200 ms each way");
+    println!("a reply took {with_delay:?}, and {without_delay:?} once the delayer was killed");
+    ensure!(with_delay >= Duration::from_millis(400), "the round trip took {with_delay:?} with 200 ms each way");
     Ok(())
 }
 

@@ -1,4 +1,5 @@
-//! A small cluster of real nodes in a lab network. Invariant: dropping it kills its processes by their process IDs.
+//! The test fixture: a small cluster of real nodes, each in its own network namespace.
+//! Dropping a `Rig` kills the processes that it started.
 
 use std::fs::OpenOptions;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -144,14 +145,14 @@ impl Rig {
         Ok(start.elapsed())
     }
 
-    /// Waits until every group has a leader and all its replicas vote, and all nodes agree on that.
+    /// Waits until all nodes report the same leader and a full set of voting replicas for every Raft group.
     pub fn wait_replicated(&self) -> anyhow::Result<()> {
         let numbers = self.network.numbers();
         // The meta group comes first, and has a replica on every node of these clusters.
-        let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(REPLICATION) };
+        let expected_replicas = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(REPLICATION) };
         let mut last = String::new();
         let replicated = until("every node sees a leader and all replicas of every group", READY_TIMEOUT, || {
-            let mut seen = None;
+            let mut agreed_leaders = None;
             for &number in &numbers {
                 last = self.command(number, &["status"]).unwrap_or_else(|error| format!("{error:#}"));
                 let groups = leaders_in(&last);
@@ -159,14 +160,14 @@ impl Rig {
                     && groups
                         .iter()
                         .enumerate()
-                        .all(|(at, (leader, replicas))| leader.is_some() && *replicas == wanted(at));
-                // A node that was cut off may still name the previous leader.
+                        .all(|(index, (leader, replicas))| leader.is_some() && *replicas == expected_replicas(index));
+                // A node that was cut off may still report the previous leader.
                 let leaders: Vec<_> = groups.into_iter().map(|(leader, _)| leader).collect();
                 let detail = self.command(number, &["status", "--json"]).unwrap_or_default();
                 let voters = detail.matches("\"voter\":true").count();
                 if !is_replicated
-                    || voters != (0..leaders.len()).map(wanted).sum::<usize>()
-                    || *seen.get_or_insert_with(|| leaders.clone()) != leaders
+                    || voters != (0..leaders.len()).map(expected_replicas).sum::<usize>()
+                    || *agreed_leaders.get_or_insert_with(|| leaders.clone()) != leaders
                 {
                     return None;
                 }
@@ -222,11 +223,11 @@ impl Rig {
         let (sender, acked) = sync_channel(1);
         let reader = std::thread::spawn(move || {
             let acks = printed.map_while(Result::ok).filter_map(|line| ack_in(&line));
-            acks.take(count).enumerate().filter(|(at, _)| at + 1 == count).for_each(|(_, ts_ms)| {
+            acks.take(count).enumerate().filter(|(index, _)| index + 1 == count).for_each(|(_, ts_ms)| {
                 let _ = sender.send(ts_ms);
             });
         });
-        // A client that gave up does not read its input. Its output is in the error below.
+        // The write fails if the client has already exited. The error below then includes its stderr.
         let _ = stdin.write_all(lines.as_bytes());
         let ack = acked.recv_timeout(within);
         let took = start.elapsed();

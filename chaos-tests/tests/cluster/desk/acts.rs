@@ -1,5 +1,5 @@
-//! Tests notes, labels, edits, reactions, recalls, snoozes and reopening on real nodes: who can see them, and that they
-//! survive a failover.
+//! Tests conversation actions (`Act`): notes, labels, edits, reactions, recalls, snoozes and reopening.
+//! The tests check who can see each action, and that it survives a failover.
 
 use super::*;
 use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
@@ -11,10 +11,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 async fn start_conversation(cluster: &Cluster) -> anyhow::Result<(Vec<(AgentId, Person)>, SessionId, Person)> {
     let agents = connect_agents(cluster, ["ann", "bob"]).await?;
     agents[1].1.client.seat(SeatState::Busy).await?;
-    let (new, visitor) = Person::visitor(cluster, 2).await?;
-    visitor.client.send(new.session, "hello").await?;
-    agents[0].1.wait("ann is assigned", |received| received.assignee(new.session)).await?;
-    Ok((agents, new.session, visitor))
+    let (created, visitor) = Person::visitor(cluster, 2).await?;
+    visitor.client.send(created.session, "hello").await?;
+    agents[0].1.wait("ann is assigned", |received| received.assignee(created.session)).await?;
+    Ok((agents, created.session, visitor))
 }
 
 fn kinds(events: &[Event<'_>]) -> Vec<&'static str> {
@@ -51,17 +51,20 @@ async fn internal_events_never_reach_a_visitor() -> anyhow::Result<()> {
         })
         .await?;
     ann.client.close_because(session, "sold").await?;
-    let all = ["message", "assigned", "hidden", "hidden", "hidden", "closed"];
-    let live = visitor
+    let expected_kinds = ["message", "assigned", "hidden", "hidden", "hidden", "closed"];
+    let pushed_kinds = visitor
         .wait("the conversation is closed", |received| {
-            (received.events.len() == all.len()).then(|| kinds(&received.events))
+            (received.events.len() == expected_kinds.len()).then(|| kinds(&received.events))
         })
         .await?;
-    ensure!(live == all, "{live:?}");
+    ensure!(pushed_kinds == expected_kinds, "{pushed_kinds:?}");
     let page = visitor.client.history(session, HistoryFrom::After(0), None).await?;
-    ensure!(kinds(&page.events) == all, "{page:?}");
-    let seen = ann.client.history(session, HistoryFrom::After(0), None).await?;
-    ensure!(kinds(&seen.events) == ["message", "assigned", "note", "label", "note", "closed because"], "{seen:?}");
+    ensure!(kinds(&page.events) == expected_kinds, "{page:?}");
+    let agent_page = ann.client.history(session, HistoryFrom::After(0), None).await?;
+    ensure!(
+        kinds(&agent_page.events) == ["message", "assigned", "note", "label", "note", "closed because"],
+        "{agent_page:?}"
+    );
     for act in [
         Act::Note { text: "me too".into(), mentions: Vec::new() },
         Act::Label { label: "vip".into(), on: true },
@@ -79,10 +82,10 @@ async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> 
     let mut cluster = Cluster::start(3).await?;
     let (agents, session, visitor) = start_conversation(&cluster).await?;
     let ann = &agents[0].1;
-    let secret = visitor.client.send(session, "my card is 4111").await?;
-    visitor.client.act(session, Act::Edit { seq: secret.seq, text: "my card is 4222".into() }).await?;
-    ann.client.act(session, Act::React { seq: secret.seq, emoji: "👀".into(), on: true }).await?;
-    ann.client.reply(session, secret.seq, "please take that back").await?;
+    let card_message = visitor.client.send(session, "my card is 4111").await?;
+    visitor.client.act(session, Act::Edit { seq: card_message.seq, text: "my card is 4222".into() }).await?;
+    ann.client.act(session, Act::React { seq: card_message.seq, emoji: "👀".into(), on: true }).await?;
+    ann.client.reply(session, card_message.seq, "please take that back").await?;
     let draft = |received: &Received| received.drafts.iter().any(|draft| draft == "I will ta").then_some(());
     wait::until("ann sees the draft", DEFAULT_TIMEOUT, async || {
         // A draft may be lost, like any typing indicator.
@@ -91,7 +94,7 @@ async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> 
     })
     .await?;
     let victim = leader(&cluster, Target::Session(session)).await?;
-    let recall = visitor.client.act(session, Act::Recall { seq: secret.seq });
+    let recall = visitor.client.act(session, Act::Recall { seq: card_message.seq });
     let killed = async {
         tokio::time::sleep(Duration::from_millis(1)).await;
         cluster.kill(victim);
@@ -102,8 +105,8 @@ async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> 
     ann.wait("ann receives the recall", is_recalled).await?;
     for reader in [&ann.client, &visitor.client] {
         let page = reader.history(session, HistoryFrom::After(0), None).await?;
-        let all = ["message", "assigned", "message", "edited", "reaction", "message", "recalled"];
-        ensure!(kinds(&page.events) == all, "{page:?}");
+        let expected_kinds = ["message", "assigned", "message", "edited", "reaction", "message", "recalled"];
+        ensure!(kinds(&page.events) == expected_kinds, "{page:?}");
         let text = format!("{page:?}");
         ensure!(!text.contains("4111") && !text.contains("4222") && text.contains("take that back"), "{text}");
     }

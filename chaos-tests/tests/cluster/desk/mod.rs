@@ -1,5 +1,5 @@
-//! Tests of the desk on real nodes: offers, assignments and the queue, while nodes are killed.
-//! `chat/src/tests` tests the rules case by case.
+//! Tests the desk, which queues a site's conversations and offers or assigns them to agents, while nodes are killed.
+//! The unit tests in `chat/src/tests` cover the individual routing rules.
 
 mod accepts;
 mod acts;
@@ -54,9 +54,9 @@ async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
 
 async fn connect_agents<const N: usize>(cluster: &Cluster, names: [&str; N]) -> anyhow::Result<Vec<(AgentId, Person)>> {
     let mut agents = Vec::new();
-    for (at, name) in names.into_iter().enumerate() {
+    for (index, name) in names.into_iter().enumerate() {
         cluster.add_agent(name, PASSWORD).await?;
-        agents.push(Person::agent(cluster, name, PASSWORD, at).await?);
+        agents.push(Person::agent(cluster, name, PASSWORD, index).await?);
     }
     Ok(agents)
 }

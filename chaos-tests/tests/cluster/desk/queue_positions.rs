@@ -25,53 +25,53 @@ async fn queue_position_and_wait_are_updated_across_a_failover() -> anyhow::Resu
     let (agent, ann) = &agents[0];
     set_seat(&cluster, *agent, 1, &[]).await?;
     let mut visitors = Vec::new();
-    for at in 0..5 {
-        let (new, visitor) = Person::visitor(&cluster, at).await?;
-        visitor.client.send(new.session, "hello").await?;
-        if at == 0 {
-            visitor.wait("the first visitor is assigned", |received| received.assignee(new.session)).await?;
+    for index in 0..5 {
+        let (created, visitor) = Person::visitor(&cluster, index).await?;
+        visitor.client.send(created.session, "hello").await?;
+        if index == 0 {
+            visitor.wait("the first visitor is assigned", |received| received.assignee(created.session)).await?;
         } else {
             // Nobody has been served from the queue yet, so the expected wait is not known.
-            wait_for_position(&visitor, at as u64, false).await?;
+            wait_for_position(&visitor, index as u64, false).await?;
         }
-        visitors.push((new.session, visitor));
+        visitors.push((created.session, visitor));
     }
-    // The next visitor is served, and the others move up. The second of them expects to wait twice as long as the
-    // first.
-    let serve = async |ended: usize| {
-        ann.client.close(visitors[ended].0).await?;
-        let next = &visitors[ended + 1];
+    // Closing a conversation assigns the next visitor, and the others move up. The expected wait is proportional to
+    // the queue position.
+    let serve_next = async |closed_index: usize| {
+        ann.client.close(visitors[closed_index].0).await?;
+        let next = &visitors[closed_index + 1];
         let assignee = next.1.wait("the next visitor is assigned", |received| received.assignee(next.0)).await?;
         ensure!(assignee == *agent, "{assignee}");
         ann.wait("ann receives the assignment", |received| (received.assignee(next.0) == Some(*agent)).then_some(()))
             .await
     };
-    serve(0).await?;
+    serve_next(0).await?;
     let mut waits = Vec::new();
-    for (position, at) in (1..).zip(2..5) {
-        waits.push(wait_for_position(&visitors[at].1, position, true).await?.wait_ms.context("no expected wait")?);
+    for (position, index) in (1..).zip(2..5) {
+        waits.push(wait_for_position(&visitors[index].1, position, true).await?.wait_ms.context("no expected wait")?);
     }
     ensure!(waits[0] > 0 && waits == [waits[0], 2 * waits[0], 3 * waits[0]], "{waits:?}");
 
     // The result does not depend on which node leads the desk or has the visitor's socket.
     let victim = leader(&cluster, DESK).await?;
     cluster.kill(victim);
-    serve(1).await?;
+    serve_next(1).await?;
     let (third, fourth) =
         (wait_for_position(&visitors[3].1, 1, true).await?, wait_for_position(&visitors[4].1, 2, true).await?);
     ensure!(fourth.wait_ms == third.wait_ms.map(|wait| 2 * wait), "{third:?} {fourth:?}");
     cluster.restart(&[victim]).await?;
-    // When a visitor gives up, those behind them move up.
+    // When a visitor leaves the queue, those behind them move up.
     visitors[3].1.client.close(visitors[3].0).await?;
     wait_for_position(&visitors[4].1, 1, true).await?;
     ann.client.close(visitors[2].0).await?;
     visitors[4].1.wait("the last visitor is assigned", |received| received.assignee(visitors[4].0)).await?;
     let positions: Vec<u64> = visitors[4].1.received.lock().places.iter().map(|place| place.position).collect();
     ensure!(positions.is_sorted_by(|one, next| one >= next) && positions.first() == Some(&4), "{positions:?}");
-    let served = visitors[0].1.received.lock().places.clone();
+    let first_visitor_positions = visitors[0].1.received.lock().places.clone();
     ensure!(
-        served.iter().all(|place| place.position == 0),
-        "a visitor who was assigned at once got a queue position: {served:?}"
+        first_visitor_positions.iter().all(|place| place.position == 0),
+        "a visitor who was assigned at once got a queue position: {first_visitor_positions:?}"
     );
     visitors[4].1.client.close(visitors[4].0).await?;
     wait_until_idle(&cluster).await
