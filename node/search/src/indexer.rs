@@ -179,11 +179,12 @@ impl ReplicaIndexer {
             }
         };
         open.check_erasures(&self.shard, now, self.purge_after)?;
-        // An index counts as built only once searches find nearly everything, so it defers nothing until then.
+        // Do not defer commits before the index is built, because it counts as built only once searches find nearly
+        // everything.
         let may_defer = self.searchable.is_built.load(Ordering::Acquire) && !self.searchable.is_commit_requested();
         let turn = open.turn(&self.shard, now, self.purge_after, may_defer);
         if open.is_deferred && matches!(turn, Err(IndexError::ArchiveUnavailable)) {
-            // No turn reaches its commit until the archive is back.
+            // Commit here, because every turn fails before its own commit while the archive is unavailable.
             open.commit_changes(now)?;
         }
         self.searchable.head.store(open.head, Ordering::Release);

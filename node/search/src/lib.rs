@@ -185,7 +185,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>, day: Duratio
     }
 }
 
-/// Waits after a turn that `took` this long. The wait ends early if the load drops.
+/// Backs off after a turn of duration `took`. The wait ends early if the load drops.
 async fn back_off(
     indexes: &Indexes,
     pace: &Throttle,

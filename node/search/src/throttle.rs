@@ -6,7 +6,7 @@
 use parking_lot::Mutex;
 use std::time::Duration;
 
-/// The longest back-off after a turn. So even on a saturated node the indexes open, commit and purge.
+/// The longest back-off after a turn. The cap lets indexes open, commit and purge even on a saturated node.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// The interval between checks for new events while no index is behind.
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -41,7 +41,7 @@ struct State {
 }
 
 impl Throttle {
-    /// Records the load of a period that lasted `during`.
+    /// Records the load that was measured over a period of length `during`.
     pub fn record_load(&self, load: Load, during: Duration) {
         let mut state = self.state.lock();
         state.load = load;
@@ -70,8 +70,8 @@ impl Throttle {
         }
     }
 
-    /// How long to back off after an index's turn that `took` this long. `is_behind` is true if the index has more to
-    /// do.
+    /// How long to back off after an index's turn. `took` is the duration of the turn. `is_behind` is true if the index
+    /// has more to do.
     pub fn backoff(&self, took: Duration, is_behind: bool) -> Duration {
         let backoff = match self.load() {
             Load::Saturated => took * SATURATED_BACKOFF,

@@ -5,7 +5,7 @@
 use super::words::Word;
 use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
 
-/// The name in the schema of existing indexes. Any other name would rebuild them.
+/// The tokenizer's name in the schema of existing indexes. Changing it would force them to be rebuilt.
 pub const TOKENIZER: &str = "raw";
 
 /// Writes each word's position, a space, `prefix` and the word.
@@ -30,7 +30,7 @@ fn push_number(out: &mut String, number: usize) {
     out.push(char::from(b'0' + (number % 10) as u8));
 }
 
-/// Reads what [`encode`] wrote.
+/// A tokenizer that parses the output of [`encode`].
 #[derive(Clone)]
 pub struct WordList;
 

@@ -250,7 +250,7 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
 
 fn admin_server(app: Data<App>, listener: TcpListener, allow_drills: bool) -> std::io::Result<actix_web::dev::Server> {
     let shared = Data::new(node_admin::api::Shared::new(allow_drills));
-    // A budget of its own keeps this listener available when the one for clients is full.
+    // A separate request budget keeps this listener available when the clients' budget is exhausted.
     let requests = Data::new(RequestBudget::new(&app.trusted_proxies, 0));
     let server = HttpServer::new(move || {
         HttpApp::new()

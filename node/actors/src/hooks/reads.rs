@@ -45,7 +45,7 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
             Some(node) => crate::agent::has_token(shard, &node, *agent, *token).await,
             None => ShardReply::Unknown,
         },
-        // These calls go to actors or are proposed.
+        // These calls are not reads: they are passed to an actor or proposed to the log.
         ShardCall::Propose(_)
         | ShardCall::Attach { .. }
         | ShardCall::Detach { .. }

@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_remembered_leader_counts_only_if_it_does_not_deny_it() {
+    fn last_known_leader_is_dropped_if_it_reports_not_leading() {
         // This node remembers n1 as the leader of epoch 2. The arguments are what n1 reports.
         let has_leader = |leader: Option<&str>, epoch: u64, is_led: bool| {
             let reported = json!({

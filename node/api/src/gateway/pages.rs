@@ -208,7 +208,8 @@ fn policy(path: &str, nodes: &[String]) -> String {
         POLICY.to_owned()
     };
     if path.starts_with("/widget") {
-        // The host page may name any nodes. `web/protocol/host-nodes.ts` keeps other pages' visitors away from them.
+        // The host page may name any nodes. `web/protocol/host-nodes.ts` prevents visitors of other pages from
+        // connecting to them.
         return format!("{policy}; connect-src 'self' https: wss: http: ws:");
     }
     let mut policy = format!("{policy}; connect-src 'self'");

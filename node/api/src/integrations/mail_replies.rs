@@ -78,7 +78,8 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     let body = match read_body(body, declared.unwrap_or(0)).await? {
         Body::Whole(body) => body,
         Body::TooLarge(start) => {
-            // A form may have the email after its start. The entry then has only the reason.
+            // In a form, the email may begin after the bytes that were read. Its entry in the Filtered list then shows
+            // only the reason.
             let raw = extract_raw_email(start.clone(), &wrapping).unwrap_or(start);
             Box::pin(node_channels::channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await?;
             return Err(too_large().into());

@@ -184,7 +184,7 @@ pub async fn set(
 ) -> Answer<PluginView> {
     let old = find(&app, &bots, site, &path.name).await?;
     let changes: BTreeMap<String, Option<String>> = match fields.remove("secrets") {
-        // The list of names from a response changes nothing.
+        // Responses list the secrets' names in an array. If a client sends that array back, ignore it.
         None | Some(Value::Null | Value::Array(_)) => BTreeMap::new(),
         Some(changes) => json_errors::from_value(&changes)?,
     };

@@ -23,7 +23,7 @@ type Outcome = Result<HttpResponse, Problem>;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Reset {
     Factors,
-    /// Also the password, the identity at the provider, and an address that the agent saved.
+    /// Resets the second factors, the password, the single sign-on identity, and any address that the agent saved.
     Everything,
 }
 

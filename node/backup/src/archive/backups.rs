@@ -13,16 +13,16 @@ use proto::log::command::Command;
 use proto::model::archive::ArchiveChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 
-/// How often a shard is asked, and how often a successor is looked for.
+/// The maximum number of attempts to query a shard, and to find the object that replaced a deleted one.
 const ATTEMPTS_MAX: usize = 3;
 
-/// What became of an object that a snapshot of its shard refers to.
+/// The current state of an object that a snapshot of its shard refers to.
 pub(crate) enum Lookup {
     /// The plaintext. The caller verifies its checksum.
     Found(Vec<u8>),
     /// It was erased or recalled after the snapshot.
     Deleted,
-    /// Retention erased its oldest events after the snapshot. This object has the others.
+    /// Retention erased its oldest events after the snapshot. The replacement object `name` holds the remaining ones.
     Truncated { name: String, bytes: Vec<u8> },
 }
 

@@ -1,6 +1,5 @@
 //! Deletes archive objects that no event refers to: those of erased events, and abandoned uploads.
-//! Invariant: an object stays recorded in the log until it was deleted at a time when no write of it could still
-//! arrive.
+//! Invariant: the log keeps its record of an object until a deletion succeeds that no delayed write can undo.
 
 use super::mover::{ArchivePass, log};
 use chat::OrphanObject;
@@ -23,7 +22,7 @@ const WAITING_MAX: usize = 100_000;
 pub(super) struct Deletions {
     /// Where the last round ended.
     next: Option<OrphanObject>,
-    /// When each object was first deleted, by the hash of its name and of the time when it was dropped.
+    /// When each object was first deleted. The key is a hash of the object's name and the time when it was dropped.
     deleted_at: HashMap<u64, Instant>,
 }
 

@@ -162,7 +162,8 @@ impl ArchivePass<'_> {
         result
     }
 
-    /// Writes a file's objects one by one, and logs the move. Adds the names that the log knows to `announced`.
+    /// Writes a file's objects one by one, and logs the move. Adds each object's name to `announced` once it is
+    /// recorded in the log.
     async fn write_objects(
         &self,
         shard: &Arc<Shard>,
@@ -188,7 +189,7 @@ impl ArchivePass<'_> {
                 return Ok(if is_local { MoveResult::Damaged } else { MoveResult::RetryLater });
             };
             hasher = continued;
-            // An object is announced just before it is written, so that the cleanup does not take it for abandoned.
+            // An object is announced just before it is written, so that the cleanup does not treat it as abandoned.
             if !log(shard, session, ArchiveChange::BeginFile { file, objects: vec![object.name.clone()] }).await {
                 return Ok(MoveResult::RetryLater);
             }

@@ -1,5 +1,5 @@
-//! Deletes erased and expired objects from the folders of a promoted cluster's ancestors. The log does not know the
-//! objects that an ancestor wrote after the backup.
+//! Deletes erased and expired objects from the folders of a promoted cluster's ancestors. An ancestor is a cluster from
+//! which this one was restored. The log has no record of the objects that an ancestor wrote after the backup.
 //! Invariant: an object that a session refers to is never deleted here.
 
 use super::ArchiveError;
@@ -39,7 +39,7 @@ impl InheritedObjects {
         day: Duration,
     ) {
         let Some(promoted_ms) = node.with_meta(MetaState::promoted_ms).flatten() else { return };
-        // The promotion may be newer than the pass.
+        // If the cluster was promoted after this pass began, the pass has an outdated list of folders.
         if pass.folders != super::cleanup::folders(node) {
             return;
         }

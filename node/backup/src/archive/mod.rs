@@ -145,7 +145,7 @@ impl Archive {
         }
     }
 
-    /// A part of a file. It has `proto::model::archive::FILE_PART_BYTES` bytes, the last one may be shorter.
+    /// A part of a file. Every part but the last has `proto::model::archive::FILE_PART_BYTES` bytes.
     /// # Errors
     /// As [`Archive::fetch`].
     pub async fn fetch_part(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {

@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 pub(super) const SLICE: usize = 200;
 /// How many times a day each shard is scanned, at most.
 pub(super) const ROUNDS_PER_DAY: u32 = 96;
-/// In each second, a shard gets further slices until this time is used up.
+/// The time budget of a shard's turn, which comes once a second. Slices are scanned until it is used up.
 pub(super) const TIME_PER_TURN: Duration = Duration::from_millis(50);
-/// Settings count in days, so this warns long before data is a day late.
+/// A scan that takes longer than this is reported. Retention is set in days, so the warning comes long before data is a
+/// day overdue.
 const SLOW_AFTER: Duration = Duration::from_secs(6 * 3600);
 
 /// The progress of scanning a shard.

@@ -129,7 +129,7 @@ async fn damaged_file_is_skipped_and_the_others_are_archived() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_late_write_is_deleted_without_its_sender() {
+async fn late_write_is_deleted_even_if_its_writer_is_gone() {
     let node = Node::start().await;
     node.upload(AttachmentId(1), true).await;
     node.send_message("bill", vec![AttachmentId(1)]).await;
@@ -264,7 +264,7 @@ async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backup_tells_a_lost_object_from_a_truncated_or_erased_one() {
+async fn backup_distinguishes_lost_truncated_and_erased_objects() {
     let node = Node::start().await;
     let activated = async {
         while node.cluster.version() < proto::model::archive::CONFIRM_USED_SINCE {

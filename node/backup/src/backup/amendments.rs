@@ -1,6 +1,6 @@
-//! Repeats the recalls and merges from after a backup, and reports the edits. The lists hold no text, so an edit cannot
-//! be repeated.
-//! Invariant: the report names only what the backup has.
+//! Reapplies the message recalls and customer merges that happened after a backup. Edits are only reported, because the
+//! erasure lists contain no text.
+//! Invariant: the report lists only data that is in the backup.
 
 use super::BackupError;
 use super::erasures::ChangesSinceBackup;
@@ -96,7 +96,8 @@ mod tests {
     fn only_amendments_that_the_shards_may_lack_are_repeated() {
         let (mut state, mut snapshot) = (MetaState::default(), Snapshot::default());
         let (session, edited) = (SessionId(1), |seq| Amendment::Edited { seq, sent_ms: 1 });
-        // Before the backup, during it, once more after it, and after it on a leader whose clock is behind.
+        // Message 1 is edited before the backup, 2 during it, 3 both before and after it, and 4 after it on a leader
+        // whose clock is behind.
         for (seq, known_ms, listed_ms) in [(1, Some(50), 50), (2, Some(110), 110), (3, Some(50), 200), (4, None, 60)] {
             state.amendments.extend(known_ms.map(|at_ms| ((session, edited(seq)), ErasureRow { at_ms })));
             snapshot.access.amendments.push(((session, edited(seq)), listed_ms));

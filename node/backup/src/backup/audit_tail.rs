@@ -19,7 +19,7 @@ const ATTEMPTS_MAX: usize = 3;
 pub(super) struct AuditTail(BTreeMap<SiteId, u64>);
 
 impl AuditTail {
-    /// Call this before a shard is read.
+    /// Marks the current head of each audit chain in the shard. Call this before the shard is read.
     pub(super) async fn mark(&mut self, node: &ClusterNode, shard: ShardId) -> Result<(), BackupSnapshotError> {
         self.0.extend(heads(node, |chain| Target::Desk(*chain).shard(node.shards) == shard).await?);
         Ok(())

@@ -39,7 +39,7 @@ struct Erasures {
     /// Older builds did not write this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     snapshot: Option<Snapshot>,
-    /// The writer's changes to visitors that the meta group lacks.
+    /// Changes to visitors that the writing node made, but that the meta group has not recorded yet.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     unrecorded: BTreeSet<VisitorChange>,
 }
@@ -303,7 +303,7 @@ impl CurrentState {
         }
     }
 
-    /// Whether a list with this state makes a restore repeat the change.
+    /// Whether a restore would reapply `change` if this state were written to the erasure list.
     pub fn includes(&self, change: &VisitorChange) -> bool {
         self.unrecorded.contains(change) || self.access.includes(change)
     }

@@ -84,7 +84,7 @@ pub fn revoke_missing(
 ) -> Vec<String> {
     let mut missing = entries(state);
     missing.retain(|entry| later.iter().any(|grants| grants.lacks(state, entry)));
-    // The restore revokes and lists all of these anyway.
+    // Unless credentials are kept, the restore already revokes and reports all of them.
     missing.retain(|entry| keeps_credentials || !entry.grant.is_credential());
     let mut lines: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for entry in missing {

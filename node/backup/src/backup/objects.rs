@@ -29,7 +29,8 @@ pub struct ArchiveCopy {
     pub deleted: Vec<DeletedObject>,
 }
 
-/// An object that the rows refer to, but that the cluster deleted before it was copied. A restore repeats that.
+/// An object that the rows refer to, but that the cluster deleted before it was copied. A restore reapplies the
+/// deletion.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeletedObject {

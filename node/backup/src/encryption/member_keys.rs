@@ -19,7 +19,8 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum KeyState {
-    /// This is final, because an encrypted node does not start without its key, and a rotation reaches every node.
+    /// The member has the key. This state is final, because an encrypted node does not start without its key, and a
+    /// rotation reaches every node.
     Present,
     Missing,
     NoResponse,

@@ -26,7 +26,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(200);
 pub struct StoredAction {
     pub name: String,
     pub settings: HttpAction,
-    /// They are the connector's secret, as JSON.
+    /// The request headers. They are stored as JSON in the connector's secret.
     pub headers: BTreeMap<String, String>,
 }
 

@@ -89,7 +89,8 @@ pub fn run_child() -> io::Result<()> {
 
 fn restrict_this_process() -> io::Result<()> {
     rustix::process::nice(storage::BACKGROUND_NICE)?;
-    // If the machine runs out of memory, the kernel should end this process and not the node. Some sandboxes forbid it.
+    // If the machine runs out of memory, the kernel should end this process and not the node. Errors are ignored,
+    // because some sandboxes forbid this write.
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
     close_inherited_files()?;
     // An abort at the memory limit must not write a core dump.

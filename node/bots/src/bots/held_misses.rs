@@ -1,4 +1,5 @@
-//! Delays the response to a missed line while the visitor may still be writing the rest of their question.
+//! Delays a bot's response to a message that it could not answer, while the visitor may still be typing the rest of
+//! their question.
 //! Invariant: the delay ends well before the question's deadline. The next message cancels the task that waits.
 
 use super::Bots;

@@ -18,9 +18,9 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 const ANSWER_TIMEOUT_MIN: Duration = Duration::from_secs(25);
-/// Agent assist gets this long, or as long as the most patient bot of the LLM.
+/// The minimum timeout for agent assist. If a bot that uses the LLM has a longer timeout, that one applies.
 const ASSIST_TIMEOUT_MIN: Duration = Duration::from_secs(60);
-/// The most bytes of an error response that are read.
+/// The maximum number of bytes that are read from an error response.
 const ERROR_BYTES_MAX: usize = 4 << 10;
 const ERROR_BODY_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -30,7 +30,8 @@ pub enum Purpose {
     /// A bot's answer, within this time.
     Answer(Duration),
     Assist,
-    /// A connection test. It gets the time of the LLM's least patient bot, and its error quotes the service.
+    /// A connection test. It uses the shortest timeout among the LLM's bots, and its error quotes the service's
+    /// response.
     Test,
 }
 

@@ -109,7 +109,7 @@ impl Bots {
         }
     }
 
-    /// The current plan, if this is the first round that has not completed it.
+    /// Returns the current training plan if `round` is the earliest round that has not completed it yet.
     fn due_plan(&self, site: &Site, round: usize) -> Option<Plan> {
         let plans = site.models.borrow().plans;
         self.plan(site).filter(|plan| plans.iter().position(|done| *done != plan.hash) == Some(round))

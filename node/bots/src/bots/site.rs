@@ -60,7 +60,8 @@ impl Site {
         self.unused_checks.store(0, Ordering::Relaxed);
     }
 
-    /// Call it once in each check.
+    /// Whether the site has been unused for long enough to be dropped. Call this once per check, because it also counts
+    /// the checks.
     pub(super) fn is_unused(&self) -> bool {
         self.unused_checks.fetch_add(1, Ordering::Relaxed) >= UNUSED_CHECKS_MAX
     }

@@ -135,7 +135,7 @@ impl Worker {
         }
     }
 
-    /// `None`: the account was deleted, or is off although it must be on.
+    /// Returns `None` if the account was deleted, or if it is turned off and `may_be_off` is false.
     async fn account(&self, work: &ChannelWork, may_be_off: bool) -> Option<Arc<LiveAccount>> {
         let find = || {
             accounts::find(&self.app, work.site, &work.link.account).filter(|account| may_be_off || account.settings.on)
@@ -146,7 +146,7 @@ impl Worker {
         find()
     }
 
-    /// Whether retries have ended. The time before a promotion does not count.
+    /// Whether the retry period is over. In a restored cluster, the time before its promotion does not count.
     fn has_expired(&self, since_ms: u64) -> bool {
         let promoted_ms = self.app.cluster.with_meta(|state| state.promoted_ms()).flatten();
         now_ms() > since_ms.max(promoted_ms.unwrap_or(0)) + GIVE_UP_MS
@@ -308,7 +308,8 @@ impl Worker {
             return Ok(());
         };
         let turn = self.transfers.turn(account, &file.cid).await;
-        // The file of a late message has that message's time, and gets its retries nevertheless.
+        // A file has its message's timestamp, which is old if the message arrived late. Count from no earlier than the
+        // worker's start, so that such a file is still retried.
         let since_ms = file.since_ms.max(self.transfers.started_ms);
         let downloaded = match Box::pin(self.transfers.download((&host, account), self.session, file)).await {
             Err(failure) if !matches!(failure, Failure::Refused(..)) && !self.has_expired(since_ms) => {

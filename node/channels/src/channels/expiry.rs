@@ -1,5 +1,6 @@
 //! Removes the left-out messages, undelivered messages and errors of a channel's page when they exceed the site's
-//! retention, or when their visitor is gone. Expiry and restores erase visitors in their own shard only.
+//! retention, or when their visitor is gone. This is needed because expiry and restores erase a visitor only in the
+//! visitor's own shard.
 
 use super::accounts;
 use super::status::{ChannelError, KIND, Statuses};
@@ -56,7 +57,7 @@ async fn expire(app: &Data<App>, site: SiteId, day_ms: u64) -> Result<(), Proble
     for (name, at_ms, session) in entries {
         let is_expired = match session {
             _ if at_ms < before_ms => true,
-            // Only erasure removes a link.
+            // A session loses its link to the channel only when the visitor is erased.
             Some(session) => host.find_message(session, "").await.is_ok_and(|state| !state.is_linked),
             None => false,
         };

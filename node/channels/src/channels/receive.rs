@@ -29,7 +29,7 @@ pub async fn store_all(app: &Data<App>, account: &LiveAccount, events: Vec<Inbou
         channels::names::add(&host, &client, &account.names, &mut event).await;
         match inbound::store(&host, &client, event).await {
             Ok(outcome) => {
-                // The sender must not take it as accepted, although the platform may not retry.
+                // Return an error so that the message does not appear accepted, even though the platform may not retry.
                 if let Outcome::LeftOut(LeftOut { code: Reason::NotHeld, reason, .. }) = &outcome {
                     result = Err(Error::new(503, reason.as_str()));
                 }
@@ -72,7 +72,7 @@ pub async fn record(app: &Data<App>, account: &LiveAccount, outcome: Outcome) ->
         }
         Outcome::LeftOut(left_out) => {
             tracing::info!(site = %account.site, channel = account.name, reason = left_out.reason, "left out a message");
-            // Whatever keeps the entry from being stored, the sender must not take the message as accepted.
+            // If the entry cannot be stored for any reason, return 503 so that the message does not appear accepted.
             let listed = Box::pin(status::add_left_out(app, account, left_out)).await;
             listed.map_err(|problem| Error::new(503, problem.detail))?;
             "refused"

@@ -236,7 +236,7 @@ pub async fn send(
 fn is_known_assignee(app: &App, caller: &Caller, session: SessionId) -> bool {
     let Who::Agent { agent, .. } = caller.who else { return false };
     let shard = app.cluster.router.shard_of(Target::Session(session));
-    // A shard that is down fails the read sooner than the write.
+    // If the shard is down, do not skip the read: it fails faster than the write would.
     app.hub.knows_assignment(session, agent)
         && app.cluster.leader_of(shard).is_some()
         && app.cluster.nodes_missing_for_quorum(shard).is_empty()

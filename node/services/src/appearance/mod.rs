@@ -191,7 +191,8 @@ impl Appearance {
         self.help_center == Some(true)
     }
 
-    /// Keeps the help center of `stored` if this request omits it. Off is stored as nothing, which older nodes can read.
+    /// Keeps the help center of `stored` if this request omits it. A disabled help center is stored as an absent field,
+    /// so that older nodes can read the appearance.
     /// # Errors
     /// The cluster's format `version` has no help center.
     pub fn replacing(self, stored: &Appearance, version: u16) -> Result<Appearance, Problem> {

@@ -59,7 +59,7 @@ enum LimitKey {
 /// The uploads in progress of one sender, address or site.
 struct InFlight {
     count: usize,
-    /// Lets only one of their images wait for the encoder, so that senders and sites take turns.
+    /// Admits one image per key to the encoder's queue, so that senders and sites take turns.
     queue: Arc<Semaphore>,
 }
 
@@ -146,8 +146,8 @@ impl<'a> UploadPermit<'a> {
         (entry.count, entry.queue.clone())
     }
 
-    /// Decodes or encodes an image, when it is the turn of this sender and site. A small one runs at normal priority
-    /// while the budget lasts, because on a busy node a queue forms behind a thread of low priority.
+    /// Waits for the turn of this sender and site, then decodes or encodes an image. Small images run at normal
+    /// priority while the CPU budget lasts, because a low-priority thread would cause a backlog on a busy node.
     /// # Errors
     /// 503: too many images are waiting, or the node is stopping.
     pub async fn encode<T: Send + 'static>(
@@ -173,7 +173,7 @@ impl<'a> UploadPermit<'a> {
         let done = if is_small && budget.has_room(Instant::now()) {
             let charged = move || {
                 let result = work();
-                // The thread is new, so its whole time belongs to this image.
+                // The thread was started for this image, so all of its CPU time is charged to the budget.
                 budget.charge(thread_time(), Instant::now());
                 drop(turns);
                 result
@@ -294,7 +294,7 @@ mod tests {
     async fn slow_visitor_uploads_block_no_processing_agents_or_other_sites() {
         let uploads = Uploads::default();
         let mut open = Vec::new();
-        // Each has sent almost its whole file, and waits.
+        // Each visitor sends almost the whole file and then stalls.
         for number in 0.. {
             let from = format!("10.0.{}.{}", number / 250, number % 250);
             let Ok(mut permit) = uploads.begin(SITE, visitor(number, &from)) else { break };

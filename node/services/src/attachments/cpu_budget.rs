@@ -1,12 +1,12 @@
-//! Limits the CPU time for which images are re-encoded at the priority of messages.
+//! Limits the CPU time spent re-encoding images at normal priority, where the work competes with messages.
 //! Invariant: over time, that work takes at most a third of a core.
 
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
 
-/// CPU time is paid back in this many times its length.
+/// Used CPU time is a debt. Paying back one second of it takes this many seconds of wall-clock time.
 const PAYBACK_FACTOR: u32 = 3;
-/// The budget is used up while paying back would take longer than this.
+/// The budget is exhausted while the debt would take longer than this to pay back.
 const DEBT_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Default)]

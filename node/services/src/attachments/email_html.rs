@@ -1,5 +1,6 @@
 //! Serves the HTML of an email for a sandboxed frame.
-//! Invariant: the HTML is sanitized on every read, and its policy alone already forbids scripts, forms and requests.
+//! Invariant: the HTML is sanitized on every read, and its Content Security Policy independently forbids scripts, forms
+//! and requests.
 
 use super::{find_attachment, read_file, unauthorized, unknown};
 use crate::app::App;
@@ -19,7 +20,7 @@ use utoipa::IntoParams;
 
 const POLICY: &str = "sandbox allow-popups allow-popups-to-escape-sandbox; default-src 'none'; \
     style-src 'unsafe-inline'; form-action 'none'; base-uri 'none'; frame-ancestors 'self'; img-src data:";
-/// The number and the bytes of the attached images that are shown within the HTML.
+/// The maximum number and total size of attached images that are shown inline.
 const INLINE_IMAGES_MAX: usize = 64;
 const INLINE_IMAGES_BYTES_MAX: u64 = 8 << 20;
 

@@ -26,9 +26,9 @@ pub(super) type Sites = BTreeMap<SiteId, Arc<SiteRules>>;
 pub(super) struct SiteRules {
     /// The hash of the stored rules.
     pub digest: u64,
-    /// The rules that are on and that an event starts, in the order in which they run.
+    /// The enabled rules that are triggered by an event, in the order in which they run.
     pub on_events: Vec<Rule>,
-    /// The same for elapsed time.
+    /// The enabled rules that are triggered by elapsed time, in the order in which they run.
     pub on_time: Vec<Rule>,
 }
 

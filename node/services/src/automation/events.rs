@@ -18,7 +18,8 @@ use std::time::{Duration, Instant};
 
 /// Time between two checks for new events when there were none.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The cursor is logged this rarely, because reading events again after a failover is harmless.
+/// The minimum interval between writes of the cursor to the log. It can be long, because reading events again after a
+/// failover is harmless.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The feed entries that are read at a time.
 const PAGE_ENTRIES: usize = 256;
@@ -75,7 +76,7 @@ async fn round(runner: &Runner, sites: &Arc<Sites>, progress: &mut Progress) -> 
     Ok(if progress.after < head { Duration::ZERO } else { POLL_INTERVAL })
 }
 
-/// The recently saved rules on events that are not in `known`.
+/// Returns the event-triggered rules that were saved recently and are not in `known`.
 fn new_rules(sites: &Sites, known: &Sites) -> Sites {
     let (mut found, oldest_ms) = (Sites::new(), now_ms().saturating_sub(NEW_RULE_MS));
     for (site, rules) in sites {
@@ -90,7 +91,8 @@ fn new_rules(sites: &Sites, known: &Sites) -> Sites {
     found
 }
 
-/// Runs new rules for the events up to `upto`, which passed between saving the rules and learning of them.
+/// Runs new rules for the events up to `upto`. This node read those events after the rules were saved, but before it
+/// had loaded them.
 async fn catch_up(runner: &Runner, sites: &Sites, upto: u64) -> Result<(), TryAgain> {
     let Some(since_ms) = sites.values().flat_map(|rules| &rules.on_events).map(|rule| rule.since_ms).min() else {
         return Ok(());
@@ -104,7 +106,7 @@ async fn catch_up(runner: &Runner, sites: &Sites, upto: u64) -> Result<(), TryAg
     Ok(())
 }
 
-/// Returns the number of the last entry that was handled.
+/// Runs the rules for one page of the feed. Returns the number of the last entry that was handled.
 async fn run_page(runner: &Runner, sites: &Sites, after: u64, limit: usize) -> Result<u64, TryAgain> {
     let has_rules = |site: SiteId| sites.get(&site).is_some_and(|rules| !rules.on_events.is_empty());
     let page = runner.shard.peek_blocking(|state, rows| state.feed_of(rows, after, limit, has_rules));

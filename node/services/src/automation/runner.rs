@@ -1,4 +1,5 @@
-//! Runs the rules that are due at one anchor, in order. Each rule sees what the earlier ones changed.
+//! Runs the rules that are due at one anchor, in order. Each rule sees what the earlier ones changed. An anchor is the
+//! event that triggers a rule or, for a rule on elapsed time, the last message.
 
 use super::catalog::Catalog;
 use super::rule::Rule;
@@ -14,13 +15,13 @@ use std::time::Duration;
 
 /// The maximum wait for a command to be logged.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often rules are evaluated again at once because their conversation changed.
+/// The maximum number of immediate retries when the conversation changes between evaluating and running a rule.
 const REFUSALS_MAX: u32 = 8;
 
 /// The work is not finished. Repeating it is safe, because a rule runs once per anchor.
 pub(super) struct TryAgain;
 
-/// What the tasks of one shard share.
+/// The state that the automation tasks of one shard share.
 pub(super) struct Runner {
     pub shard: Arc<Shard>,
     pub hub: Weak<Hub>,
@@ -28,8 +29,8 @@ pub(super) struct Runner {
 }
 
 impl Runner {
-    /// Runs the rules for the event `anchor`, or else for elapsed time. Returns when the next of them is due, in
-    /// milliseconds since 1970, or `u64::MAX`.
+    /// Runs the rules for the event `anchor`, or the rules on elapsed time if it is `None`. Returns the time at which
+    /// the next rule is due, in milliseconds since 1970, or `u64::MAX` if none is.
     pub async fn run(
         &self,
         (site, session): (SiteId, SessionId),

@@ -86,12 +86,14 @@ pub struct AutomationTarget {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct StoredAutomation {
     pub settings: AutomationSettings,
-    /// When the rule was turned on or got its trigger, in milliseconds since 1970. It ignores older anchors.
+    /// When the rule was turned on or its trigger was changed, in milliseconds since 1970. The rule ignores older
+    /// events.
     pub since_ms: u64,
 }
 
 impl StoredAutomation {
-    /// An edit keeps the start of the rule, so that running periods of silence still count.
+    /// Builds the stored form. Editing an active rule keeps `since_ms` unless the trigger changes, so that periods of
+    /// silence that have already begun still count.
     pub fn replacing(before: Option<&StoredAutomation>, settings: AutomationSettings, now_ms: u64) -> StoredAutomation {
         let running = before.filter(|before| before.settings.on && before.settings.trigger == settings.trigger);
         StoredAutomation { since_ms: running.map_or(now_ms, |before| before.since_ms), settings }

@@ -188,7 +188,7 @@ impl EmailWorker {
             let (from, seq) = match &event.body {
                 EventBody::Message { from, .. } => (from, event.seq),
                 EventBody::Encrypted(sent) if !sent.envelope.note => (&sent.from, event.seq),
-                // A question that a bot hands off is a message for the team from then on.
+                // Once a bot hands off a question, it counts as a visitor's message to the team.
                 EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
                     (&Party::Visitor, record.question_seq)
                 }
@@ -354,8 +354,8 @@ impl EmailWorker {
                 return record(EmailOutcome::Postponed { due_ms: now_ms() + PRESENT_RETRY_MS });
             }
         }
-        // Sealing also gives the session a key. The key is missing if a transcript is the first email to need one, or
-        // if it was revoked.
+        // Sealing fixes the email's contents, and also gives the session a key. The key is missing if a transcript is
+        // the first email to need one, or if it was revoked.
         if email.stage == EmailStage::Collecting || preferences.key.is_none() {
             let mut secret = vec![0; chat::limits::EMAIL_SECRET_BYTES];
             getrandom::fill(&mut secret).ok()?;

@@ -62,12 +62,13 @@ impl InFlight {
         }
     }
 
-    /// Call this before reading the due emails, because one of them may end in between.
+    /// Returns the emails in flight. Call this before reading the due emails, because a delivery may finish between the
+    /// two reads.
     pub fn keys(&self) -> BTreeSet<Key> {
         self.keys.lock().clone()
     }
 
-    /// Waits until one email has ended, but at most for `within`.
+    /// Waits until a delivery finishes, or until `within` has passed.
     pub async fn wait(&self, within: Duration) {
         let _ = timeout(within, self.ended.notified()).await;
     }
@@ -77,7 +78,7 @@ pub fn key_of(email: &Email) -> Key {
     (email.session, email.kind, email.number)
 }
 
-/// Keeps every leader from sending the email for a while.
+/// Returns a result that postpones the email by `LEASE_MS`, so that no leader sends it in the meantime.
 pub fn lease(email: &Email) -> EmailResult {
     result_of(email, EmailOutcome::Postponed { due_ms: now_ms() + LEASE_MS })
 }

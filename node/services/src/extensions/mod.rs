@@ -76,7 +76,7 @@ impl Host for NodeHost {
         let (Visitor { site, session, .. }, is_identified) = (from, state.is_identified || state.is_linked);
         let way = match from.is_on_platform {
             true => WayIn::Platform { site, session },
-            // The network address is that of the mail server.
+            // No address is passed, because it would be the mail server's and not the visitor's.
             false => WayIn::Visitor { site, session, is_identified, address: None },
         };
         // Otherwise a batch that is delivered again would use up the limit before its first new message.

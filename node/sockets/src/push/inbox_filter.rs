@@ -70,9 +70,10 @@ struct Move {
 /// What was pushed to the sockets of one site.
 #[derive(Default)]
 pub(super) struct LastPushed {
-    /// The state in which each conversation was last pushed. Forgetting one costs an extra ID, which may be delayed.
+    /// The state in which each conversation was last pushed. If an entry is evicted, the next change only sends sockets
+    /// an extra conversation ID, which may be delayed.
     memberships: HashMap<SessionId, Membership>,
-    /// The last move of each conversation, until every socket has had its turn.
+    /// The last move of each conversation between lists. It is kept until every socket has been sent a frame.
     moves: BTreeMap<SessionId, Move>,
     /// The round of the last frame, by socket number. A socket without an entry gets the next frame.
     sent: HashMap<u64, u64>,

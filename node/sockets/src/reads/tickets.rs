@@ -1,5 +1,5 @@
-//! Reads tickets from the shards that this node leads. Sessions have the marks, and the site's desk has the numbers
-//! and the customers.
+//! Reads tickets from the shards that this node leads. Sessions store a ticket's marks, such as its priority. The
+//! site's desk stores ticket numbers and customers.
 
 use super::inbox::peek;
 use chat::NumberKey;
@@ -54,7 +54,7 @@ impl From<TicketPriority> for Priority {
 }
 
 impl TicketView {
-    /// The view without its number and customer.
+    /// Builds the view. The caller fills in the number and the customer.
     pub fn of(session: SessionId, ticket: chat::Ticket) -> TicketView {
         let priority = match ticket.priority {
             Priority::Normal => TicketPriority::Normal,
@@ -96,7 +96,7 @@ pub struct PartialTickets {
     pub tickets: Vec<TicketView>,
     /// Each session and conversation with its number.
     pub numbers: Vec<(SessionId, u64, u64)>,
-    /// Each session with the root of its customer.
+    /// Each session, paired with the root session that identifies its customer.
     pub customers: Vec<(SessionId, SessionId)>,
 }
 

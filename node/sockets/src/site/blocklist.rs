@@ -75,7 +75,7 @@ impl Blocklist {
         let ends = word_ends(&text);
         (0..ends.len()).any(|first| {
             let phrases = ends[first + 1..].iter().map(|end| &text[ends[first]..*end]);
-            // A phrase grows only as long as a blocked word begins with it.
+            // Stop extending the phrase once no blocked word starts with it.
             let mut candidates = phrases.map_while(|phrase| Some(self.first_with_prefix(phrase)? == phrase));
             candidates.any(|is_blocked| is_blocked)
         })

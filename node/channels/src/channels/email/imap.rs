@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn idle_ends_at_a_new_email_and_a_refusal_selects_noop() {
+    async fn idle_ends_on_new_email_and_falls_back_to_noop_if_refused() {
         let wait = |responses| Inbox { can_idle: true, ..inbox(responses) }.wait_for_email(Duration::ZERO);
         let woken = wait("+ idling\r\n* OK Still here\r\n* 1 EXPUNGE\r\n* 1 EXISTS\r\na1 OK\r\n").await.unwrap();
         assert!(woken.has_news && woken.can_idle);

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 const TOKEN_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between attempts to store a refresh token.
 const STORE_PAUSE: Duration = Duration::from_secs(1);
-/// How often a refresh token is stored again after the meta group has refused it.
+/// The maximum number of retries when the meta group refuses to store a refresh token.
 /// The secrets may have changed, or be too large.
 const REFUSALS_MAX: u32 = 10;
 /// A node takes over a lease that it has seen for this long. A token request times out earlier.

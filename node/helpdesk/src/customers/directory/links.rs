@@ -60,7 +60,8 @@ async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u
     if app.cluster.version() >= DIRECTORY_SINCE {
         change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
     }
-    // The directory's mails do the same, but they may take a moment, and a restore would not repeat them.
+    // The directory also blocks the members through shard mail, but that may take a moment, and a restore would not
+    // repeat it.
     for member in tree(app, caller.site, session).await?.members {
         if_exists(block_session(app, member.session, until_ms).await)?;
     }

@@ -1,4 +1,4 @@
-//! Enters the sessions from before an upgrade or a restore into their directories.
+//! Adds sessions that were created before an upgrade or a restore to their sites' customer directories.
 //! Invariant: a shard's scan is complete only after the directories have applied all of its reports.
 
 use super::tasks::{IDLE_PAUSE, led, read};
@@ -13,14 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pause between two commands of a scan, which leaves room for the mails that assign conversations.
+/// The pause between two commands of a scan, which leaves room for the shard mail that assigns conversations.
 const SCAN_PAUSE: Duration = Duration::from_millis(100);
 /// How long a request waits for the scans. Those of a new or small cluster take less.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(5);
 const WAIT_PAUSE: Duration = Duration::from_millis(250);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Each target with pending mail, with the seqs of its first and last mail.
+/// For each destination shard with undelivered shard mail: its ID, and the first and last pending seq.
 type PendingMail = Vec<(ShardId, u64, u64)>;
 
 /// Waits until every session has its links, so that a request for a whole customer misses none.
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_customer_is_refused_until_every_shard_is_scanned() {
+    fn whole_customer_requests_fail_until_every_shard_is_scanned() {
         let (one, two) = (ShardId(1), ShardId(2));
         let running = check_scans(&[(one, true), (two, false)], 2).unwrap_err();
         assert_eq!((running.status, running.kind.as_str()), (503, "urn:everdesk:problem:linking-customers"));

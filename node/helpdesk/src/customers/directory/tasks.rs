@@ -1,4 +1,5 @@
-//! The work of a shard's leader for the directory: entering older sessions, and completing interrupted erasures.
+//! The customer directory's background tasks on a shard's leader: adding older sessions, and completing interrupted
+//! erasures.
 //! Invariant: all progress is stored in the shard, so a new leader continues it.
 
 use super::person::erase_sealed;
@@ -15,7 +16,8 @@ use tokio::time::Instant;
 
 /// The pause between two checks for a new epoch or version, which read no row.
 pub(super) const IDLE_PAUSE: Duration = Duration::from_secs(1);
-/// A new leader resumes an erasure at once. Later, two checks in a row must find its seal.
+/// The interval between checks for interrupted erasures. A new leader resumes them at once. After that, an erasure is
+/// resumed only if two consecutive checks find it in progress.
 const SEAL_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Runs until the process ends.

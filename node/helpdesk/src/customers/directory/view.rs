@@ -1,5 +1,6 @@
 //! Shows a tree of sessions as one customer.
-//! Invariant: the root's details win. Members only fill its gaps, and nothing is copied between sessions.
+//! Invariant: the root session's details take precedence. Other members only supply missing details, and nothing is
+//! copied between sessions.
 
 use super::{READS_IN_FLIGHT, if_exists, tree, trees};
 use crate::conversations::inbox::ask_leaders;
@@ -39,7 +40,7 @@ pub async fn customer(app: &App, site: SiteId, session: SessionId) -> Result<Cus
     }
 }
 
-/// Fills the gaps of a root.
+/// Fills in the details that the root session lacks from the other sessions of its tree.
 pub(super) async fn completed(app: &App, site: SiteId, root: Customer, tree: &Tree) -> Result<Customer, Problem> {
     if is_alone(tree) {
         return Ok(root);
@@ -62,7 +63,7 @@ pub(super) async fn read_all(
     Ok(found.into_iter().flatten().collect())
 }
 
-/// The members, then their latest threads.
+/// Returns the sessions of the tree's members, followed by those of their latest threads.
 fn members_and_threads(tree: &Tree) -> Vec<SessionId> {
     let threads = tree.members.iter().filter_map(|member| member.last_thread);
     tree.members.iter().map(|member| member.session).chain(threads).collect()
@@ -105,8 +106,9 @@ fn combine(mut root: Customer, members: &[Customer], tree: &Tree) -> Customer {
     root
 }
 
-/// Turns the sessions of a list into customers, each once. A customer appears at the last active member that
-/// matches `words`, so that no other page has them. `None` means that `rows` is the whole list.
+/// Converts a list of sessions to customers, without duplicates. A customer is listed at the position of their most
+/// recently active session that matches `words`, so they appear on only one page. If `words` is `None`, `rows` is the
+/// whole list.
 pub async fn listed(
     app: &App,
     site: SiteId,
