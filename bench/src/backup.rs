@@ -12,7 +12,8 @@ use crate::target::{Target, TargetArgs};
 /// Arguments of the backup measurement.
 #[derive(Debug, Clone, clap::Args)]
 pub struct BackupArgs {
-    /// Store about this many MiB of messages. Then measure the load without backups and while full backups run one after another.
+    /// Store about this many MiB of messages, then measure the load both without backups and during continuous full
+    /// backups.
     #[arg(long, value_name = "MIB")]
     backup: Option<u64>,
     /// With `--backup`: limit of a backup's reads in MiB of rows per second. Repeat or separate by commas to measure several limits. 0: no limit.

@@ -35,7 +35,7 @@ pub struct ChannelsArgs {
     /// Measured seconds per phase.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=3_600))]
     secs: u32,
-    /// Visitors who write in turns. Each writes once before the measurement.
+    /// Number of visitors, who take turns writing. Each sends one message before the measurement.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
     visitors: u32,
     #[command(flatten)]

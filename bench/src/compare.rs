@@ -18,7 +18,7 @@ pub struct CompareArgs {
     target: TargetArgs,
     #[command(flatten)]
     nats: NatsOptions,
-    /// How often each system is started and measured at each level. The median ratio counts.
+    /// Number of times each system is started and measured at each load level. The result is the median ratio.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
 }

@@ -22,10 +22,10 @@ use crate::wire::Wire;
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct DeskArgs {
-    /// Let this many visitors wait, and compare how fast they are assigned to agents with a queue of 6000.
+    /// Queue this many visitors, and compare the assignment rate with the rate for a queue of 6000.
     #[arg(long, value_name = "VISITORS")]
     desk_queue: Option<usize>,
-    /// Let this many visitors wait, and measure how a rule on elapsed time resolves their conversations.
+    /// Queue this many visitors, and measure how fast a time-based automation rule resolves their conversations.
     #[arg(long, value_name = "VISITORS", conflicts_with = "desk_queue")]
     desk_rule_scan: Option<usize>,
     /// Number of agents. Each closes a conversation as soon as it is assigned.
@@ -91,7 +91,7 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
         let lines = rates.iter().map(|(queued, per_s)| json!({ "waiting": queued, "given_per_s": round(*per_s, 1) }));
         println!("{}", json!({ "queues": lines.collect::<Vec<_>>(), "long_to_short": ratio }));
     } else {
-        println!("{} waiting against {}: {ratio} times as fast", rates[1].0, rates[0].0);
+        println!("assignment rate with {} queued, relative to {} queued: {ratio}", rates[1].0, rates[0].0);
     }
     Ok(())
 }

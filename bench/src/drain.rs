@@ -21,7 +21,7 @@ pub struct DrainArgs {
     /// Drain a node that holds this many sockets, and print how long their sessions waited.
     #[arg(long, value_name = "SOCKETS")]
     drain_sockets: Option<usize>,
-    /// Milliseconds from one send of a session to its next.
+    /// Milliseconds between two sends of a session.
     #[arg(long, default_value_t = 1_000)]
     drain_pace_ms: u64,
 }
@@ -69,8 +69,8 @@ pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow
         );
     } else {
         println!("n{VICTIM} had {sockets} sockets and led {leaders} shards; the last socket left after {took:.1?}");
-        println!("longest wait for an ack per session, calm:    {}", baseline.text());
-        println!("longest wait for an ack per session, drained: {}", drained.text());
+        println!("longest wait for an ack per session, before the drain: {}", baseline.text());
+        println!("longest wait for an ack per session, during the drain: {}", drained.text());
     }
     Ok(())
 }

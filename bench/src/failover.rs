@@ -21,7 +21,8 @@ use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct FailoverArgs {
-    /// Kill the node that leads most shards with SIGKILL, repeat this, and print the gaps.
+    /// Repeatedly kill the node that leads the most shards with SIGKILL, and print how long each shard went without an
+    /// ack.
     #[arg(long)]
     kill_leader: bool,
     /// Like `--kill-leader`, but stop the node with SIGSTOP for 10 s, then continue it with SIGCONT.
@@ -120,7 +121,7 @@ pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> any
             if shards.contains(shard) { &mut affected } else { &mut others }.push(ms);
             line.push(format!("{}{shard} {ms:.0}", if shards.contains(shard) { "*g" } else { "g" }));
         }
-        eprintln!("{count:>3}: lost n{victim} (* led by it), largest gap in ms: {}", line.join("  "));
+        eprintln!("{count:>3}: fault on n{victim}, largest gap per shard in ms (* = affected): {}", line.join("  "));
         recover(&mut cluster, args.fault(), victim).await?;
     }
     if affected.is_empty() {

@@ -13,7 +13,8 @@ use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct GrowthArgs {
-    /// Store so many sessions, one number after the other, and measure every level with each.
+    /// Numbers of stored sessions, in ascending order. The cluster is filled to each number, then measured at every
+    /// load level.
     #[arg(long, value_delimiter = ',', value_name = "N,...")]
     stored: Vec<usize>,
 }
@@ -48,7 +49,7 @@ pub async fn run(args: &GrowthArgs, target: &TargetArgs, load: &Load) -> anyhow:
         cluster.run(1).await?;
         let startup_s = began.elapsed().as_secs_f64();
         let memory_mib = cluster.process(1).map_or(0, |process| NodeProcess::rss_bytes(process)) >> 20;
-        println!("{stored:>9} sessions: a killed node serves again after {startup_s:.1} s, with {memory_mib} MiB");
+        println!("{stored:>9} sessions: a killed node restarts in {startup_s:.1} s and uses {memory_mib} MiB");
         cluster.wait_settled().await?;
     }
     Ok(())

@@ -32,26 +32,26 @@ const WORK_MESSAGES_PER_S: f64 = 200.0;
 pub struct GuardArgs {
     #[command(flatten)]
     load: Load,
-    /// The `everdesk` of the other build.
+    /// Path to the `everdesk` binary of the build to compare against.
     #[arg(long, value_name = "PATH")]
     against: PathBuf,
-    /// How often both builds are started and measured. The median ratio counts. A noisy result gets up to three times
-    /// as many rounds.
+    /// Number of times both builds are started and measured. The result is the median ratio. If it is noisy, up to
+    /// three times as many rounds are run.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
     /// Additional argument for `everdesk start` of this build. Can be repeated.
     #[arg(long = "node-arg", allow_hyphen_values = true)]
     node_args: Vec<String>,
-    /// The same for the other build.
+    /// Additional argument for `everdesk start` of the other build. Can be repeated.
     #[arg(long = "against-arg", allow_hyphen_values = true)]
     against_args: Vec<String>,
     /// Measure this build over HTTPS, with a self-signed certificate.
     #[arg(long)]
     https: bool,
-    /// Instead of the closed loop, compare the answers per CPU second with visitors and consoles at a fixed load.
+    /// Instead of maximum throughput, compare responses per CPU second under a fixed load of visitors and consoles.
     #[arg(long, conflicts_with = "https")]
     work: bool,
-    /// Give this build's site this many automation rules. It may then be up to 10% slower.
+    /// Add this many automation rules to this build's site. The build then passes if it is at most 10% slower.
     #[arg(long, value_name = "COUNT", requires = "work")]
     rules: Option<usize>,
 }
@@ -108,13 +108,13 @@ async fn guard_work(args: &GuardArgs) -> anyhow::Result<()> {
             break;
         }
         let (ours, theirs) = Box::pin(measure_work(args)).await?;
-        eprintln!("round {}: answers per CPU second {:.2} ({ours:.0} and {theirs:.0})", done + 1, ours / theirs);
+        eprintln!("round {}: responses per CPU second {:.2} ({ours:.0} and {theirs:.0})", done + 1, ours / theirs);
         ratios.push(ours / theirs);
     }
     let ratio = Ratio::of(ratios.iter().copied());
     let note = if is_noisy(&ratios) { ", too noisy to be sure" } else { "" };
-    println!("real work: answers per CPU second {ratio}   ({} rounds{note})", ratios.len());
-    ensure!(ratio.median >= limit, "more than {:.0}% slower at real work", (1.0 - limit) * 100.0);
+    println!("fixed load: responses per CPU second {ratio}   ({} rounds{note})", ratios.len());
+    ensure!(ratio.median >= limit, "more than {:.0}% slower at the fixed load", (1.0 - limit) * 100.0);
     Ok(())
 }
 

@@ -22,7 +22,8 @@ pub struct IdleArgs {
     /// Print the CPU use of each node of an idle cluster, measured over this many seconds.
     #[arg(long, value_name = "SECS")]
     idle_cpu: Option<u64>,
-    /// With `--idle`: close the sockets, wait this many seconds for session actors to be passivated, and print the memory left per session.
+    /// With `--idle`: close the sockets, wait this many seconds for idle sessions to be unloaded, and print the
+    /// remaining memory per session.
     #[arg(long, value_name = "SECS")]
     hibernate: Option<u64>,
     /// With `--idle`: open the sockets over HTTPS.

@@ -14,7 +14,7 @@ use crate::target::{Target, TargetArgs};
 
 const RATE_MIN: f64 = 5_000.0;
 const MEMORY_MIB_MAX: u64 = 256;
-/// How much longer ten times the data may take.
+/// The maximum ratio between the durations of the large import and the small one, which has a tenth of the messages.
 const GROWTH_MAX: f64 = 12.0;
 const MESSAGES_PER_CONVERSATION: u64 = 10;
 const CONVERSATIONS_PER_CUSTOMER: u64 = 2;
@@ -23,7 +23,7 @@ const INTERLEAVED: u64 = 100;
 
 #[derive(Debug, clap::Args)]
 pub struct ImportArgs {
-    /// Messages in the larger import. The smaller one has a tenth.
+    /// Number of messages in the large import. The small import has a tenth as many.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(10_000..))]
     messages: u64,
     #[command(flatten)]

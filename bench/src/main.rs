@@ -106,7 +106,7 @@ enum BenchCommand {
     Compare(compare::CompareArgs),
     /// Measure this build and another one in turns, and fail if this one is slower.
     Guard(guard::GuardArgs),
-    /// Sends hostile input to one site, and measures the latency at another.
+    /// Send hostile input to one site, and measure the latency at another.
     Flood {
         /// Send only the inputs whose name contains this text.
         #[arg(default_value = "")]
@@ -140,7 +140,7 @@ enum BenchCommand {
     Soak(soak::SoakArgs),
     /// Add, restart and replace the nodes of one large shard under load, and fail if a target is missed.
     Heal(heal::HealArgs),
-    /// Give three nodes the load from which `make build PGO=1` learns.
+    /// Run the training workload for profile-guided optimization (`make build PGO=1`) on three nodes.
     Train,
 }
 
@@ -155,7 +155,7 @@ struct NatsArgs {
 /// The closed loop: a fixed number of messages is in flight, and each ack is followed by the next send.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Load {
-    /// Messages in flight, one level after the other. Default: 1,64,512,4096, or 512 with `--json`.
+    /// Load levels to measure, as numbers of messages in flight. Default: 1,64,512,4096, or 512 with `--json`.
     #[arg(long, value_delimiter = ',')]
     levels: Vec<usize>,
     /// Measure one level only, with this many messages in flight.
@@ -164,7 +164,7 @@ pub struct Load {
     /// Measured seconds per level.
     #[arg(long, default_value_t = 10)]
     secs: u64,
-    /// Seconds before each measurement that are not measured.
+    /// Warm-up seconds before each measurement.
     #[arg(long, default_value_t = 3)]
     warmup: u64,
     /// Sockets, each with a session of its own. Default: one per message in flight, at least 32 and at most 128. With fewer messages than sockets, the sockets
@@ -174,7 +174,7 @@ pub struct Load {
     /// Bytes of text per message.
     #[arg(long, default_value_t = 200)]
     size: usize,
-    /// What the messages of the closed loop say.
+    /// The kind of text in the messages.
     #[arg(long, value_enum, default_value_t = TextKind::Letter)]
     text: TextKind,
     /// Use Protobuf frames in the closed loop.

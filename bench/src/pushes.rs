@@ -19,7 +19,7 @@ use crate::wire::{BufferedSocket, find, take_number};
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct PushArgs {
-    /// Send this many messages a second, and print how long they take from one socket of a session to the other.
+    /// Send this many messages per second, and print the delivery latency between two sockets of the same session.
     #[arg(long, value_name = "PER_SECOND")]
     pushes: Option<u32>,
 }

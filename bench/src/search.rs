@@ -76,7 +76,7 @@ pub fn run(args: &SearchArgs) -> anyhow::Result<()> {
     let reopen_started = Instant::now();
     drop(index);
     Index::open(dir.path(), "bench")?;
-    println!("opened again, check sums and all, in {:.2} s", reopen_started.elapsed().as_secs_f64());
+    println!("reopened and verified checksums in {:.2} s", reopen_started.elapsed().as_secs_f64());
     Ok(())
 }
 

@@ -33,13 +33,13 @@ const COUNT_NOISE: u64 = 8;
 
 #[derive(Debug, clap::Args)]
 pub struct SoakArgs {
-    /// Seconds of work.
+    /// Duration of the run, in seconds.
     #[arg(long, default_value_t = 3_600, value_parser = clap::value_parser!(u64).range(1..))]
     secs: u64,
     /// Seconds between kills.
     #[arg(long, default_value_t = 300, value_parser = clap::value_parser!(u64).range(10..))]
     kill_every_secs: u64,
-    /// Visitors who are connected at a time. A third of them ask the bot.
+    /// Number of visitors connected at a time. A third of them chat with the bot.
     #[arg(long, default_value_t = 300)]
     visitors: usize,
     #[command(flatten)]

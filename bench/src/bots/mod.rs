@@ -38,7 +38,8 @@ pub struct BotsArgs {
     /// Questions to ask. The first half, which starts with empty caches, and the second half are reported separately.
     #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(2..))]
     questions: u32,
-    /// Also measure acks of ordinary messages while the nodes encode the entries with the converted model in this directory.
+    /// Also measure the ack latency of ordinary messages while the nodes encode the entries, using the converted model
+    /// in this directory.
     #[arg(long, value_name = "DIR")]
     encoder: Option<PathBuf>,
     /// With `--encoder`: measured seconds per level.

@@ -32,7 +32,7 @@ pub async fn run(only: &str) -> anyhow::Result<()> {
     let mut cluster = Cluster::start_one_with_prefix(&["/bin/sh", "-c", &limit.script()], &args).await?;
     let addr = cluster.node(1).client.clone();
     cluster.command(&["admin", "sites", "add", "--name", "other"], "").await?;
-    println!("| input | answers | p99 quiet, ms | p99 meanwhile, ms | ratio | range | peak MiB |");
+    println!("| input | responses | p99 baseline, ms | p99 under flood, ms | ratio | range | peak MiB |");
     let mut number = 0;
     for (name, input) in INPUTS.into_iter().filter(|(name, _)| name.contains(only)) {
         let mut rounds = Vec::new();

@@ -26,13 +26,13 @@ pub struct FormatsArgs {
     /// A file with one JSON object per line, each with a `text`.
     #[arg(long, value_name = "FILE")]
     corpus: PathBuf,
-    /// Conversations to hold.
+    /// Number of conversations.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u8).range(1..))]
     conversations: u8,
     /// Messages in each conversation. The visitor and the agent take turns.
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u8).range(1..=150))]
     messages: u8,
-    /// How often two clusters are started and measured under load. 0 skips that.
+    /// Number of rounds in which two clusters are started and measured under load. 0 skips this measurement.
     #[arg(long, default_value_t = 3)]
     rounds: usize,
     /// Measured seconds per format and round.

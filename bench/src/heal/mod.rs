@@ -34,7 +34,7 @@ pub struct HealArgs {
     /// Seconds that each node stays down before its restart.
     #[arg(long, default_value_t = 90)]
     downtime_secs: u64,
-    /// Seconds of the quiet phase.
+    /// Duration of the baseline phase without faults, in seconds.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..))]
     quiet_secs: u64,
     /// The longest wait for a healthy cluster in each phase, in seconds.

@@ -45,7 +45,7 @@ impl Capabilities {
     }
 }
 
-/// The kernel cannot be asked whether it supports `tbf`, so this tries it.
+/// Tries to use `tbf` (the kernel's bandwidth limiter), because there is no way to query whether it is supported.
 fn can_limit() -> Result<(), String> {
     Network::available()?;
     let tried = Network::new(1).and_then(|network| network.limit(1, 10_000).map(drop));

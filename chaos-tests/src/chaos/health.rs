@@ -9,10 +9,10 @@ use serde_json::Value;
 
 use crate::cluster::{ShardStatus, Status};
 
-/// A failure may take this long to show in the health.
+/// The maximum time until a failure shows in the reported health.
 const DETECTION_DELAY: Duration = Duration::from_secs(5);
-/// A run never rotates its token, so this warning stays once the founder is replaced. It must not switch the checker
-/// off.
+/// A warning that the checker ignores. Runs never rotate their token, so it persists once the first node is replaced.
+/// Without this exception, no later report would count as healthy, and none would be checked.
 const FOUNDER_TOKEN: &str = "founder_token";
 /// The warnings that a busy or full test machine causes.
 const ENVIRONMENT: [&str; 5] = ["slow_disk", "disk_space", "slow_link", "lossy_link", "silent_clients"];

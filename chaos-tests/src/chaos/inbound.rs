@@ -1,5 +1,5 @@
-//! Plays a messaging platform and a mail server during a run. They write to a site of their own, so that their
-//! conversations do not take the seats of the workload's agents.
+//! Simulates a messaging platform and a mail server during a run. They write to a separate site, so that their
+//! conversations do not use up the capacity of the workload's agents.
 //! Invariant: a message is recorded before its first attempt, and is retried until it gets a final response.
 
 use std::collections::BTreeMap;
@@ -27,19 +27,19 @@ use crate::workload::PASSWORD;
 const SITE: &str = "inbound";
 const MAILBOX: &str = "support@shop.example";
 const SIGNING_KEY: [u8; 32] = [7; 32];
-/// The way in of each task that sends.
+/// How each sender task delivers its messages.
 const WAYS: [Way; 4] = [Way::Channel, Way::Channel, Way::Mailbox, Way::Mailbox];
 /// Each task writes as this many users in turn, which keeps every user far below the limit per sender.
 const USERS_PER_TASK: u64 = 12;
-/// A user starts a new topic after this many emails.
+/// A user starts a new thread after this many emails.
 const EMAILS_PER_THREAD: u64 = 8;
-/// One in this many attempts to send something new is preceded by a copy of an earlier message.
+/// One in this many new messages is preceded by a redelivery of an earlier message.
 const REDELIVERS_ONCE_IN: u64 = 4;
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// The longest time for the setup, and for each final read.
 const TIMEOUT: Duration = Duration::from_secs(60);
-/// Further violations are only counted.
+/// The maximum number of violations that are printed. The rest are only counted.
 const VIOLATIONS_SHOWN_MAX: usize = 10;
 
 #[derive(Debug, Clone, Copy)]
@@ -73,15 +73,15 @@ impl Inbound {
         machines.truncate(testbed.settings.nodes as usize);
         let host = testbed.network.as_ref().map(|network| network.address(Endpoint::Harness).to_string());
         let platform = runtime.block_on(Receiver::start(host.as_deref().unwrap_or("127.0.0.1")))?;
-        let mut last = String::new();
-        // The seed's lowest bit already selects how agents accept conversations.
+        let mut last_error = String::new();
+        // Use the seed's second bit, because the lowest one selects how agents accept conversations.
         let threading = if testbed.settings.seed & 2 == 0 { "threads" } else { "sender" };
         let key = testbed.until("the site has a channel and a mailbox", TIMEOUT, |_| {
             let key = runtime.block_on(set_up(&admin, &machines, &platform.url(), threading));
-            key.inspect_err(|error| last = format!("{error:#}")).ok()
+            key.inspect_err(|error| last_error = format!("{error:#}")).ok()
         });
         let nodes = machines.into_iter().map(|machine| machine.client).collect();
-        let shared = Arc::new(Shared { nodes, key: key.context(last)?, sent: Mutex::default() });
+        let shared = Arc::new(Shared { nodes, key: key.context(last_error)?, sent: Mutex::default() });
         let mut senders = JoinSet::new();
         for (task, way) in (0..).zip(WAYS) {
             let rng = Rng::new(testbed.settings.seed, 950_000 + task);
@@ -92,7 +92,7 @@ impl Inbound {
 
     /// Stops sending, and compares what is stored with what was accepted. A difference fails the run.
     /// # Errors
-    /// The conversations cannot be read, or a way in has accepted nothing.
+    /// The conversations cannot be read, or the channel or the mailbox accepted no message.
     pub fn check(mut self, testbed: &mut Testbed) -> anyhow::Result<()> {
         testbed.runtime.block_on(self.senders.shutdown());
         let shared = self.shared.clone();
@@ -104,8 +104,8 @@ impl Inbound {
         }
         for way in [Way::Channel, Way::Mailbox] {
             let prefix = format!("{way:?}");
-            let own = sent.iter().filter(|(text, _)| text.starts_with(&prefix));
-            let accepted = own.filter(|(_, delivery)| **delivery == Delivery::Accepted).count();
+            let sent_this_way = sent.iter().filter(|(text, _)| text.starts_with(&prefix));
+            let accepted = sent_this_way.filter(|(_, delivery)| **delivery == Delivery::Accepted).count();
             testbed.remark(format!("inbound-once: checked {accepted} accepted messages of the {way:?} senders"));
             ensure!(accepted > 0, "no message of the {way:?} senders was accepted");
         }
@@ -113,7 +113,7 @@ impl Inbound {
     }
 }
 
-/// Returns the API key. It can be repeated after a failure.
+/// Creates the site, its channel and its mailbox, and returns an API key. It is safe to retry after a failure.
 async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str, threading: &str) -> anyhow::Result<String> {
     let first = machines.first().context("there is no machine")?;
     admin.request_ok(&first.admin, "POST", "/admin/v1/sites", Some(&json!({ "name": SITE }))).await?;
@@ -152,15 +152,15 @@ impl Shared {
         }
     }
 
-    /// Tries random nodes until one accepts the message or refuses it for good.
+    /// Tries random nodes until one accepts the message or rejects it permanently.
     async fn deliver(&self, way: Way, (task, number): (u64, u64), rng: &mut Rng) {
         let (user, text) = (format!("u{task}x{}", number % USERS_PER_TASK), format!("{way:?}x{task}x{number}"));
-        let answers = (number / USERS_PER_TASK % EMAILS_PER_THREAD > 0).then(|| number - USERS_PER_TASK);
-        let answers = answers.map(|earlier| format!("In-Reply-To: <{way:?}x{task}x{earlier}@example.org>\r\n"));
+        let replies_to = (number / USERS_PER_TASK % EMAILS_PER_THREAD > 0).then(|| number - USERS_PER_TASK);
+        let reply_header = replies_to.map(|earlier| format!("In-Reply-To: <{way:?}x{task}x{earlier}@example.org>\r\n"));
         self.sent.lock().entry(text.clone()).or_insert(Delivery::Unknown);
         let delivery = loop {
             let node = &self.nodes[rng.below(self.nodes.len())];
-            let attempt = self.post(way, node, &user, &text, answers.as_deref().unwrap_or_default());
+            let attempt = self.post(way, node, &user, &text, reply_header.as_deref().unwrap_or_default());
             if let Ok(Ok(answer)) = tokio::time::timeout(ATTEMPT_TIMEOUT, attempt).await {
                 match (answer.status, way) {
                     (200, _) => break Delivery::Accepted,
@@ -177,7 +177,7 @@ impl Shared {
         }
     }
 
-    /// The text is also the message's ID. `extra` has further headers of an email.
+    /// Makes one delivery attempt. `text` is also the message's ID, and `extra` contains additional email headers.
     async fn post(&self, way: Way, node: &str, user: &str, text: &str, extra: &str) -> anyhow::Result<Answer> {
         let mut connection = Connection::open(node).await?;
         match way {

@@ -169,7 +169,7 @@ fn inject_faults(testbed: &mut Testbed) -> anyhow::Result<()> {
         testbed.stop.check()?;
         testbed.poll()?;
         if let Some(machine) = faults::crash_looping(testbed) {
-            // No new fault begins until it is replaced.
+            // No new fault begins until the crashing machine is replaced.
             if testbed.active_faults.is_empty() {
                 faults::replace_damaged(testbed, machine)?;
             }

@@ -11,7 +11,7 @@ pub struct Settings {
     pub seed: u64,
     /// The maximum duration of the fault phase. Bootstrapping, healing and the final reads take extra time.
     pub faults_for: Duration,
-    /// No new fault begins after this many.
+    /// The maximum number of faults in the run.
     pub faults_max: Option<u64>,
     /// The number of machines in the cluster, not counting the spare.
     pub nodes: u64,

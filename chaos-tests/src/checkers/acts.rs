@@ -1,4 +1,5 @@
-//! Checks acts, such as edits, reactions, notes and labels. `taken_back` checks that removed text stays removed.
+//! Checks acts: operations other than sending a message, such as edits, reactions, notes and labels. `taken_back`
+//! checks that removed text stays removed.
 //!
 //! - `acts-once`: an acknowledged act is stored exactly once, unchanged and at its seq.
 //! - `acts-order`: an act has a higher seq than everything that was acked before it began.

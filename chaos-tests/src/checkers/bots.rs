@@ -22,7 +22,7 @@ pub struct BotRead<'a> {
 }
 
 impl BotRead<'_> {
-    /// The question of the first record after this event, and the seq of that record.
+    /// Finds the first bot record after `seq`. Returns the seq of its question and its own seq.
     fn record_after(&self, seq: Seq) -> Option<(Seq, Seq)> {
         let record = self.records.get(self.records.partition_point(|record| record.seq <= seq))?;
         let EventKind::BotRecord { question, .. } = record.kind else { return None };

@@ -1,6 +1,6 @@
 //! `hashes-agree`: replicas are deterministic, so they have the same state hash at the same applied index.
-//! Invariant: hashes are compared only at equal indexes. For each shard, at least one index must cover all nodes that
-//! reported a hash.
+//! Invariant: hashes are compared only at equal indexes. For each shard, there must be an index at which all of its
+//! reporting nodes have a hash.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,19 +13,20 @@ pub const NAME: &str = "hashes-agree";
 pub fn check(index: &Index<'_>) -> Findings {
     let mut findings = Findings::of(NAME);
     let mut seen = BTreeMap::<(ShardId, Applied), (&str, Line, BTreeSet<NodeId>)>::new();
-    let mut holders = BTreeMap::<ShardId, BTreeSet<NodeId>>::new();
+    let mut reporting_nodes = BTreeMap::<ShardId, BTreeSet<NodeId>>::new();
     for (record, number) in index.records.iter().zip(1..) {
         let Body::Hash { node, shard, applied, hash } = &record.body else { continue };
         findings.count();
-        holders.entry(*shard).or_default().insert(*node);
-        let entry = seen.entry((*shard, *applied)).or_insert_with(|| (hash, Line(number), BTreeSet::new()));
-        entry.2.insert(*node);
-        if entry.0 != hash {
-            let text = format!("shard {shard} at index {applied}: node {node} has hash {hash} instead of {}", entry.0);
-            findings.add_run_violation(text, &[entry.1, Line(number)]);
+        reporting_nodes.entry(*shard).or_default().insert(*node);
+        let (first_hash, first_line, reporters) =
+            seen.entry((*shard, *applied)).or_insert_with(|| (hash, Line(number), BTreeSet::new()));
+        reporters.insert(*node);
+        if *first_hash != hash {
+            let text = format!("shard {shard} at index {applied}: node {node} has hash {hash} instead of {first_hash}");
+            findings.add_run_violation(text, &[*first_line, Line(number)]);
         }
     }
-    for (shard, nodes) in &holders {
+    for (shard, nodes) in &reporting_nodes {
         let shard_range = (*shard, Applied(0))..=(*shard, Applied(u64::MAX));
         if !seen.range(shard_range).any(|(_, (_, _, reporters))| reporters == nodes) {
             let text = format!("the replicas of shard {shard} never reported a common index: {}", list(nodes));
@@ -33,8 +34,9 @@ pub fn check(index: &Index<'_>) -> Findings {
         }
     }
     let shards = index.run.map_or(0, |run| run.shards as usize);
-    if !holders.is_empty() && holders.len() < shards {
-        findings.add_run_violation(format!("{} of {shards} shards have a state hash", holders.len()), &[Line(1)]);
+    if !reporting_nodes.is_empty() && reporting_nodes.len() < shards {
+        findings
+            .add_run_violation(format!("{} of {shards} shards have a state hash", reporting_nodes.len()), &[Line(1)]);
     }
     findings
 }

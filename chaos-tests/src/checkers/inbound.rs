@@ -3,17 +3,17 @@
 
 use std::collections::BTreeMap;
 
-/// What the sender of a message knows.
+/// The outcome of a delivery, as the sender sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Delivery {
     /// No attempt has had a final response.
     Unknown,
     Accepted,
-    /// A final refusal, with its status and body. Every message is valid, so this loses it.
+    /// A permanent rejection, with its status and body. All test messages are valid, so this counts as a lost message.
     Refused(String),
 }
 
-/// Returns the violations. `sent` has the unique text of each message, and `stored` all visitors' texts.
+/// Returns the violations. `sent` is keyed by each message's unique text. `stored` lists all stored visitor messages.
 pub fn check(sent: &BTreeMap<String, Delivery>, stored: &[String]) -> Vec<String> {
     let mut counts = BTreeMap::<&str, usize>::new();
     for text in stored {

@@ -140,7 +140,7 @@ struct Open {
 struct Taken<S> {
     call: usize,
     before: S,
-    /// The floor before the call.
+    /// The earliest time at which the next call could take effect (the floor), before this call was linearized.
     floor: usize,
     /// True for a read, because trying another position for it cannot help.
     is_forced: bool,

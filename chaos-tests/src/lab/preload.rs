@@ -97,7 +97,7 @@ impl DiskFaults {
         self.set(Field::SyncFail, count)
     }
 
-    /// Makes every sync take longer by `by`. Zero ends the fault.
+    /// Adds the delay `by` to every sync. Zero ends the fault.
     /// # Errors
     /// Same as `fail_syncs`.
     pub fn delay_syncs(&self, by: Duration) -> anyhow::Result<()> {
@@ -159,7 +159,7 @@ pub struct Vars {
 }
 
 impl Vars {
-    /// Joins the variables of two faults.
+    /// Combines the environment variables of two faults.
     #[must_use]
     pub fn and(mut self, other: Vars) -> Vars {
         self.preload.extend(other.preload);

@@ -24,14 +24,14 @@ const COMMON_ENTRIES: [(&str, &str, &str); 3] = [
 ];
 /// The question of the entry that also has an action.
 const RARE_QUESTION: &str = "Please delete every saved payment card";
-/// No entry matches it. Without its question mark, the bot would wait for the next line instead of missing it.
+/// A question that matches no entry. It needs its question mark, or the bot would wait for more text.
 pub(super) const UNKNOWN_QUESTION: &str = "Does linen shrink?";
 const RARE_ONCE_IN: u64 = 12;
 const READ_ATTEMPTS: usize = 20;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
-/// Returns the bot's settings. The bot gets every new conversation, and closes none during a run, even if a clock jumps
-/// ahead.
+/// Returns the bot's settings. The bot gets every new conversation. It never closes one during a run, even if a clock
+/// jumps ahead.
 pub fn settings() -> Value {
     json!({ "answer_s": ANSWER_TIMEOUT.as_secs(), "idle_s": 86_400, "cooldown_s": 0 })
 }

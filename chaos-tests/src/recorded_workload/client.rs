@@ -17,7 +17,7 @@ use super::access::{ClusterAccess, addresses};
 use super::recording::{ClientRecorder, act_of, name, page_of, record_result};
 use crate::history::{Actor, Body, ClientId, DeviceId, NodeId, OpId, Reply, Request, Seq, Socket};
 
-/// The maximum number of events that are queued for the participant. On overflow, it just replies to fewer messages.
+/// The maximum number of events queued for the participant. On overflow, the participant replies to fewer messages.
 const EVENT_QUEUE_LEN_MAX: usize = 1024;
 
 /// An action other than sending a message. Messages are identified by their seq.

@@ -257,7 +257,7 @@ impl Rng {
         (self.next() % count.max(1) as u64) as usize
     }
 
-    /// Returns true once in `times` calls on average.
+    /// Returns true with a probability of 1 in `times`.
     pub fn once_in(&mut self, times: u64) -> bool {
         self.next().is_multiple_of(times)
     }

@@ -133,8 +133,8 @@ struct SilenceTracker<'a> {
     part: Option<u32>,
     /// The number of pending sends that will be acked later.
     waiting: u64,
-    /// The number of pending sends that began after the last ack and will never be acked.
-    /// Older ones do not indicate a silence, because the part has served since.
+    /// The number of pending sends that began after the last ack and will never be acked. Sends from before that ack
+    /// are ignored, because the ack shows that the shard or session was available.
     never_acked: u64,
     acked_us: Option<u64>,
     since_us: Option<u64>,

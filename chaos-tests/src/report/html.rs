@@ -89,7 +89,7 @@ pub struct Table<'a> {
     pub head: &'a [&'a str],
     /// The first column with numbers.
     pub numbers_from: usize,
-    /// The first column after them that contains text again.
+    /// The first text column after the numeric columns.
     pub text_from: usize,
     pub rows: Vec<Vec<Html>>,
 }

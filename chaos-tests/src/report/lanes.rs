@@ -17,8 +17,8 @@ const LANES_MAX: usize = 64;
 /// The maximum size of a title. The note is its last part.
 const TITLE_BYTES_MAX: usize = 360;
 const NAME_BYTES_MAX: usize = 60;
-/// The time axis is divided into this many slots, and only the longest silences that begin in each are drawn.
-/// If the longest of the whole run were drawn, all bars would crowd around the worst fault.
+/// The time axis is divided into this many slots, and only the longest silences in each slot are drawn. Selecting the
+/// longest of the whole run instead would cluster all bars around the worst fault.
 const GAP_SLOTS: u64 = 150;
 const GAPS_PER_SLOT_MAX: usize = 4;
 const GAP_DRAWN_US_MIN: u64 = 100_000;

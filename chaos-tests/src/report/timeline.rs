@@ -10,7 +10,7 @@ use super::leaders::Leaders;
 use super::run::Run;
 use super::series::Series;
 
-/// The number of ticks without the script. The script chooses it by the width of the screen.
+/// The number of ticks when JavaScript is off. Otherwise the script chooses it from the screen width.
 const TICKS: u64 = 10;
 /// Possible distances between ticks, in seconds.
 const STEPS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600];

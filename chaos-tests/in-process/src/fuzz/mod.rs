@@ -1,6 +1,6 @@
-//! The bodies of the fuzz targets. Each passes arbitrary bytes to the product's parsers and asserts what must hold.
-//! `cargo fuzz` and the corpus test generate the inputs.
-//! Invariant: a body is deterministic.
+//! The fuzz targets. Each has a function, its `body`, that passes arbitrary bytes to the product's parsers and asserts
+//! their invariants. `cargo fuzz` and the corpus test generate the inputs.
+//! Invariant: every target is deterministic.
 
 mod memory;
 mod mutate;

@@ -1,5 +1,5 @@
 //! Fuzzes what clients, administrators and backups send to a node.
-//! Invariant: the bodies call the same functions as a node, through `node::testing::fuzzing`.
+//! Invariant: these targets call the same functions as a node does, through `node::testing::fuzzing`.
 
 /// The bytes of a WebSocket before they are decoded.
 /// The first byte sets the size of the pieces in which the frames arrive.

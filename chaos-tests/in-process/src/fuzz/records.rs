@@ -1,5 +1,5 @@
 //! Reads several records from one input. Each has the format `kind u8, key length u8, key, value length u16 LE, value`.
-//! Invariant: any bytes are valid records. A record that is cut off at the end is just shorter.
+//! Invariant: any input parses. If the input ends in the middle of a record, that record is truncated.
 
 /// One record.
 pub struct Record<'a> {

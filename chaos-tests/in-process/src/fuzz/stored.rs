@@ -1,5 +1,5 @@
 //! Fuzzes the bytes on a node's disk, with rows in memory.
-//! Invariant: everything that can be read is the same after it is written and read again.
+//! Invariant: every value that decodes is unchanged after it is encoded and decoded again.
 //! Each input is also tried with a correct checksum, to reach the code behind that check.
 
 use super::records::records;
@@ -114,7 +114,7 @@ fn install(chunk: &[u8]) {
     assert_eq!(read_back, rows, "the snapshot has the installed rows");
 }
 
-/// Nothing that was written without the key may be accepted, even after a valid header.
+/// Asserts that data written without the encryption key is rejected, even after a valid header.
 fn encrypted_file(bytes: &[u8]) {
     let key = at_rest::Key::generate();
     let _ = at_rest::Header::parse(&[b"EVENC1", bytes].concat(), "file");

@@ -1,6 +1,6 @@
-//! Gives the simulated site a bot, and runs an extra worker on each machine that answers the bot's questions too: late,
-//! twice, and from any replica.
-//! Invariant: a worker answers a pending question again and again, until its replica shows an answer or a handoff.
+//! Sets up a bot for the simulated site, and runs an extra worker on each machine. These workers also answer the bot's
+//! questions, but late, twice, and from any replica.
+//! Invariant: a worker keeps answering a pending question until its replica shows an answer or a handoff.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -75,14 +75,14 @@ fn pending(shard: &Shard) -> Vec<(SessionId, BotView)> {
     })
 }
 
-/// Answers without rereading the conversation. Returns the question.
+/// Answers without rereading the conversation. Returns the session and the seq of the question.
 async fn answer(node: Arc<ClusterNode>, shard: Arc<Shard>, session: SessionId, view: BotView) -> (SessionId, u64) {
     let (question_seq, mut rng) = (view.asked_seq, Rng::new(super::machine::random(), 0));
     let record = BotRecord { question_seq, step: Some(Step::Webhook), ..BotRecord::default() };
     let answer =
         Box::new(BotAnswer { text: format!("A late answer to {question_seq}"), record, ..BotAnswer::default() });
     let command = Command::BotAnswer { session, bot: view.bot, answer };
-    // This depends only on the deadline, so that all workers miss the same ones.
+    // Miss half of the deadlines. The deadline seeds this choice, so that all workers miss the same ones.
     if Rng::new(view.due_ms, 0).once_in(2) {
         tokio::time::sleep(bot::ANSWER_TIMEOUT).await;
     }

@@ -1,6 +1,6 @@
 //! Compares the states of sessions, agents and the desk once no operation is in progress. It reads the leaders' states.
-//! Invariant: every open conversation is with a bot, waits in the queue, or has an agent who lists it and whose seat
-//! counts it.
+//! Invariant: every open conversation is with a bot, is queued, or is assigned. An assigned conversation is in its
+//! agent's list and counts toward that agent's load at the desk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

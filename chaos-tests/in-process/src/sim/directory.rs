@@ -1,5 +1,6 @@
-//! Runs a worker on each machine that links and unlinks the visitors' sessions, and races the others to pin emails.
-//! Invariant: after any faults, a session has one root, and an email has one thread.
+//! Tests the customer directory. A worker on each machine links and unlinks visitors' sessions, and races the other
+//! workers to assign ("pin") the same emails to threads.
+//! Invariant: after any faults, each session belongs to one customer, and each email belongs to one thread.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +23,7 @@ const SESSIONS_PER_SHARD: usize = 4;
 /// The parent of all threads.
 const SENDER: SessionId = SessionId(1);
 
-/// Starts again with the first email whenever the node starts.
+/// Runs this node's worker. After a restart, it begins again with the first email.
 pub async fn run(node: Arc<ClusterNode>) {
     for email in 0..ROUNDS {
         tokio::time::sleep(ROUND_PAUSE).await;
@@ -61,8 +62,8 @@ pub(super) fn check(desk: &Shard, site: SiteId, sessions: &[SessionId]) -> Resul
     };
     for (session, tree) in sessions.iter().zip(trees(sessions.to_vec())?) {
         let members: Vec<SessionId> = tree.members.iter().map(|member| member.session).collect();
-        let times = members.iter().filter(|member| *member == session).count();
-        if times != 1 || trees(members)?.iter().any(|other| other.root() != tree.root()) {
+        let occurrences = members.iter().filter(|member| *member == session).count();
+        if occurrences != 1 || trees(members)?.iter().any(|other| other.root() != tree.root()) {
             return Err(format!("{session} does not belong to exactly one customer: {tree:?}"));
         }
     }
@@ -74,6 +75,6 @@ pub(super) fn check(desk: &Shard, site: SiteId, sessions: &[SessionId]) -> Resul
         {
             Ok(())
         }
-        _ => Err(format!("the emails have {pins:?}, but their sender has {threads:?}")),
+        _ => Err(format!("the emails are pinned to {pins:?}, but the threads of their sender are {threads:?}")),
     }
 }

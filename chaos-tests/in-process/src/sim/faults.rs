@@ -51,7 +51,8 @@ impl Plan {
             // Sometimes the next fault comes during this one, or before the cluster is fully replicated again.
             at += Duration::from_millis(rng.next() % 3_000) + if rng.once_in(3) { Duration::ZERO } else { duration };
         }
-        // A loss of data needs a fully replicated cluster, which is rare later in a run.
+        // Data loss is injected only into a fully replicated cluster, which is rare later in a run. So it often goes
+        // first.
         if let Some(first) = faults.first_mut().filter(|_| rng.once_in(3)) {
             first.kind = Kind::PartsLost;
         }
@@ -66,7 +67,7 @@ impl Plan {
         }
     }
 
-    /// In one of three runs, a machine crashes while the cluster is founded.
+    /// Plans a crash during the cluster's bootstrap in one of three runs.
     pub fn during_bootstrap(settings: &Settings) -> Plan {
         let mut rng = Rng::new(settings.seed, 8);
         let at = Duration::from_millis(1);
@@ -102,7 +103,7 @@ pub(super) struct Faults {
 }
 
 impl Faults {
-    /// `last` is the number of the last fault before these.
+    /// `last` is the number of the most recent fault before this plan.
     pub fn new(mut plan: Plan, last: u64) -> Faults {
         plan.faults.reverse();
         let (active, down, drained) = (Vec::new(), Vec::new(), Vec::new());
@@ -309,7 +310,7 @@ impl Faults {
             Kind::Wipe => self.replace(world, node, id),
             Kind::PartsLost => {
                 self.crash(world, node, Crash::Kill);
-                // One part, or any subset except the empty one and the full one, which would be a wipe.
+                // Delete one part of the data directory, or a random subset. Deleting all parts would be a wipe.
                 let rng = &mut self.plan.rng;
                 let (one, any) = (1 << rng.below(PARTS.len()), 1 + rng.below((1 << PARTS.len()) - 2));
                 let lost = machine.lose_parts(if rng.once_in(2) { one } else { any });

@@ -25,7 +25,7 @@ struct Replica {
 
 #[derive(Default)]
 struct Group {
-    /// The highest applied index, by time. The first one is from before the detection delay.
+    /// The highest applied index over time. The first entry is older than the detection delay.
     applied: VecDeque<(Duration, u64)>,
     /// The voters at the highest applied index.
     voter_sets: Vec<BTreeSet<u64>>,

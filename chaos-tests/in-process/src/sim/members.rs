@@ -28,7 +28,7 @@ pub(super) struct DesiredStates {
 impl DesiredStates {
     /// Sets the desired state of a node.
     pub fn set_desired(&mut self, node: NodeId, state: NodeState) {
-        // A node that has to leave never comes back.
+        // Once a node is told to leave, that state is final.
         if self.desired.get(&node) != Some(&NodeState::Leaving) {
             self.desired.insert(node, state);
             self.is_pending = true;

@@ -48,7 +48,7 @@ pub struct Machine {
     has_bot: bool,
     /// The address and token with which it joins. A crash does not change them.
     join: Mutex<Option<Join>>,
-    /// Whether it lost everything and joins as a new node.
+    /// Whether the machine lost all of its data and joins as a new node.
     is_wiped: AtomicBool,
     /// Whether a fault removed confirmed rows. If so, its replicas are expected to report lost rows.
     pub has_lost_rows: AtomicBool,

@@ -5,9 +5,9 @@ use proto::ids::NodeId;
 
 use super::run::World;
 
-/// A slow copy of a shard takes about this many seconds. The logs are flushed every two seconds.
+/// A slow copy of a shard takes about this many seconds, so it spans several log flushes (one every two seconds).
 const SLOW_COPY_S: u64 = 7;
-/// Without one of these, a node cannot know what it has lost.
+/// If any of these parts is missing, a node cannot determine what it has lost, and must refuse to start.
 const REQUIRED_PARTS: [&str; 2] = ["watermarks", "identity"];
 
 pub(super) enum Repair {
@@ -40,7 +40,7 @@ impl Repair {
             }
             Repair::SlowCopy { bytes_per_s } => {
                 let is_over = world.is_settled(world.machines.len() as u64);
-                // A node that has restarted needs the rate again.
+                // Set the rate on every call, because a restart resets it.
                 for node in world.machines.iter().filter_map(|machine| machine.node()) {
                     node.set_copy_rate(if is_over { u64::from(u32::MAX) } else { *bytes_per_s });
                 }

@@ -1,5 +1,5 @@
 //! Runs a worker on each machine that races the others to run the same automation rules on one imported message.
-//! Invariant: after any faults, each rule has run at most once, and together with its action.
+//! Invariant: after any faults, each rule has run at most once, and its action was applied atomically with it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +22,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// No client uses this session, so the checkers never see its events.
 pub(super) const SESSION: SessionId = SessionId(2);
 
-/// Starts again with the first rule whenever the node starts.
+/// Runs this node's worker. After a restart, it begins again with the first rule.
 pub async fn run(node: Arc<ClusterNode>) {
     let mut next = 0;
     while next < RULES {
@@ -63,20 +63,21 @@ fn import(site: SiteId) -> Command {
     Command::Import { session: SESSION, site, change: Box::new(ImportChange::Part(Box::new(part))) }
 }
 
-/// Expects the message once, and then the line and the note of each rule that has run. At least one must have.
+/// Checks that the history has the imported message once, followed by two events for each rule that ran: the record of
+/// the run, and the rule's note. At least one rule must have run.
 pub(super) fn check(leader: &Shard) -> Result<(), String> {
     let page = leader.peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 1_000, usize::MAX));
     let events = page.map_err(|error| error.to_string())?.map(|page| page.events).unwrap_or_default();
-    let is_expected = |at: usize, body: &EventBody| match body {
+    let is_expected = |index: usize, body: &EventBody| match body {
         EventBody::Act { act: Act::Attribute { name, value, .. }, .. } => {
-            at.is_multiple_of(2) && name == RULE && *value == Some(name_of(at / 2))
+            index.is_multiple_of(2) && name == RULE && *value == Some(name_of(index / 2))
         }
-        EventBody::Act { act: Act::Note { text, .. }, .. } => !at.is_multiple_of(2) && *text == name_of(at / 2),
+        EventBody::Act { act: Act::Note { text, .. }, .. } => !index.is_multiple_of(2) && *text == name_of(index / 2),
         _ => false,
     };
     let runs = events.get(1..).unwrap_or_default();
-    let is_whole = !runs.is_empty() && runs.len().is_multiple_of(2);
-    if is_whole && runs.iter().enumerate().all(|(at, event)| is_expected(at, &event.body)) {
+    let has_complete_pairs = !runs.is_empty() && runs.len().is_multiple_of(2);
+    if has_complete_pairs && runs.iter().enumerate().all(|(index, event)| is_expected(index, &event.body)) {
         return Ok(());
     }
     Err(format!("the rules did not each run once: {events:?}"))

@@ -1,4 +1,4 @@
-//! Carries out one simulated run: founds the cluster, starts the clients, causes faults, heals them, and reads all
+//! Executes one simulated run: bootstraps the cluster, starts the clients, injects and heals faults, and reads all
 //! sessions.
 //! Invariant: only the seed and the settings decide what happens.
 
@@ -255,7 +255,7 @@ impl World {
         Ok(())
     }
 
-    /// A replica without its rows is an error, unless a fault removed them.
+    /// Fails if a replica has lost rows that no fault removed.
     fn check_rows(&self) -> anyhow::Result<()> {
         for machine in self.machines.iter().filter(|machine| !machine.has_lost_rows.load(Ordering::Relaxed)) {
             let lost = machine.node().map(|node| node.lost_replicas()).unwrap_or_default();

@@ -1,4 +1,5 @@
-//! Makes the copy of a shard outlast several log purges while a visitor writes to that shard.
+//! Slows down the copy of a shard to a new replica, so that the leader purges its log several times during the copy. A
+//! visitor keeps writing to that shard.
 //! Invariant: the new replica must catch up, with at most one completed copy per leader.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +27,7 @@ const FILES: u64 = 20;
 const FILE_BYTES: usize = 5 << 20;
 /// A node flushes its state and purges its log this often.
 const PURGE_INTERVAL: Duration = Duration::from_secs(30);
-/// This exceeds the number of entries that a purge keeps when no member needs them.
+/// A purge always keeps some recent entries. Writing this many guarantees that it deletes older ones.
 const ENTRIES_MIN: u64 = 2_600;
 const WRITE_INTERVAL: Duration = Duration::from_millis(5);
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(300);
@@ -112,7 +113,11 @@ fn choose_follower(testbed: &mut Testbed, shard: u64) -> anyhow::Result<u64> {
     testbed.until("the shard has a follower", SETTLE_TIMEOUT, |testbed| {
         let led = testbed.observer.led().remove(&shard)?;
         let ids = testbed.observer.ids.lock();
-        led.view.replicas.iter().filter_map(|one| ids.get(&one.node).copied()).find(|machine| *machine != led.machine)
+        led.view
+            .replicas
+            .iter()
+            .filter_map(|replica| ids.get(&replica.node).copied())
+            .find(|machine| *machine != led.machine)
     })
 }
 

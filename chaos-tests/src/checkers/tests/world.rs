@@ -1,5 +1,5 @@
 //! Runs the reference system with clients, faults and a slow, lossy network, and records the history.
-//! Invariant: the same configuration produce the same history, which is always valid.
+//! Invariant: the same configuration produces the same history, which is always valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,7 @@ pub struct HistoryConfig {
 #[derive(Clone, Copy)]
 enum Subscription {
     Next(u64),
-    /// The part that the agent may follow ended with this seq.
+    /// The seq at which the agent's access to the stream ended.
     Ended(u64),
 }
 

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 
 use clap::Parser;
 
-/// Simulates a cluster with faults and checks what the clients were told.
+/// Simulates a cluster with faults and checks the responses that clients received.
 #[derive(Debug, Clone, Parser)]
 #[command(name = "everdesk-sim")]
 pub struct Args {
@@ -22,10 +22,10 @@ pub struct Args {
     /// First seed.
     #[arg(long, default_value_t = 1)]
     from: u64,
-    /// Simulated seconds with faults for each seed; founding and healing take extra time.
+    /// Simulated seconds of faults per seed. Bootstrapping and recovery take extra time.
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// Nodes of the cluster. 0: 3 nodes, 5 for every fourth seed, or 7 in three zones for every tenth.
+    /// Number of nodes. With 0, most seeds use 3, every fourth uses 5, and every tenth uses 7 in three zones.
     #[arg(long, default_value_t = 0)]
     nodes: u64,
     /// Seeds to simulate at the same time. 0: one for each core.
@@ -46,7 +46,7 @@ pub struct Args {
     /// Most detailed level to log: error, warn, info, debug or trace.
     #[arg(long, default_value_t = tracing::Level::INFO)]
     log_level: tracing::Level,
-    /// Switch on this seeded bug, to see whether the checks find it.
+    /// Enable this deliberate bug, to test whether the checks detect it.
     #[arg(long)]
     mutant: Option<String>,
 }

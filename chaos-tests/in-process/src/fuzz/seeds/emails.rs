@@ -1,4 +1,4 @@
-//! Seeds for inbound e-mail: replies as mail clients write them, raw and in the forms of providers.
+//! Seeds for inbound e-mail: replies as mail clients write them, both raw and in the mail providers' formats.
 
 const QUOTED: &str = "Blue.\n-- \nAda\n\nOn 3 Nov, Shop <\ndesk@shop.example> wrote:\n> Shop, 3 November 2025, 09:04\n> Red or blue?\n\
 > https://shop.example/v1/unsubscribe/00000000000000000000000000000000?key=0707\n";
