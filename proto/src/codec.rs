@@ -22,16 +22,16 @@ const fn limited<const BYTES_MAX: usize>() -> Config<BYTES_MAX> {
 /// The largest buffer that a thread keeps for encoding, in bytes.
 const BUFFER_BYTES_MAX: usize = 256 << 10;
 
-/// A body up to this size may decode to [`SMALL_DECODED_BYTES_MAX`], in bytes.
+/// A body up to this size may decode to at most [`SMALL_DECODED_BYTES_MAX`], in bytes.
 const SMALL_BYTES_MAX: usize = 64;
 const SMALL_DECODED_BYTES_MAX: usize = 64 << 10;
-/// A body up to this size may decode to [`MEDIUM_DECODED_BYTES_MAX`], in bytes.
+/// A body up to this size may decode to at most [`MEDIUM_DECODED_BYTES_MAX`], in bytes.
 const MEDIUM_BYTES_MAX: usize = 1 << 10;
 const MEDIUM_DECODED_BYTES_MAX: usize = 1 << 20;
 
-/// bincode allocates a list as soon as it has read the list's length.
+/// Decodes a body with a memory limit, because bincode allocates a list as soon as it has read the list's length.
 /// The limit grows with the input in three steps, up to 1 KiB per byte, so that ten hostile bytes cannot allocate 16
-/// MiB. Valid input needs at most about 200 bytes per byte.
+/// MiB. Valid input needs at most about 200 bytes of memory per input byte.
 fn read<T: Decode<()>>(body: &[u8]) -> Result<(T, usize), bincode::error::DecodeError> {
     if body.len() <= SMALL_BYTES_MAX {
         bincode::decode_from_slice(body, limited::<SMALL_DECODED_BYTES_MAX>())
@@ -42,7 +42,7 @@ fn read<T: Decode<()>>(body: &[u8]) -> Result<(T, usize), bincode::error::Decode
     }
 }
 
-/// Why bytes were refused. A retry never helps.
+/// A decoding error. Retrying with the same bytes never helps.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CodecError {
     #[error("no bytes")]
@@ -67,12 +67,12 @@ pub fn encode_into<T: Frozen>(value: &T, out: &mut Vec<u8>) {
     encode_bare_into(value, out);
 }
 
-/// The tag and the body as new bytes.
+/// Encodes a value as its tag followed by its body.
 pub fn encode<T: Frozen>(value: &T) -> Vec<u8> {
     written(|out| encode_into(value, out))
 }
 
-/// The body without a tag, for a part of a larger frozen value.
+/// Encodes a value without a tag, for use inside a larger frozen value.
 pub fn encode_bare<T: Encode>(value: &T) -> Vec<u8> {
     written(|out| encode_bare_into(value, out))
 }
@@ -83,7 +83,8 @@ pub fn encode_bare_into<T: Encode>(value: &T, out: &mut Vec<u8>) {
         .expect("a Vec takes every byte and derived encoders do not fail");
 }
 
-/// Returns the output of `write` in an allocation of exactly that size. A growing one would be copied several times.
+/// Returns the output of `write` in a `Vec` of exactly that size.
+/// It writes to a reused buffer first, because a new `Vec` would be reallocated several times as it grows.
 fn written(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     thread_local!(static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) });
     // The buffer is taken instead of borrowed, because an encoder may call this function for a nested value.

@@ -1,4 +1,4 @@
-//! The types of ids.
+//! The ID types for nodes, shards, sites, agents, sessions and other entities.
 //! Invariant: each kind of id has its own type, so they cannot be mixed up.
 
 use std::fmt;
@@ -90,7 +90,7 @@ number_id!(
     BotId, u64, "b", "bot id"
 );
 number_id!(
-    /// One leadership of a shard: the Raft term. It grows with every new leader.
+    /// The Raft term of a shard's leader. It increases with every new leader.
     Epoch, u64, "e", "epoch"
 );
 
@@ -151,7 +151,7 @@ wide_id!(
 );
 
 /// Reads exactly 32 lower-case hex digits.
-/// Each message names a session, and `u128::from_str_radix` checks for overflow after every digit.
+/// This runs for every message, so it avoids `u128::from_str_radix`, which checks for overflow after every digit.
 fn parse_hex(text: &str) -> Option<u128> {
     let digits: &[u8; 32] = text.as_bytes().try_into().ok()?;
     if !digits.iter().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {

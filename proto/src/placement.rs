@@ -8,7 +8,7 @@ use crate::ids::{AgentId, SessionId, ShardId, SiteId};
 pub enum Target {
     Session(SessionId),
     Agent(AgentId),
-    /// The actor that assigns a site's conversations to agents. It has the seats and the queue.
+    /// The actor that assigns a site's conversations to agents. It tracks the agents' capacity and the queue.
     Desk(SiteId),
 }
 

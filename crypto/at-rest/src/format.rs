@@ -102,7 +102,7 @@ pub struct Encryptor {
     key: aeads::Key,
     layout: Layout,
     next: u64,
-    /// Empty once it has been output.
+    /// Empty once it has been written to the output.
     header: Vec<u8>,
     /// Plaintext that does not fill a page yet.
     pending: Vec<u8>,

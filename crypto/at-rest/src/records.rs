@@ -15,7 +15,7 @@ pub struct RecordReader<R> {
 }
 
 impl<R: BufRead> RecordReader<R> {
-    /// `stored` begins after the header.
+    /// `stored` must be positioned just after the header.
     pub fn new(stored: R, key: Decryptor) -> RecordReader<R> {
         RecordReader { stored: Some(stored), key, next: 0, record: Cursor::default() }
     }

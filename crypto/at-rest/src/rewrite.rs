@@ -49,7 +49,7 @@ fn unless_deleted(result: io::Result<()>) -> io::Result<()> {
 impl Keyring {
     /// Encrypts a file of pages with the current key, unless it is replaced or deleted in the meantime.
     /// Call it for one file at a time.
-    /// `pace` gets the number of bytes after each piece.
+    /// `pace` is called after each chunk with the number of bytes.
     /// # Errors
     /// The file is damaged or still being written, or the copy cannot be written. The file is unchanged then.
     pub fn rewrite(&self, path: &Path, pace: impl FnMut(usize)) -> io::Result<()> {

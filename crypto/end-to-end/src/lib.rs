@@ -14,7 +14,7 @@ pub use messages::{File, Plaintext, encrypt_file};
 pub use proto::model::end_to_end::{Keyring, PublishedKey, Suite};
 pub use sessions::{AgentSession, VisitorSession};
 
-/// Why nothing was encrypted or decrypted. Never fall back to plain text.
+/// An encryption or decryption error. Never fall back to plain text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Stop: the node may have been tampered with, or the fingerprint or recovery code is wrong.

@@ -55,7 +55,7 @@ impl SigningKey for Key {
         Some(public_key_to_spki(&SM2_KEY, self.0.verifying_key().to_sec1_bytes()))
     }
 
-    /// Only TLS 1.2 uses this number, and it has none for SM2.
+    /// Only TLS 1.2 uses this algorithm number, and TLS 1.2 defines no number for SM2.
     fn algorithm(&self) -> SignatureAlgorithm {
         SignatureAlgorithm::Unknown(u8::MAX)
     }

@@ -21,13 +21,13 @@ pub struct KnowledgeBase {
     pub entries: BTreeMap<String, Entry>,
     /// The size of all stored entries, as counted against the size limit.
     pub bytes: usize,
-    /// The words of the entries and passages that are on.
+    /// The word index of the enabled entries and passages.
     pub index: EntryIndex,
     /// The public entries. Public routes read nothing else.
     pub help_center: HelpCenter,
 }
 
-/// What a follow-up question such as "how many days?" refers to.
+/// The context that a follow-up question such as "how many days?" refers to.
 #[derive(Debug, Clone, Default)]
 pub struct LastTurn {
     /// The visitor's message before the question.

@@ -29,13 +29,13 @@ pub struct Dialog {
     pub last_answer: Option<LastAnswer>,
     /// The question that started the flow, while the bot's latest message is one of its prompts.
     pub flow_question: Option<Message>,
-    /// The lines that the bot missed since then, oldest first.
+    /// The visitor's messages that the bot could not answer since then, oldest first.
     pub unanswered: Vec<Message>,
-    /// Whether the bot has missed a question since its last answer.
+    /// Whether the bot has failed to answer a question since its last answer.
     pub has_missed: bool,
     /// Whether the visitor has said that an answer helped.
     pub has_confirmed: bool,
-    /// The visitor's language, if their script shows it.
+    /// The visitor's language, if their writing system identifies it.
     pub language: Option<&'static str>,
 }
 

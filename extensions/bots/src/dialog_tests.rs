@@ -1,4 +1,4 @@
-//! Plays dialogs as tables. The state comes from events, as on a node.
+//! Table-driven tests of dialogs. The state comes from events, as on a node.
 
 use crate::pipeline_tests::{Shop, UNKNOWN};
 use crate::{CustomText, Dialog, LlmOutcome, Message, Question, Response, TextName};

@@ -1,4 +1,4 @@
-//! Plays guided flows as tables.
+//! Table-driven tests of guided flows.
 
 use crate::dialog_tests::play;
 use crate::pipeline_tests::{Shop, UNKNOWN};

@@ -1,4 +1,5 @@
-//! Builds a bot's responses: entries, offers after a miss, and replies to lines that are not questions.
+//! Builds a bot's responses: answers from entries, suggestions when no entry matches, and replies to messages that are
+//! not questions.
 
 use crate::TextName;
 use crate::pipeline::{Response, Services, Turn};
@@ -139,7 +140,7 @@ impl<S: Services> Turn<'_, S> {
         self.say(TextName::Apology, DialogStep::Plain, self.suggest(ranking, self.sent_entries(), response))
     }
 
-    /// Follows a request for a person. Outside business hours, the visitor first learns that nobody is there.
+    /// Follows a request for a person. Outside business hours, the bot first replies that no agent is available.
     pub(crate) fn pass_to_person(&self, mut response: Response) -> Response {
         response.dialog.missed_seq = self.dialog.fresh_answer().map(|last| last.question.seq);
         if self.bot.is_closed && !self.bot.has_webhook && self.dialog.step() != Some(&DialogStep::Closed) {
@@ -182,7 +183,8 @@ impl<S: Services> Turn<'_, S> {
         self.say(TextName::Greeting, DialogStep::Greeting, response)
     }
 
-    /// Responds to a visitor who rejects an answer or suggestions. Their question is the miss, not this line.
+    /// Responds to a visitor who rejects an answer or suggestions. Their earlier question counts as unanswered, not
+    /// this message.
     fn apologize(&self, step: DialogStep, ranking: &Ranking, mut response: Response) -> Response {
         let answered = self.dialog.last_answer.as_ref().map(|last| &last.question);
         response.dialog.missed_seq = self.dialog.unanswered.last().or(answered).map(|question| question.seq);

@@ -14,7 +14,7 @@ use proto::peer::ShardReply;
 
 const DAY_MS: u64 = 86_400_000;
 
-/// What a visitor wrote.
+/// The content of a visitor's message.
 #[derive(Debug, Default)]
 pub(crate) struct Written {
     pub text: String,
@@ -143,7 +143,7 @@ pub(crate) fn parts(mut rest: &str) -> Vec<&str> {
     parts
 }
 
-/// Turns a final error into `None`.
+/// Converts an error that is not retryable into `None`.
 pub(crate) fn unless_final<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Err(error) if !error.is_temporary() => Ok(None),

@@ -1,6 +1,6 @@
 //! The result of checking an account's permissions at its platform.
 
-/// Stands for a user or a message in a request that only tests a permission. No real ID has this form.
+/// A placeholder user or message ID for requests that only test a permission. No real ID has this form.
 pub(crate) const PROBE_ID: &str = "everdesk-connection-test";
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -13,11 +13,11 @@ pub struct Findings {
 /// Something that an admin must add or fix.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// Pages translate it.
+    /// The web pages show a translated message for this code.
     pub code: &'static str,
     /// What to do, in English.
     pub detail: String,
-    /// Whether no conversation works without it.
+    /// Whether conversations cannot work until this is fixed.
     pub is_required: bool,
 }
 

@@ -121,7 +121,8 @@ impl Referred {
         if note.is_empty() {
             return Ok(());
         }
-        // The site's own ad or reply may contain a blocked word, which must not cost the visitor their message.
+        // The site's own ad or reply may contain a blocked word, which must not cause the visitor's message to be
+        // rejected.
         let state = host.find_message(self.session, &derive_cid(id)).await?;
         if unless_final(host.moderate(from, &state, &note).await)?.is_none() {
             note = "Its context is not shown, because it contains a blocked word.".into();

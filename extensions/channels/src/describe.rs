@@ -1,4 +1,4 @@
-//! Lists the texts of a payload whose type has no counterpart here, so that agents can read it.
+//! Lists the texts of a payload whose type Everdesk does not support, so that agents can read it.
 //! Invariant: the result has a bounded size, and says so if something is missing.
 
 use crate::Content;

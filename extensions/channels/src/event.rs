@@ -1,4 +1,4 @@
-//! What a platform delivers, in a form that is the same for all platforms.
+//! Platform-independent types for the events that messaging platforms deliver.
 
 use crate::Reference;
 use crate::welcome::Welcome;
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 /// An authentic callback.
 #[derive(Debug, Default)]
 pub struct Inbound {
-    /// What the platform expects once the events are stored.
+    /// The response to send to the platform once the events are stored.
     pub response: Response,
     pub events: Vec<InboundEvent>,
     /// Set if new messages must be fetched: the `hint` for `Platform::poll`.
@@ -70,7 +70,7 @@ impl Context {
 }
 
 impl InboundEvent {
-    /// Stands for any message in a group chat.
+    /// A placeholder for any message in a group chat.
     pub fn in_group() -> InboundEvent {
         let content = Content::Skipped("it was sent in a group, and only private chats are supported");
         InboundEvent { id: String::new(), from: Sender::default(), at_ms: 0, content, context: Context::default() }
@@ -103,7 +103,7 @@ pub enum Content {
         text: String,
         files: Vec<Media>,
     },
-    /// The texts of a type that has no counterpart here, such as a poll. No bot answers it.
+    /// The texts of a message type that Everdesk does not support, such as a poll. No bot answers it.
     Described(String),
     /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
     Unsupported(String),

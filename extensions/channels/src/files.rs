@@ -1,4 +1,4 @@
-//! Names the type of a file for a platform, and decides what happens to a file that is slow or keeps failing.
+//! Chooses the media type of a file for a platform, and handles file transfers that are slow or keep failing.
 
 use crate::Failure;
 use crate::admission::add_note;
@@ -13,7 +13,7 @@ const SLOW_ATTEMPTS_MAX: u32 = 3;
 /// With the growing pauses, this many attempts take about four minutes.
 const SEND_ATTEMPTS_MAX: u32 = 9;
 
-/// What detection returns for Office documents and for texts in legacy encodings.
+/// The media types that are detected for Office documents and for texts in legacy encodings.
 const VAGUE_TYPES: [&str; 3] = ["application/octet-stream", "application/zip", "application/x-ole-storage"];
 const TYPES_BY_EXTENSION: [(&str, &str); 8] = [
     ("csv", "text/plain"),
@@ -41,7 +41,7 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    /// Counts a failure, unless it is the account's or the platform has asked for a pause.
+    /// Counts a failure, unless an account problem caused it or the platform asked to retry later.
     pub fn count(&mut self, failure: &Failure, took: Duration) {
         if matches!(failure, Failure::Retry(after, _) if after.is_zero()) {
             self.failed += 1;
@@ -54,7 +54,7 @@ impl Attempts {
         self.ends_download() || self.failed >= SEND_ATTEMPTS_MAX
     }
 
-    /// Nothing waits for a download, and nobody can repeat it, so it outlasts an outage of the platform.
+    /// A download blocks nothing and cannot be retried manually, so its retries continue through a platform outage.
     pub fn ends_download(self) -> bool {
         self.slow >= SLOW_ATTEMPTS_MAX
     }

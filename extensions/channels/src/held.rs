@@ -57,7 +57,7 @@ pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEven
         Content::Unsupported(what) => HeldContent::Unsupported(what),
         Content::Remark(text) => HeldContent::Remark(text),
         Content::Edit { target, text } => HeldContent::Edit { target, text },
-        // No visitor's limit applies to these.
+        // The visitor's limits do not apply to these events.
         Content::Skipped(_)
         | Content::Recall { .. }
         | Content::Echo(_)

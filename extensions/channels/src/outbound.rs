@@ -13,13 +13,13 @@ use proto::model::attachment::Attachment;
 use proto::model::channel::{ChannelLink, FailureReason, QueuedSend};
 use sha2::{Digest, Sha256};
 
-/// The device name of messages that stand for the account's template.
+/// The device name of messages that represent the account's template.
 const TEMPLATE_DEVICE: &str = "channel-template";
 /// How much of a quoted message a reply repeats, in bytes.
 const QUOTE_BYTES_MAX: usize = 160;
 const DAY_MS: u64 = 86_400_000;
 
-/// One request's worth of a message.
+/// The part of a message that is sent in one request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
     pub session: SessionId,

@@ -1,4 +1,4 @@
-//! What a module must provide to add a messaging platform.
+//! The interface that each messaging platform implements.
 //! Invariant: a platform has no state, clock or socket. It gets the time and makes requests through [`Client`].
 
 use crate::welcome::Welcome;
@@ -226,7 +226,7 @@ pub enum Failure {
     /// waiting.
     #[error("{0}")]
     Setup(String),
-    /// A retry would fail, too.
+    /// The failure is permanent, so do not retry.
     #[error("{1}")]
     Refused(FailureReason, String),
 }

@@ -1,4 +1,4 @@
-//! Answers a follow, a scan, a menu click or an opened chat with a fixed text.
+//! Sends a fixed text when a user follows the account, scans its QR code, clicks its menu or opens its chat.
 //! Invariant: a welcome stores nothing and starts no conversation, because these events open no reply window.
 
 use crate::admission::visitor_of;

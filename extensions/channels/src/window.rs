@@ -8,7 +8,7 @@ use host::{Error, Host};
 use proto::ids::SessionId;
 use proto::model::channel::{CONTEXT_SINCE, ChannelChange, InboundState};
 
-/// From this age on, a message is late, in milliseconds. The margin allows for the platform's clock.
+/// The age at which a message counts as late, in milliseconds. The margin allows for clock skew.
 const LATE_MS: u64 = 60_000;
 
 /// Whether a message that the visitor sent at this time would open a window that is too long.

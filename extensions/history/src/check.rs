@@ -1,5 +1,5 @@
 //! Checks the fields of a line. The command and the node apply the same checks.
-//! Invariant: a cause names the field and quotes no value, because causes are stored.
+//! Invariant: an error message names the field but never quotes its value, because these messages are stored.
 
 use crate::format::{Agent, Conversation, Customer, FILES_DIR, FORMAT, Headers, Line, Message};
 use chat::RESERVED_ATTRIBUTES;

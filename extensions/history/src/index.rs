@@ -1,5 +1,5 @@
 //! Reads a history file once, checks the references between its lines, and sorts its messages.
-//! Invariant: it keeps only the places of customers, conversations and messages, so that memory stays small.
+//! Invariant: it keeps only the file positions of customers, conversations and messages, so that memory stays small.
 
 use crate::check::{Checked, require};
 use crate::format::{Agent, Line};

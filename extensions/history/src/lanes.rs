@@ -7,7 +7,7 @@ use crate::hash;
 use anyhow::anyhow;
 use std::thread::JoinHandle;
 
-/// Few, because live messages wait behind the import's commands.
+/// The number of lanes is small, because live messages wait behind the import's commands.
 pub const LANES: usize = 3;
 
 #[derive(Default)]

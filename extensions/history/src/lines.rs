@@ -7,10 +7,10 @@ use std::io::{self, BufRead, BufReader, Read, Seek};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Where a line is.
+/// The position of a line in the file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Place {
-    /// From 1. Empty lines count.
+    /// The line number, starting at 1. Empty lines are counted.
     pub number: u64,
     pub offset: u64,
 }
@@ -27,7 +27,7 @@ impl<R: Read + Seek> Lines<R> {
         Lines { input: BufReader::new(input), at: Place::default(), bytes: Vec::new() }
     }
 
-    /// Reads the next line that is not empty, or the cause why it is invalid.
+    /// Reads the next line that is not empty, or returns the reason why it is invalid.
     pub fn read(&mut self) -> io::Result<Option<(Place, Result<Line, String>)>> {
         loop {
             self.bytes.clear();

@@ -264,7 +264,7 @@ fn invalid(cause: impl Into<String>) -> Error {
     Error::new(422, cause)
 }
 
-/// Explains a final refusal, and passes a temporary one on.
+/// Converts a permanent refusal into an explanation, and propagates a temporary error.
 fn cause_of(error: Error) -> Result<String, Error> {
     Ok(match error.status {
         _ if error.is_temporary() => return Err(error),

@@ -7,7 +7,7 @@ use std::time::Duration;
 #[error("{status} {detail}")]
 pub struct Error {
     pub status: u16,
-    /// What is wrong and what to do, for people.
+    /// A human-readable message that says what is wrong and what to do.
     pub detail: String,
     /// The problem type (RFC 9457), if the status is not specific enough.
     pub kind: Option<String>,

@@ -59,7 +59,7 @@ pub struct Visitor {
     pub is_on_platform: bool,
 }
 
-/// What a node does for an extension.
+/// The services that a node provides to an extension.
 pub trait Host: Send + Sync {
     /// Calls the leader of the target's shard: commands, history, typing, or a site's resources.
     /// # Errors

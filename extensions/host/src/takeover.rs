@@ -1,7 +1,8 @@
 //! Recognizes the inbound messages that an earlier cluster has probably handled. After a restore, mailboxes and
 //! platforms deliver everything since the backup again.
 
-/// What the cluster knows about a session's past. All times are in milliseconds since 1970, and 0 means never.
+/// The times of the last restore and of a session's last erasure. All times are in milliseconds since 1970, and 0 means
+/// never.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Takeover {
     /// When the cluster was restored, recovered or promoted.

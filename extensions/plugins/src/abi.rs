@@ -70,14 +70,14 @@ pub enum Action {
         agent: Option<AgentId>,
         team: Option<TeamId>,
     },
-    /// With this reason.
+    /// The string is the reason.
     Close(String),
     Answer(String),
     Handoff {
         team: Option<TeamId>,
     },
     Replace(String),
-    /// With this reason.
+    /// The string is the reason.
     Reject(String),
 }
 

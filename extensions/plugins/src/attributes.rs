@@ -27,7 +27,8 @@ impl Attributes {
         attributes.insert(name.to_owned(), value.to_owned());
     }
 
-    /// All values in one map. A conversation's attribute hides the visitor's, unless it would pass for their identity.
+    /// All values in one map. A conversation attribute overrides a visitor attribute, unless it could be mistaken for
+    /// the visitor's identity.
     fn merged(&self) -> BTreeMap<&str, &str> {
         let is_reserved = |name: &str| {
             IDENTITY_NAMES.contains(&name)

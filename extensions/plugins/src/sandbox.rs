@@ -13,7 +13,7 @@ const TABLE_ELEMENTS_MAX: usize = 10_000;
 /// The clock is checked after this much fuel. The start function and `alloc` together get one slice.
 const FUEL_SLICE: u64 = 500_000;
 
-/// The limits of one call. Time is limited too, because some instructions are slow for their fuel.
+/// The limits of one call. Time is limited too, because some instructions are slow but use little fuel.
 #[derive(Debug, Clone, Copy)]
 pub struct Budget {
     pub fuel: u64,

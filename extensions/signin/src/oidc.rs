@@ -25,7 +25,7 @@ const GOOGLE_ISSUER: &str = "https://accounts.google.com";
 /// Google also documents this form for the claim `iss`.
 const GOOGLE_SHORT_ISSUER: &str = "accounts.google.com";
 
-/// What the provider knows about this application.
+/// This application's registration at the provider.
 pub struct Client {
     pub issuer: String,
     pub id: String,

@@ -1,4 +1,5 @@
-//! Reads and writes the JSON of acts, in a client's send and in events. The rules in `chat` decide who may do them.
+//! Reads and writes the JSON of acts (actions such as notes and reactions), in `send` requests and in events.
+//! The rules in `chat` decide who may perform them.
 //! Invariant: equal acts encode to equal bytes.
 
 use serde::Serialize;

@@ -7,7 +7,7 @@ use super::{About, Act, Content, ErrorCode, FrameError, SeatState, Send, Verb, V
 
 pub(super) const BAD_SEAT_STATE: &str = "seat.state: must be online, busy or away";
 
-/// Runs before a frame is parsed.
+/// Checks a frame before it is parsed.
 pub(super) fn frame_size(bytes: &[u8]) -> Result<(), FrameError> {
     ensure(bytes.len() <= FRAME_BYTES_MAX, "the frame is larger than 65536 bytes")
         .map_err(|fault| ParseError { code: ErrorCode::FrameTooLarge, ..fault }.with_id(None))

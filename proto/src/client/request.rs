@@ -77,7 +77,7 @@ pub const VERBS: [&str; 20] = [
 pub struct Hello<'a> {
     /// From `POST /v1/sites/{site}/visitors` or `POST /v1/agents/login`.
     pub token: Cow<'a, str>,
-    /// The name of the client's store of unsent messages.
+    /// Identifies the client's local queue of unsent messages.
     /// Together with a send's number or `cid` it identifies the send.
     pub device: Cow<'a, str>,
     /// The sessions for which the client already has events.
@@ -94,7 +94,7 @@ pub struct Send<'a> {
     pub cid: Cow<'a, str>,
     /// On the wire, the field name identifies the kind: `text`, or the name of an act.
     pub content: Content<'a>,
-    /// The device's count of its sends into this session, from 1.
+    /// The number of this send among the device's sends in this session, starting at 1.
     pub n: Option<u64>,
 }
 
@@ -220,7 +220,7 @@ pub struct Offer {
     #[serde(with = "text_id")]
     pub session: SessionId,
     /// The number of the offer, from the push `seat`.
-    /// An answer to another offer changes nothing, however late it comes.
+    /// It keeps a delayed request from affecting a newer offer.
     pub offer: u64,
 }
 
@@ -230,7 +230,7 @@ pub struct Take {
     /// The session that waits in the queue.
     #[serde(with = "text_id")]
     pub session: SessionId,
-    /// The number of the conversation, counted from 1. A later conversation is not taken, however late this comes.
+    /// The number of the conversation, counted from 1. It keeps a delayed request from taking a newer conversation.
     pub conversation: u64,
 }
 

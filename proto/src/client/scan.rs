@@ -14,7 +14,7 @@ pub(super) fn next_special(bytes: &[u8], from: usize) -> usize {
             | zero_bytes(word ^ (ONES * b'\\' as u64))
             | (word.wrapping_sub(ONES * 0x20) & !word & HIGH);
         if hits != 0 {
-            // The lowest hit is exact: a borrow can only disturb the bytes above a true hit.
+            // The lowest match is always real: a borrow in the subtraction only affects the bytes above a real match.
             return at + (hits.trailing_zeros() / 8) as usize;
         }
         at += 8;

@@ -139,13 +139,13 @@ pub enum Command {
     /// The agent transfers their conversation to another agent of the site who has free capacity. Idempotent.
     /// `part`: the session's count of transfers that the agent last saw.
     Transfer { site: SiteId, agent: AgentId, session: SessionId, conversation: u64, part: u64, to: AgentId },
-    /// Like `Send`, for acts that are not messages. Acts and messages share the device's count.
+    /// Like `Send`, for other actions such as notes and reactions. They share the device's counter `n` with messages.
     /// `site`: the site of the agent who acts.
     Act { session: SessionId, site: Option<SiteId>, from: Party, device: Text, n: u64, cid: Text, act: Act },
     /// Sets whether the site is open, by the leader's calendar. `closed` is `None` while it is open.
     /// Otherwise it is the next opening time in milliseconds since 1970, or 0 if that is unknown.
     SetOpenState { site: SiteId, closed: Option<u64> },
-    /// The agent has dealt with a mention. Idempotent.
+    /// Removes a mention from the agent's list. Idempotent.
     DismissMention { agent: AgentId, session: SessionId, seq: u64 },
     /// Changes a webhook's delivery state in the shard that this command is proposed to.
     Webhook { webhook: WebhookId, change: WebhookChange },
@@ -252,7 +252,7 @@ pub enum Command {
     RejectPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Like `Audit`, for an entry that has waited in the meta group since `at_ms`. Version 5.
     QueuedAudit { site: SiteId, act: Box<AuditAction>, at_ms: u64 },
-    /// Adds a note of Everdesk with a fixed text, even to an encrypted conversation. Version 5.
+    /// Adds a system note with a fixed text, even to an encrypted conversation. Version 5.
     Notice { session: SessionId, site: SiteId, device: Text, cid: Text, notice: Notice },
     /// Stores the identity of the proof with which `Identify` added this token. Idempotent. Version 5.
     SetIdentity { session: SessionId, token: TokenHash, identity: Box<SignedIdentity> },
@@ -262,7 +262,8 @@ pub enum Command {
     Expire { session: SessionId, kind: ExpiryKind, before_ms: u64 },
     /// Changes a site's directory of customers and emails. Idempotent. Version 5.
     Directory { site: SiteId, change: Box<DirectoryChange> },
-    /// Has these sessions of the shard mail their identifiers. `next`: the session after which the scan continues, or
+    /// Makes these sessions send their identifiers to the site's directory.
+    /// `next` is the session after which the scan continues, or
     /// `None` if it is complete. Idempotent. Version 5.
     ReportIdentifiers { sessions: Vec<SessionId>, next: Option<SessionId> },
     /// Marks the session's open or last conversation. Refused unless `open` is the number of the open conversation, or
@@ -279,7 +280,8 @@ pub enum Command {
     SendEmail { session: SessionId, site: SiteId, email: Box<EmailSend> },
     /// Changes an email thread or a sender's session. Idempotent. Version 5.
     Thread { session: SessionId, site: SiteId, change: Box<ThreadChange> },
-    /// Runs the actions of an automation rule, once per anchor. Refused if the conversation has changed. Version 5.
+    /// Runs the actions of an automation rule, at most once for each value of `RuleRun::anchor`.
+    /// Refused if the conversation has changed. Version 5.
     RunRule { session: SessionId, site: SiteId, run: Box<RuleRun> },
     /// Stores a customer or a part of a conversation from another system. Nobody is notified. Idempotent. Version 5.
     Import { session: SessionId, site: SiteId, change: Box<ImportChange> },
@@ -428,7 +430,7 @@ pub fn encode_command(command: &Command, out: &mut Vec<u8>) {
     crate::codec::encode_bare_into(command, out);
 }
 
-/// The bytes of a [`Batch`] of `count` commands that are already encoded.
+/// Builds an encoded [`Batch`] from `count` commands that are already encoded.
 pub fn join_commands(now_ms: u64, count: usize, commands: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(commands.len() + 24);
     crate::codec::encode_bare_into(&(<Batch as crate::codec::Frozen>::TAG, now_ms, count as u64), &mut out);

@@ -108,7 +108,7 @@ pub struct ErasedDetails {
     pub hashes: Vec<(DetailName, Option<u64>)>,
 }
 
-/// The details that merges from before version 5 have copied, on their way through the sessions that were merged.
+/// Tracks the visitor details that were copied by merges before version 5, while each merged session is checked.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CopiedDetails {
     /// The merged sessions that are still to be checked.
@@ -130,7 +130,7 @@ pub enum DetailName {
 }
 
 impl Mail {
-    /// The actor that must get this mail.
+    /// The actor that this mail is addressed to.
     pub fn target(&self) -> Target {
         match self {
             Mail::RequestAssignment { site, .. }

@@ -68,7 +68,7 @@ pub enum MetaCommand {
     /// Adds an agent; `password` is an argon2id hash in PHC form. If the name exists, this sets the password.
     AddAgent { site: String, name: String, password: String },
     /// Sets the state that the operator wants a node to have.
-    /// Refused if its replicas would have no other node to go to.
+    /// Refused if no other node could take over its replicas.
     SetNodeState { node: NodeId, state: NodeState },
     /// The meta leader has been unable to reach the node for a long time, or can reach it again.
     SetNodeDead { node: NodeId, dead: bool },
@@ -97,7 +97,7 @@ pub enum MetaCommand {
     SetSetting { name: String, value: Option<String> },
     /// Begins a write that a client may repeat under the same idempotency key. `holder` is random for each attempt.
     BeginIdempotent { key: TokenHash, request: TokenHash, holder: u128 },
-    /// Stores the answer to that write; `None` frees the key again.
+    /// Stores the response to a write that `BeginIdempotent` began. `None` releases the key.
     EndIdempotent { key: TokenHash, holder: u128, answer: Option<IdempotentResponse> },
     /// Sets the role of an agent. Idempotent.
     SetAgentRole { agent: AgentId, role: AgentRole },
@@ -123,7 +123,7 @@ pub enum MetaCommand {
     RedeemPasswordLink { link: TokenHash, password: String },
     /// Replaces the operators' password: an argon2id hash in PHC form.
     SetOperatorPassword { password: String },
-    /// Replaces the founder's token; the old one is no longer valid. Idempotent.
+    /// Replaces the admin token created at bootstrap; the old one is no longer valid. Idempotent.
     SetFounderToken { token: TokenHash },
     /// Remembers sessions that were erased completely, so that a restored backup does not bring them back. Idempotent.
     RecordErasures { sessions: Vec<SessionId> },
@@ -169,7 +169,7 @@ pub enum ConfigChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum ChangedBy {
     Operator,
-    /// A key of the site.
+    /// An API key of the site.
     Key,
     Agent(AgentId),
 }
@@ -285,9 +285,9 @@ pub enum IdentityMode {
 /// The role of an agent within a site. Each role includes the rights of those before it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum AgentRole {
-    /// Reads the site's conversations, but cannot have any.
+    /// Can read the site's conversations, but is never assigned any.
     Viewer,
-    /// Has conversations.
+    /// Can be assigned conversations.
     #[default]
     Agent,
     /// Follows and takes over the conversations of others.
@@ -307,7 +307,7 @@ pub enum Role {
     Operator,
     /// Does everything, including managing tokens.
     Admin,
-    /// Less than a viewer: sees the health of the cluster, but nothing that anybody wrote.
+    /// The lowest role. Can read the cluster's health, but no user content.
     Monitor,
 }
 
@@ -335,7 +335,7 @@ impl Ord for Role {
     }
 }
 
-/// The answer that a repeated write gets.
+/// The stored response that is returned when a write is retried.
 /// The body is missing when it held a secret, because secrets are shown only once.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct IdempotentResponse {

@@ -24,7 +24,8 @@ pub enum Act {
     /// The agent snoozes the open conversation until `until_ms`, in milliseconds since 1970, or until the visitor
     /// writes.
     Snooze { conversation: u64, until_ms: u64 },
-    /// An agent reopens the last conversation. Since version 3, 0 opens the first one of a visitor who never had any.
+    /// An agent reopens the last conversation.
+    /// Since version 3, conversation number 0 opens the first conversation of a visitor who never had one.
     Reopen { conversation: u64 },
     /// The visitor rates the last conversation from 1 to 5, 5 being best. The comment may be empty.
     Rate { conversation: u64, score: u8, comment: String },

@@ -1,4 +1,4 @@
-//! Changes of an agent's logins, and whether the agent may have a seat.
+//! Changes to an agent's logins, and to whether the agent may be assigned conversations.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::SiteId;

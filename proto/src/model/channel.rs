@@ -14,9 +14,9 @@ pub const DEVICE: &str = "channel";
 pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
 /// The device name of a web visitor's replies by email.
 pub const DEVICE_EMAIL: &str = "email";
-/// The device under which a session remembers the cids of the messages that were left out.
+/// The device name under which a session records the client IDs (cids) of messages that were not stored.
 pub const DEVICE_LEFT_OUT: &str = "left-out";
-/// The format version from which a session can hold messages. Earlier releases would take them for files.
+/// The format version from which a session can hold messages. Earlier releases would mistake them for files.
 pub const HELD_SINCE: u16 = 5;
 /// The format version from which a reply window starts at the platform's time, and a message that quotes a deleted one
 /// is stored without the quote.
@@ -59,7 +59,7 @@ pub struct ReplyAddress {
     pub address: String,
     /// What else the platform needs for a reply, such as an email's subject.
     pub thread: String,
-    /// Whether the platform vouches for the sender.
+    /// Whether the platform has verified the sender.
     pub is_verified: bool,
 }
 

@@ -68,10 +68,10 @@ pub struct RoutingRequest {
     pub team: Option<TeamId>,
     /// Names and values that routes look at: page, language, attributes.
     pub facts: Vec<(String, String)>,
-    /// The agent needs all of these and those of the route. Ascending.
+    /// The agent needs all of these skills, and those of the route. Sorted in ascending order.
     pub skills: Vec<String>,
     pub channel: Channel,
-    /// Higher is served first. The route's priority counts if it is higher.
+    /// Higher is served first. The route's priority is used if it is higher.
     pub priority: u8,
     /// The agent of the last conversation, and when that ended, in milliseconds since 1970.
     pub last: Option<(AgentId, u64)>,
@@ -115,9 +115,9 @@ pub struct SeatRules {
     /// The maximum number of concurrent conversations for each of these channels.
     /// Other channels are limited by `capacity` alone. Ascending.
     pub channels: Vec<(Channel, u32)>,
-    /// Ascending.
+    /// Sorted in ascending order.
     pub teams: Vec<TeamId>,
-    /// Ascending.
+    /// Sorted in ascending order.
     pub skills: Vec<String>,
 }
 
@@ -175,7 +175,7 @@ pub struct Route {
     /// The team, unless the visitor chose one. `None` selects one of the teams with `hashed`.
     /// A route to a team that was removed is skipped.
     pub team: Option<TeamId>,
-    /// Ascending.
+    /// Sorted in ascending order.
     pub skills: Vec<String>,
     pub priority: u8,
 }
@@ -189,7 +189,7 @@ pub struct Condition {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Predicate {
-    /// One of these. Ascending.
+    /// The value must be one of these. Sorted in ascending order.
     Is(Vec<String>),
     StartsWith(String),
     Contains(String),

@@ -27,7 +27,8 @@ pub enum DirectoryChange {
         session: SessionId,
         until_ms: Option<u64>,
     },
-    /// Begins to erase the customer with this root. Until `Erased`, their links are fixed and they get no new pins.
+    /// Begins to erase the customer with this root session, and seals them: until `Erased`, their links cannot change
+    /// and no new emails are pinned to their threads.
     /// It replaces an earlier seal, so that every member is erased after this command.
     Seal {
         root: SessionId,
@@ -64,7 +65,7 @@ pub struct SenderQuota {
     pub bytes_per_day_max: u64,
 }
 
-/// How a session came to be, in the order of precedence for becoming a customer's root.
+/// How a session was created. The variants are in order of precedence for becoming a customer's root session.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum Source {
     /// It has a user ID.

@@ -58,7 +58,8 @@ pub enum ItemKind {
     PersonalPushSubscription,
     /// The progress or result of the latest run of the knowledge source with that name. Version 5.
     SourceRun,
-    /// What a knowledge source last read from one page, named `SOURCE/HASH`. Version 5.
+    /// The state of one page of a knowledge source, named `SOURCE/HASH`. This kind also stores deletion records, named
+    /// `SOURCE/HASH/KEY`, which keep a run from adding an entry again after an admin deleted or detached it. Version 5.
     SourcePage,
     /// An automation rule. Version 5.
     Rule,

@@ -1,4 +1,4 @@
-//! A shard's events, as the readers of its feed get them from the leader.
+//! The pages of a shard's event feed, which the leader returns to the feed's readers.
 //! Invariant: structs never change.
 
 use crate::ids::{SessionId, VisitorId};

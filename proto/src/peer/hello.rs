@@ -24,7 +24,7 @@ pub enum Hello {
     },
 }
 
-/// The answer to a hello.
+/// The reply to a [`Hello`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum HelloReply {
     Linked {
@@ -38,14 +38,15 @@ pub enum HelloReply {
         nodes: Vec<(NodeId, NodeAddress)>,
         meta: Vec<(ReplicaId, NodeId)>,
     },
-    /// Ask this node instead: it leads the meta group.
+    /// The caller must retry at `peer`, which leads the meta group.
     Redirect {
         peer: String,
     },
     Refused {
         reason: String,
     },
-    /// Certificates are in X.509, DER. `trusted`: those of the cluster's authorities, the newest last.
+    /// The reply to `Enroll`. All certificates are DER-encoded X.509.
+    /// `trusted` holds the certificates of the cluster's certificate authorities, with the newest last.
     Enrolled {
         cluster: u128,
         node: NodeId,

@@ -113,7 +113,8 @@ pub struct LeaderLostCall {
 }
 
 impl LeaderLostCall {
-    /// With this `term`, the reply's `lost` says instead whether a quorum has just confirmed the voter as its leader.
+    /// A special value for `term` that changes the meaning of the reply: `lost` is then true if a quorum has just
+    /// confirmed that the voter is the leader.
     /// Release 0.3.0 and earlier always answer `false`.
     pub const CONFIRM_LEADER: u64 = u64::MAX;
 }
@@ -154,7 +155,7 @@ pub enum ShardCall {
     /// Logs the command and answers once it is applied.
     Propose(Command),
     /// Subscribes the calling node to a session and returns the session's state.
-    /// With a token: only if it is one of the visitor's.
+    /// If a token is given, it must belong to the visitor.
     Attach {
         session: SessionId,
         token: Option<TokenHash>,
@@ -164,7 +165,7 @@ pub enum ShardCall {
         session: SessionId,
     },
     /// Subscribes the calling node to an agent and marks the agent as online.
-    /// With a token: only if it is one of the agent's.
+    /// If a token is given, it must belong to the agent.
     AttachAgent {
         agent: AgentId,
         token: Option<TokenHash>,
@@ -172,7 +173,7 @@ pub enum ShardCall {
     DetachAgent {
         agent: AgentId,
     },
-    /// A linearizable page of at most `limit` events. With a site: only if the session belongs to it.
+    /// A linearizable page of at most `limit` events. If a site is given, the session must belong to it.
     History {
         session: SessionId,
         page: Page,
@@ -212,7 +213,7 @@ pub enum ShardCall {
     Webhook {
         webhook: WebhookId,
     },
-    /// Whether the token is one of the agent's.
+    /// Checks whether the token belongs to the agent.
     AgentToken {
         agent: AgentId,
         token: TokenHash,
@@ -229,7 +230,7 @@ pub enum ShardCall {
         after: u64,
         limit: u32,
     },
-    /// The state of a finished attachment. With a token: only if it is one of the visitor's.
+    /// The state of a finished attachment. If a token is given, it must belong to the visitor.
     Attachment {
         session: SessionId,
         attachment: AttachmentId,
@@ -251,7 +252,7 @@ pub enum ShardCall {
         site: SiteId,
         limit: u32,
     },
-    /// Like `Report`, by quarters of an hour. Since version 3.
+    /// Like `Report`, in 15-minute intervals. Since version 3.
     ReportByQuarterHour(Box<ReportRequest>),
     /// A page of the resources of one kind, for kinds that are too large for `Resources`. Since version 4.
     ResourcePage {
@@ -263,7 +264,7 @@ pub enum ShardCall {
     BotDesk {
         site: SiteId,
     },
-    /// Like `Resources`, but without those that are stored per agent for other agents. Since version 5.
+    /// Like `Resources`, but omits the resources that belong to other agents. Since version 5.
     ResourcesFor {
         site: SiteId,
         kind: ItemKind,
@@ -335,7 +336,7 @@ pub struct SessionState {
     pub is_identified: bool,
     /// The visitor's valid tokens.
     pub tokens: Vec<TokenHash>,
-    /// The first events after those that the caller has, oldest first. `History` returns the rest.
+    /// The first events that the caller does not have yet, oldest first. `History` returns the rest.
     pub events: Vec<Event>,
 }
 
@@ -358,7 +359,7 @@ pub enum ShardReply {
     },
     /// The rules do not allow the request. A retry gets the same answer.
     Refused(Refused),
-    /// This replica does not lead the shard; the node `hint` may.
+    /// This replica does not lead the shard. `hint` is the probable leader.
     NotLeader {
         hint: Option<NodeId>,
     },
@@ -408,7 +409,7 @@ pub enum ShardReply {
     },
     ResourcePage(ResourcePage),
     BotDesk(BotDesk),
-    /// Like `Sent`, if a message filter stored this text instead of the one that was sent. Version 4.
+    /// Replaces `Sent` when a message filter changed the message. `text` is the stored text. Version 4.
     Rewritten {
         seq: u64,
         ts_ms: u64,

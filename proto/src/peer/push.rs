@@ -6,7 +6,7 @@ use crate::log::command::{Event, Party, TokenHash};
 use crate::peer::AgentState;
 use bincode::{Decode, Encode};
 
-/// A push from a shard's leader to a subscribed node. It is not answered.
+/// A push from a shard's leader to a subscribed node. The node sends no reply.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Push {
     Event {

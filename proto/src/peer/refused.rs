@@ -1,4 +1,4 @@
-//! The reasons for which the rules refuse a request, with their codes and texts: one table for sockets and HTTP.
+//! The reasons for refusing a request, with their error codes and messages. Sockets and HTTP share this table.
 //! Invariant: the enum grows only at its end.
 
 use crate::client::ErrorCode;
@@ -27,16 +27,16 @@ pub enum Refused {
     /// The conversation is no longer offered to this agent, or never was.
     OfferGone,
     RulesInvalid,
-    /// The agent has as many conversations as the seat allows.
+    /// The agent has reached their maximum number of concurrent conversations.
     SeatFull,
     /// The agent is not online.
     AgentNotOnline,
     /// There is no such message, or it does not support this action.
     TargetInvalid,
-    /// The time limit for this has passed.
+    /// The time limit for this action has passed.
     TooLate,
     ActInvalid,
-    /// The visitor is blocked, or this message is.
+    /// The visitor is blocked, or the message contains blocked content.
     Blocked,
     /// There is no such attachment, it is not finished, or this sender may not use it in this message.
     AttachmentInvalid,
@@ -54,7 +54,7 @@ pub enum Refused {
     ArchiveUnavailable,
     /// The text or file must be end-to-end encrypted.
     PlainText,
-    /// The conversation is not encrypted, and this send cannot make it so.
+    /// The conversation is not encrypted, and this message cannot start an encrypted conversation.
     NotEncrypted,
     /// A message filter failed. Nothing was logged, so a retry may succeed. Version 5.
     FilterFailed,

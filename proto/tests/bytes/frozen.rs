@@ -65,7 +65,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(super::channels::changes().len(), variants_of::<proto::model::channel::ChannelChange>());
     assert_eq!(samples::mails().len(), variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());
-    // One body for each act.
+    // The samples have one body per act, but all acts share one variant of `EventBody`.
     assert_eq!(samples::bodies().len() + 1 - samples::acts().len(), variants_of::<EventBody>());
     let commands = samples::meta_commands();
     let kinds: HashSet<_> = commands.iter().map(|(_, command)| std::mem::discriminant(command)).collect();
