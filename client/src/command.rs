@@ -27,5 +27,6 @@ pub(super) enum Command {
         session: SessionId,
         reply: oneshot::Sender<u64>,
     },
+    /// Closes the connection and connects to the next node.
     Hop,
 }

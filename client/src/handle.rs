@@ -23,7 +23,7 @@ use super::requests::Response;
 /// The capacity of the driver's command queue. While the queue is full, callers wait.
 const COMMANDS_LEN_MAX: usize = 1024;
 
-/// How frames are exchanged with a node. All ways carry the same frames.
+/// How frames are exchanged with a node. All transports carry the same frames.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
 pub enum Via {
@@ -228,7 +228,7 @@ impl ChatClient {
         self.enqueue_content(session, content).await?.acked().await
     }
 
-    /// Sends an act that is stored with the messages, for example a reaction or a label, and waits for its ack.
+    /// Sends an action that is stored with the messages, for example a reaction or a label, and waits for its ack.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn act(&self, session: SessionId, act: Act) -> Result<Ack<'static>, ClientError> {
@@ -440,8 +440,9 @@ impl ChatClient {
         &self.stats
     }
 
-    /// The first request assumes that an unacked message gets the next seq. Another event can take that seq, so the
-    /// request is repeated with the real one. The repetition changes nothing if the first request closed it.
+    /// Closes the current conversation, including one that an unacked message is about to open.
+    /// The first request assumes that this message gets the next seq. Another event can take that seq, so the request
+    /// is repeated with the acked seq. The second request has no effect if the first one closed the conversation.
     async fn close_current(&self, close: Close<'static>) -> Result<(), ClientError> {
         let (session, (reply, pending_seq)) = (close.session, oneshot::channel());
         self.command(Command::PendingSeq { session, reply }).await?;

@@ -44,27 +44,27 @@ async fn post<T: DeserializeOwned + Send + 'static>(url: String, body: String) -
 
 /// Sends a request with a JSON body, which may be empty.
 pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(request: Builder, body: String) -> Result<T, HttpError> {
-    let called = tokio::task::spawn_blocking(move || call_blocking(request, &body)).await;
-    called.map_err(|error| HttpError::NoAnswer(error.to_string()))?
+    let result = tokio::task::spawn_blocking(move || call_blocking(request, &body)).await;
+    result.map_err(|error| HttpError::NoAnswer(error.to_string()))?
 }
 
 fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T, HttpError> {
     let no_answer = |error: ureq::Error| HttpError::NoAnswer(error.to_string());
     let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT)).build();
     let agent = ureq::Agent::new_with_config(config);
-    let answer = match body {
+    let response = match body {
         "" => request.body(()).map(|request| agent.run(request)),
         json => request.header("content-type", "application/json").body(json).map(|request| agent.run(request)),
     };
-    let mut answer = answer.map_err(|error| no_answer(error.into()))?.map_err(no_answer)?;
-    let text = answer.body_mut().read_to_string().map_err(no_answer)?;
-    if answer.status().is_success() {
+    let mut response = response.map_err(|error| no_answer(error.into()))?.map_err(no_answer)?;
+    let text = response.body_mut().read_to_string().map_err(no_answer)?;
+    if response.status().is_success() {
         return serde_json::from_str(&text).map_err(|error| HttpError::NoAnswer(error.to_string()));
     }
     match serde_json::from_str::<ErrorBody<'_>>(&text) {
         Ok(refusal) => Err(HttpError::Refused(refusal.error.into_owned())),
-        Err(_) => Err(parse_problem(answer.status().as_u16(), &text)
-            .unwrap_or_else(|| HttpError::NoAnswer(format!("status {}", answer.status())))),
+        Err(_) => Err(parse_problem(response.status().as_u16(), &text)
+            .unwrap_or_else(|| HttpError::NoAnswer(format!("status {}", response.status())))),
     }
 }
 

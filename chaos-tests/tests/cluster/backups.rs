@@ -17,7 +17,7 @@ const REPLICATION_TIMEOUT: Duration = Duration::from_secs(90);
 /// The number of long messages in one session. They give its shard more than one chunk, as a chunk holds at most 2 MiB.
 const LONG_COUNT: usize = 300;
 const LONG_BYTES: usize = 8_000;
-/// Shards acknowledge their mail up to a second after its delivery, so a shorter pause does not show that they are done.
+/// A message between shards is acknowledged up to a second after delivery, so a shorter pause is inconclusive.
 const QUIET_PERIOD: Duration = Duration::from_secs(2);
 
 fn shape() -> Shape {
@@ -33,8 +33,8 @@ struct ResendingVisitor {
 
 impl ResendingVisitor {
     async fn new(cluster: &Cluster) -> anyhow::Result<ResendingVisitor> {
-        let new = http::create_visitor(&cluster.node(1).client, SITE).await?;
-        Ok(ResendingVisitor { session: new.session, token: new.token, party: Party::Visitor(new.visitor) })
+        let visitor = http::create_visitor(&cluster.node(1).client, SITE).await?;
+        Ok(ResendingVisitor { session: visitor.session, token: visitor.token, party: Party::Visitor(visitor.visitor) })
     }
 
     /// Sends messages 1 to `count`, as if none had ever been acked. Returns their seqs and the number of duplicates.
@@ -80,12 +80,12 @@ async fn create(cluster: &Cluster, location: &str, flags: &[&str]) -> anyhow::Re
     let args = [&["backup", "create", location], flags].concat();
     let text = cluster.command(&args, "").await?;
     println!("{}", text.trim());
-    let before = |word: &str| -> anyhow::Result<usize> {
+    let number_before = |word: &str| -> anyhow::Result<usize> {
         let head = text.split(word).next().unwrap_or_default();
         Ok(head.trim_end().rsplit(' ').next().unwrap_or_default().parse()?)
     };
     let id = text.split(':').next().unwrap_or_default().to_owned();
-    Ok(Backup { id, chunks: before("chunks")?, new: before("of them new")? })
+    Ok(Backup { id, chunks: number_before("chunks")?, new: number_before("of them new")? })
 }
 
 /// Changes one byte of the largest chunk, and returns the chunk's name.
@@ -140,22 +140,22 @@ async fn backup_under_load_restores_each_acked_message_exactly_once() -> anyhow:
     let records = load.recorder.lines();
 
     for nodes in [1, 5] {
-        let new = restore(&location, &backup.id, nodes).await?;
-        let found = oracle::histories(&new, 1, &load.visitors).await?;
+        let new_cluster = restore(&location, &backup.id, nodes).await?;
+        let found = oracle::histories(&new_cluster, 1, &load.visitors).await?;
         let lost = restored::check_history(&found, &records, &before)?;
         ensure!(lost.is_empty(), "{} acks from before the backup are lost, e.g. {:?}", lost.len(), lost[0].seq);
         for number in 2..=nodes as u64 {
-            let elsewhere = oracle::histories(&new, number, &load.visitors).await?;
-            ensure!(elsewhere == found, "the histories on node {number} differ from those on node 1");
+            let node_histories = oracle::histories(&new_cluster, number, &load.visitors).await?;
+            ensure!(node_histories == found, "the histories on node {number} differ from those on node 1");
         }
-        let (again, duplicates) = resender.send(&new, LONG_COUNT).await?;
+        let (again, duplicates) = resender.send(&new_cluster, LONG_COUNT).await?;
         ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
-        restored::check_conversations_continue(&new, &found, &load.visitors, &load.agents, PASSWORD).await?;
-        let mut new_load = Workload::start(&new, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
+        restored::check_conversations_continue(&new_cluster, &found, &load.visitors, &load.agents, PASSWORD).await?;
+        let mut new_load = Workload::start(&new_cluster, &Shape { agents: 0, visitors: 20, ..shape() }).await?;
         new_load.wait_for_acks(500, LOAD_TIMEOUT).await?;
         new_load.stop().await?;
-        oracle::check(&new, &new_load).await?;
-        replicas::check_same_state(&new).await?;
+        oracle::check(&new_cluster, &new_load).await?;
+        replicas::check_same_state(&new_cluster).await?;
         let events: usize = found.values().map(Vec::len).sum();
         println!("{nodes} nodes: {events} of {} events, {} acks from before the backup", tally.events, before.len());
     }
@@ -233,8 +233,8 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     let listed = cluster.offline(&["backup", "list", &location], "").await?;
     ensure!([&first.id, &second.id, &third.id].iter().all(|id| listed.contains(id.as_str())), "{listed}");
     cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
-    let left = cluster.offline(&["backup", "verify", &location], "").await?;
-    ensure!(left.contains("1 backups"), "{left}");
+    let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
+    ensure!(verify_output.contains("1 backups"), "{verify_output}");
     Ok(())
 }
 
@@ -253,12 +253,12 @@ async fn backup_and_restore_work_with_an_s3_compatible_store() -> anyhow::Result
     ensure!(first.new == first.chunks && second.new < second.chunks, "{} of {} are new", second.new, second.chunks);
     let output = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(output.contains("2 backups"), "{output}");
-    let new = restore(&location, &first.id, 1).await?;
-    let (again, duplicates) = resender.send(&new, LONG_COUNT).await?;
+    let new_cluster = restore(&location, &first.id, 1).await?;
+    let (again, duplicates) = resender.send(&new_cluster, LONG_COUNT).await?;
     ensure!(again == seqs && duplicates == LONG_COUNT, "{duplicates} of {LONG_COUNT} duplicates were detected");
     cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
-    let left = cluster.offline(&["backup", "verify", &location], "").await?;
-    ensure!(left.contains("1 backups"), "{left}");
+    let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
+    ensure!(verify_output.contains("1 backups"), "{verify_output}");
     Ok(())
 }
 
@@ -287,15 +287,15 @@ async fn restore_revokes_credentials_and_keeps_removed_people_out() -> anyhow::R
     ensure!(erased.status == 200, "{}", erased.text());
     let recorded = wait::until("the erasure is recorded next to the backup", LOAD_TIMEOUT, async || {
         let files = std::fs::read_dir(Path::new(&location).join("erasures")).ok()?.flatten();
-        let holds = |path: PathBuf| {
+        let mentions_session = |path: PathBuf| {
             std::fs::read_to_string(path).is_ok_and(|text| text.contains(&resender.session.to_string()))
         };
-        files.map(|file| file.path()).any(holds).then_some(())
+        files.map(|file| file.path()).any(mentions_session).then_some(())
     });
     recorded.await?;
 
-    let new = restore(&location, &backup.id, 1).await?;
-    let (client, admin) = (&new.node(1).client, &new.node(1).admin);
+    let new_cluster = restore(&location, &backup.id, 1).await?;
+    let (client, admin) = (&new_cluster.node(1).client, &new_cluster.node(1).admin);
     ensure!(
         call(admin, &token, "GET", "/admin/v1/cluster", None).await?.status == 401,
         "a revoked token is valid again"

@@ -1,5 +1,6 @@
 //! Tests that passive clients miss nothing when pushes between nodes are lost, or when they do not read their socket.
-//! Invariant: a test fails if no push was lost.
+//! A push is an event that a shard leader forwards to the node that holds the client's socket.
+//! A lane is a bounded send queue on the link between two nodes. Each test also checks that its fault occurred.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -33,7 +34,7 @@ const LONG_COUNT: usize = 24;
 /// A full lane drops another push within this time, which is shorter than the link's timeout.
 const DROP_TIMEOUT: Duration = Duration::from_secs(2);
 const TRIES: usize = 3;
-/// An unread socket must be closed before this many long texts are sent, because the kernel buffers fewer.
+/// The node must close an unread socket before this many long texts are sent. The kernel cannot buffer that many.
 const UNREAD_MAX: usize = 3_000;
 /// Counts the pushes that were dropped because a lane was full.
 const DROPPED: &str = "chat_push_dropped_total";
@@ -74,18 +75,19 @@ impl Listener {
 
     /// Waits for the last message, and checks that everything after `after` was received once and in order.
     async fn expect_received(&self, sent: &[String], after: usize, within: Duration) -> anyhow::Result<()> {
-        let all: Vec<(u64, &str)> = sent.iter().zip(1..).map(|(text, seq)| (seq, text.as_str())).skip(after).collect();
+        let expected: Vec<(u64, &str)> =
+            sent.iter().zip(1..).map(|(text, seq)| (seq, text.as_str())).skip(after).collect();
         let outcome = wait::until("the last message arrives", within, async || {
             let received = self.received.lock();
-            (received.ended.is_some() || received.events.len() >= all.len()).then_some(())
+            (received.ended.is_some() || received.events.len() >= expected.len()).then_some(())
         });
         let outcome = outcome.await;
         let received = self.received.lock();
         ensure!(received.ended.is_none(), "the socket ended: {:?}", received.ended);
         let seqs: Vec<u64> = received.events.iter().map(|(seq, _)| *seq).collect();
-        outcome.with_context(|| format!("{} of {} events: {seqs:?}", seqs.len(), all.len()))?;
-        let is_same = received.events.iter().map(|(seq, text)| (*seq, text.as_str())).eq(all.iter().copied());
-        ensure!(is_same, "expected each sent message once and in order: {seqs:?} of {}", all.len());
+        outcome.with_context(|| format!("{} of {} events: {seqs:?}", seqs.len(), expected.len()))?;
+        let is_same = received.events.iter().map(|(seq, text)| (*seq, text.as_str())).eq(expected.iter().copied());
+        ensure!(is_same, "expected each sent message once and in order: {seqs:?} of {}", expected.len());
         Ok(())
     }
 }
@@ -128,12 +130,12 @@ impl Chat {
 /// Starts `count` conversations in shards that `leader` leads.
 async fn start_chats(cluster: &Cluster, leader: u64, count: usize) -> anyhow::Result<Vec<Chat>> {
     let status = cluster.status(1).await?;
-    let (led, shards) = (status.led_by(leader), status.data_shards().count() as u64);
+    let (led_shards, shards) = (status.led_by(leader), status.data_shards().count() as u64);
     let nodes = vec![cluster.node(leader).client.clone()];
     let mut found = Vec::new();
     while found.len() < count {
         let visitor = http::create_visitor(&nodes[0], SITE).await?;
-        if shard_of(&visitor.session.to_string(), shards).is_some_and(|shard| led.contains(&shard)) {
+        if shard_of(&visitor.session.to_string(), shards).is_some_and(|shard| led_shards.contains(&shard)) {
             let me = Party::Visitor(visitor.visitor);
             let author = Person::start(Config::new(nodes.clone(), visitor.token.clone(), me));
             found.push(Chat { visitor, author, sent: Vec::new() });
@@ -142,31 +144,31 @@ async fn start_chats(cluster: &Cluster, leader: u64, count: usize) -> anyhow::Re
     Ok(found)
 }
 
-async fn listen(cluster: &Cluster, at: u64, chats: &[Chat]) -> anyhow::Result<Vec<Listener>> {
-    let addr = &cluster.node(at).client;
+async fn listen(cluster: &Cluster, listener_node: u64, chats: &[Chat]) -> anyhow::Result<Vec<Listener>> {
+    let addr = &cluster.node(listener_node).client;
     let listeners = try_join_all(chats.iter().map(|chat| Listener::start(addr, &chat.visitor, 0))).await?;
     expect_all_received(&listeners, chats, TIMEOUT).await?;
     Ok(listeners)
 }
 
 async fn expect_all_received(listeners: &[Listener], chats: &[Chat], within: Duration) -> anyhow::Result<()> {
-    let each = listeners.iter().zip(chats).map(|(listener, chat)| listener.expect_received(&chat.sent, 0, within));
-    try_join_all(each).await.map(drop)
+    let checks = listeners.iter().zip(chats).map(|(listener, chat)| listener.expect_received(&chat.sent, 0, within));
+    try_join_all(checks).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_whose_push_is_lost_is_shown_without_a_refresh() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let (leader, _) = cluster.busiest_leader().await?;
-    let at = leader % 3 + 1;
+    let listener_node = leader % 3 + 1;
     let mut chats = start_chats(&cluster, leader, 1 + FILLER_CONVERSATIONS).await?;
     for chat in &mut chats {
         chat.send_text("hello".to_owned()).await?;
     }
     let mut was_push_dropped = false;
     for _ in 0..TRIES {
-        let listeners = listen(&cluster, at, &chats).await?;
-        was_push_dropped = fill_lane(&mut cluster, leader, at, &mut chats).await?;
+        let listeners = listen(&cluster, listener_node, &chats).await?;
+        was_push_dropped = fill_lane(&mut cluster, leader, listener_node, &mut chats).await?;
         let start = Instant::now();
         expect_all_received(&listeners, &chats, DELIVERY_TIMEOUT).await.context("after the lane was full")?;
         println!("all received {:?} after the node resumed", start.elapsed());
@@ -174,10 +176,10 @@ async fn a_message_whose_push_is_lost_is_shown_without_a_refresh() -> anyhow::Re
             break;
         }
     }
-    ensure!(was_push_dropped, "no push was dropped in {TRIES} tries: this proved nothing");
+    ensure!(was_push_dropped, "no push was dropped in {TRIES} tries, so recovery was not tested");
 
-    let listeners = listen(&cluster, at, &chats).await?;
-    break_link(&mut cluster, leader, at, &mut chats).await?;
+    let listeners = listen(&cluster, listener_node, &chats).await?;
+    break_link(&mut cluster, leader, listener_node, &mut chats).await?;
     let start = Instant::now();
     expect_all_received(&listeners, &chats, DELIVERY_TIMEOUT).await.context("after the link was broken")?;
     println!("all received {:?} after the node resumed", start.elapsed());
@@ -187,10 +189,10 @@ async fn a_message_whose_push_is_lost_is_shown_without_a_refresh() -> anyhow::Re
 /// Pauses the listeners' node until its peer drops pushes because the lane is full. The last text of the first
 /// conversation is among them. Returns false if the machine was so slow that the link timed out before its lane was
 /// full.
-async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Chat]) -> anyhow::Result<bool> {
+async fn fill_lane(cluster: &mut Cluster, leader: u64, listener_node: u64, chats: &mut [Chat]) -> anyhow::Result<bool> {
     let before = cluster.metric(leader, DROPPED).await?;
     let start = Instant::now();
-    cluster.process(at).context("not running")?.signal("STOP")?;
+    cluster.process(listener_node).context("not running")?.signal("STOP")?;
     let (first, others) = chats.split_first_mut().context("no conversation")?;
     let mut is_full = false;
     // The frame that the link is writing and the kernel's buffers may absorb much of the first round.
@@ -205,25 +207,28 @@ async fn fill_lane(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Cha
     first.send_text("lost, and the last".to_owned()).await?;
     // All senders have stopped. If the counter still rises, the dropped pushes were resent and dropped again.
     let now = cluster.metric(leader, DROPPED).await?;
-    let refused = async || (cluster.metric(leader, DROPPED).await.ok()? > now).then_some(());
-    let is_still_full = wait::until("the lane is still full", DROP_TIMEOUT, refused).await.is_ok();
+    let has_dropped_more = async || (cluster.metric(leader, DROPPED).await.ok()? > now).then_some(());
+    let is_still_full = wait::until("the lane is still full", DROP_TIMEOUT, has_dropped_more).await.is_ok();
     let dropped = cluster.metric(leader, DROPPED).await? - before;
-    cluster.process(at).context("not running")?.signal("CONT")?;
-    println!("n{at} hung for {:?}, {dropped} frames of pushes dropped, {is_full}, {is_still_full}", start.elapsed());
+    cluster.process(listener_node).context("not running")?.signal("CONT")?;
+    println!(
+        "n{listener_node} hung for {:?}, {dropped} frames of pushes dropped, {is_full}, {is_still_full}",
+        start.elapsed()
+    );
     Ok(is_full && is_still_full)
 }
 
 /// Pauses the listeners' node until the link to it times out. Pushes in flight are lost, and so are later ones.
-async fn break_link(cluster: &mut Cluster, leader: u64, at: u64, chats: &mut [Chat]) -> anyhow::Result<()> {
+async fn break_link(cluster: &mut Cluster, leader: u64, listener_node: u64, chats: &mut [Chat]) -> anyhow::Result<()> {
     let before = cluster.log_lines_with(leader, "link down");
     let start = Instant::now();
-    cluster.process(at).context("not running")?.signal("STOP")?;
+    cluster.process(listener_node).context("not running")?.signal("STOP")?;
     try_join_all(chats.iter_mut().map(|chat| chat.send_text("into the link".to_owned()))).await?;
     let is_down = async || (cluster.log_lines_with(leader, "link down") > before).then_some(());
     wait::until("the link times out", TIMEOUT, is_down).await?;
     try_join_all(chats.iter_mut().map(|chat| chat.send_text("while there is no link".to_owned()))).await?;
-    cluster.process(at).context("not running")?.signal("CONT")?;
-    println!("n{at} hung for {:?}", start.elapsed());
+    cluster.process(listener_node).context("not running")?.signal("CONT")?;
+    println!("n{listener_node} hung for {:?}", start.elapsed());
     Ok(())
 }
 
@@ -232,23 +237,26 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     const CLOSED: &str = "chat_connections_dropped_total";
     let mut cluster = Cluster::start(3).await?;
     let (leader, _) = cluster.busiest_leader().await?;
-    let at = leader % 3 + 1;
-    let addr = cluster.node(at).client.clone();
+    let listener_node = leader % 3 + 1;
+    let addr = cluster.node(listener_node).client.clone();
     let mut chats = start_chats(&cluster, leader, 1).await?;
     let chat = &mut chats[0];
     chat.send_text("hello".to_owned()).await?;
     let reader = Listener::start(&addr, &chat.visitor, 0).await?;
     let mut slow = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
     let never_reads = Socket::hello(&addr, &chat.visitor.token, Some((chat.visitor.session, 0))).await?;
-    ensure!(cluster.metric(at, "chat_active_connections").await? == 3.0, "expected exactly three connections");
-    while cluster.metric(at, CLOSED).await? < 2.0 {
-        ensure!(chat.sent.len() < UNREAD_MAX, "no socket was closed: this proved nothing");
+    ensure!(
+        cluster.metric(listener_node, "chat_active_connections").await? == 3.0,
+        "expected exactly three connections"
+    );
+    while cluster.metric(listener_node, CLOSED).await? < 2.0 {
+        ensure!(chat.sent.len() < UNREAD_MAX, "the node did not close the unread sockets");
         chat.send_many().await?;
         // Meanwhile, a client that reads receives everything.
         reader.expect_received(&chat.sent, 0, TIMEOUT).await?;
     }
     let closed_at = Instant::now();
-    let is_released = async || (subscriber_count(&cluster, at).await.ok()? == 1).then_some(());
+    let is_released = async || (subscriber_count(&cluster, listener_node).await.ok()? == 1).then_some(());
     wait::until("the node releases both sockets", TIMEOUT, is_released).await?;
 
     // When the slow client reads again, it receives the first events, and then the close code.
@@ -265,7 +273,7 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
         }
     };
     ensure!(code == Some(1013), "closed with {code:?}");
-    ensure!((seq as usize) < chat.sent.len(), "the slow client missed nothing: this proved nothing");
+    ensure!((seq as usize) < chat.sent.len(), "the slow client missed no message, so resuming was not tested");
     let reconnected = Listener::start(&addr, &chat.visitor, seq).await?;
     reconnected.expect_received(&chat.sent, seq as usize, TIMEOUT).await.context("after reconnecting")?;
     chat.send_text("to both".to_owned()).await?;
@@ -274,14 +282,15 @@ async fn a_socket_that_does_not_read_is_closed_and_misses_nothing() -> anyhow::R
     println!("{} messages; closed after seq {seq}", chat.sent.len());
 
     // The other client never reads again. The node must not keep its connection forever.
-    let (port, own) = (never_reads.port()?, port_of(&addr)?);
-    let process = cluster.process(at).context("not running")?;
+    let (port, node_port) = (never_reads.port()?, port_of(&addr)?);
+    let process = cluster.process(listener_node).context("not running")?;
     let within = (WRITE_STALL_TIMEOUT + KERNEL_SLACK).saturating_sub(closed_at.elapsed());
-    let is_closed = async || (!process.remote_ports_of(own).contains(&port)).then_some(());
+    let is_closed = async || (!process.remote_ports_of(node_port).contains(&port)).then_some(());
     wait::until("the unread connection is closed", within, is_closed).await?;
     println!("the unread connection was closed after {:?}", closed_at.elapsed());
     // The two clients that read have sent nothing for a while, so the node may have closed their sockets.
-    let has_at_most_two = async || (cluster.metric(at, "chat_active_connections").await.ok()? <= 2.0).then_some(());
+    let has_at_most_two =
+        async || (cluster.metric(listener_node, "chat_active_connections").await.ok()? <= 2.0).then_some(());
     wait::until("the gauge counts at most the two readers", TIMEOUT, has_at_most_two).await
 }
 

@@ -1,9 +1,9 @@
 //! Tests of `everdesk recover`: all nodes are killed, and the remaining data directories become a cluster again.
 //!
-//! An acked message is on a majority, so the surviving directories may lack the newest ones. Each test therefore
-//! checks:
+//! An ack needs only a majority of replicas, so the surviving directories may lack the newest messages.
+//! Each test therefore checks:
 //! - Messages that were acked before every replica had caught up are stored once, at their seqs.
-//! - Later messages are either stored too or beyond the head of their session, so that histories have no gaps.
+//! - Later messages may be missing only from the end of their session, so that histories have no gaps.
 //! - The recovered cluster has no message that the old one did not have.
 
 use std::path::PathBuf;
@@ -31,16 +31,18 @@ struct DeadCluster {
     records: Vec<Record>,
     /// Messages that were acked and are on every replica.
     safe: Vec<Acked>,
+    /// Every acked message, including those in `safe`.
     all: Vec<Acked>,
+    /// The cluster status just before the nodes were killed.
     last: Status,
 }
 
 /// Waits until every replica of every group has applied everything that was acked before the call.
 async fn wait_caught_up(cluster: &Cluster) -> anyhow::Result<()> {
-    let mut goal = Vec::new();
+    let mut target_indexes = Vec::new();
     for node in cluster.members() {
         let status = cluster.status(node.number).await?;
-        goal.extend(status.shards.iter().filter_map(|shard| Some((shard.shard, shard.applied?))));
+        target_indexes.extend(status.shards.iter().filter_map(|shard| Some((shard.shard, shard.applied?))));
     }
     let caught_up = wait::until("every replica has caught up", LOAD_TIMEOUT, async || {
         for node in cluster.members() {
@@ -51,7 +53,7 @@ async fn wait_caught_up(cluster: &Cluster) -> anyhow::Result<()> {
                     .iter()
                     .any(|one| one.shard == *shard && one.applied.is_some_and(|applied| applied < *index))
             };
-            if goal.iter().any(behind) {
+            if target_indexes.iter().any(behind) {
                 return None;
             }
         }
@@ -87,16 +89,16 @@ fn dir_of(dead: &DeadCluster, number: u64) -> String {
 
 /// Returns every file of a directory with its bytes.
 fn read_files(dir: &std::path::Path) -> anyhow::Result<std::collections::BTreeMap<PathBuf, Vec<u8>>> {
-    let mut found = std::collections::BTreeMap::new();
+    let mut files = std::collections::BTreeMap::new();
     for entry in std::fs::read_dir(dir)? {
         let path = entry?.path();
         if path.is_dir() {
-            found.extend(read_files(&path)?);
+            files.extend(read_files(&path)?);
         } else {
-            found.insert(path.clone(), std::fs::read(&path)?);
+            files.insert(path.clone(), std::fs::read(&path)?);
         }
     }
-    Ok(found)
+    Ok(files)
 }
 
 /// Recovers the directories of `survivors` into a new node, which listens at the addresses of the old node `replaced`.
@@ -119,7 +121,7 @@ async fn recover(dead: &DeadCluster, survivors: &[u64], replaced: u64) -> anyhow
             "the directory of node {number} was changed"
         );
     }
-    // This is the operator's own copy of the founder's token, which must still be valid on every node.
+    // Reuse the admin token of the old cluster's first node, as an operator would. It must stay valid on every node.
     std::fs::copy(dead.cluster.node(1).data_dir.join("admin.json"), into.join("admin.json"))?;
     cluster.add_replacement_node(into, &dead.cluster, replaced)?;
     cluster.run(1).await?;
@@ -131,11 +133,11 @@ async fn check_recovered(dead: &DeadCluster, cluster: &mut Cluster) -> anyhow::R
     let status = cluster.status(1).await?;
     ensure!(status.raw["name"] == dead.name.as_str(), "the cluster name changed: {}", status.raw["name"]);
     ensure!(status.raw["cluster"] != dead.last.raw["cluster"], "the cluster kept its old ID");
-    let found = oracle::histories(cluster, 1, &dead.visitors).await?;
-    let missing_acks = restored::check_history(&found, &dead.records, &dead.safe)?;
+    let recovered = oracle::histories(cluster, 1, &dead.visitors).await?;
+    let missing_acks = restored::check_history(&recovered, &dead.records, &dead.safe)?;
     ensure!(missing_acks.is_empty(), "{} acks that every replica had are lost", missing_acks.len());
-    let lost = restored::check_history(&found, &dead.records, &dead.all)?.len();
-    restored::check_conversations_continue(cluster, &found, &dead.visitors, &dead.agents, PASSWORD).await?;
+    let lost = restored::check_history(&recovered, &dead.records, &dead.all)?.len();
+    restored::check_conversations_continue(cluster, &recovered, &dead.visitors, &dead.agents, PASSWORD).await?;
     for _ in 0..2 {
         let number = cluster.add_node(None)?;
         cluster.run(number).await?;
@@ -182,9 +184,9 @@ async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, lost_shard
     let (lost, kept): (Vec<Visitor>, Vec<Visitor>) =
         dead.visitors.iter().cloned().partition(|visitor| is_emptied(visitor.session));
     ensure!(!lost.is_empty() && !kept.is_empty(), "{} sessions lost, {} kept", lost.len(), kept.len());
-    let found = oracle::histories(&cluster, 1, &kept).await?;
+    let recovered = oracle::histories(&cluster, 1, &kept).await?;
     let safe: Vec<Acked> = dead.safe.iter().filter(|acked| !is_emptied(acked.session)).cloned().collect();
-    let missing_acks = restored::check_history(&found, &dead.records, &safe)?;
+    let missing_acks = restored::check_history(&recovered, &dead.records, &safe)?;
     ensure!(missing_acks.is_empty(), "{} acks of the surviving shards are lost", missing_acks.len());
     let result = oracle::histories(&cluster, 1, &lost[..1]).await;
     ensure!(result.is_err(), "an emptied shard still has a conversation: {result:?}");
@@ -210,8 +212,9 @@ async fn recovery_from_two_of_five_directories_reports_a_missing_shard() -> anyh
     let (a, b) = *complete.first().context("no two nodes hold every shard")?;
     if let Some(pair) = incomplete.first() {
         let into = dead.cluster.dir().join("never").display().to_string();
-        let (x, y) = (dir_of(&dead, pair.0), dir_of(&dead, pair.1));
-        let args = ["recover", "--data-dir", &x, "--data-dir", &y, "--into", &into, "--confirm", &dead.name];
+        let (first_dir, second_dir) = (dir_of(&dead, pair.0), dir_of(&dead, pair.1));
+        let args =
+            ["recover", "--data-dir", &first_dir, "--data-dir", &second_dir, "--into", &into, "--confirm", &dead.name];
         let result = dead.cluster.offline(&args, "").await.expect_err("a shard is missing");
         let flag = format!("--accept-empty g{}", missing(*pair).context("a missing shard")?);
         ensure!(format!("{result:#}").contains(&flag), "{result:#}");

@@ -1,4 +1,4 @@
-//! Tests that a socket has exactly the permissions that the leaders and the accounts currently grant it.
+//! Tests that a socket has exactly the permissions that its user currently has.
 
 use crate::requests::{call, json_of};
 use crate::rest_api::{PASSWORD, add_account, admin_call, call_ok};
@@ -16,21 +16,21 @@ async fn leader_authorizes_cursors_for_unfollowed_sessions() -> anyhow::Result<(
     let (_, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
     let (_, bob_token) = add_account(&cluster, SITE, "bob", "agent").await?;
     let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    visitor.client.send(new.session, "hello").await?;
-    ann.wait("the conversation", |received| received.assignee(new.session)).await?;
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(created.session, "hello").await?;
+    ann.wait("the conversation", |received| received.assignee(created.session)).await?;
     // A new socket is not subscribed to a closed conversation, but the last agent may still mark it as read.
-    ann.client.close_because(new.session, "solved").await?;
-    let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
+    ann.client.close_because(created.session, "solved").await?;
+    let cursor = json!({ "id": 2, "cursor": { "session": created.session.to_string(), "read": 1 } });
     for (token, expected) in [(&ann_token, "\"read\":"), (&bob_token, "forbidden")] {
         let mut socket = Socket::hello(&cluster.node(1).client, token, None).await?;
         let response = socket.ask(&cursor, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
         ensure!(response.contains(expected), "{response}");
     }
-    // These verbs must also work without a subscription.
+    // These requests must also work without a subscription.
     let mut socket = Socket::hello(&cluster.node(1).client, &ann_token, None).await?;
     for (verb, expected) in [("history", "hello"), ("close", "\"ok\"")] {
-        let frame = json!({ "id": 2, verb: { "session": new.session.to_string() } });
+        let frame = json!({ "id": 2, verb: { "session": created.session.to_string() } });
         let response = socket.ask(&frame, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
         ensure!(response.contains(expected), "{verb}: {response}");
     }
@@ -44,9 +44,9 @@ async fn demoted_supervisor_stops_watching() -> anyhow::Result<()> {
     let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
     let mut pushes = Vec::new();
     socket.ask(&json!({ "id": 2, "seat": { "state": "away" } }), DEFAULT_TIMEOUT, &mut pushes).await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    visitor.client.send(new.session, "first").await?;
-    let session = new.session.to_string();
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(created.session, "first").await?;
+    let session = created.session.to_string();
     socket.ask(&json!({ "id": 3, "watch": { "session": session, "on": true } }), DEFAULT_TIMEOUT, &mut pushes).await?;
     let ping = json!({ "id": 4, "ping": {} });
     ensure!(
@@ -58,7 +58,7 @@ async fn demoted_supervisor_stops_watching() -> anyhow::Result<()> {
         (!socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await.ok()?.to_string().contains(&session)).then_some(())
     })
     .await?;
-    visitor.client.send(new.session, "a secret").await?;
+    visitor.client.send(created.session, "a secret").await?;
     socket.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await?;
     ensure!(!json!(pushes).to_string().contains("a secret"), "{pushes:?}");
     Ok(())
@@ -69,10 +69,10 @@ async fn page_trail_of_a_blocked_visitor_is_hidden_from_agents() -> anyhow::Resu
     let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
     let addr = &cluster.node(1).client;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    let new = http::create_visitor(addr, SITE).await?;
-    let session = new.session.to_string();
+    let created = http::create_visitor(addr, SITE).await?;
+    let session = created.session.to_string();
     let is_shown = async |title: &str| {
-        let mut socket = Socket::hello(addr, &new.token, None).await?;
+        let mut socket = Socket::hello(addr, &created.token, None).await?;
         let trail = json!([{ "url": "https://shop.example/", "title": title, "at": 1 }]);
         let visit = json!({ "id": 2, "visit": { "session": session, "trail": trail } });
         let response = socket.ask(&visit, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
@@ -92,11 +92,11 @@ async fn only_the_visitor_of_a_session_can_request_a_handoff() -> anyhow::Result
     let addr = &cluster.node(1).client;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     call_ok(&cluster, &owner, "PUT", "/v1/bots/shop", Some(json!({}))).await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    visitor.client.send(new.session, "hello").await?;
-    let (stranger, path) = (http::create_visitor(addr, SITE).await?, format!("/v1/conversations/{}", new.session));
-    let handoff = json!({ "id": 2, "handoff": { "session": new.session.to_string() } });
-    for (token, is_allowed) in [(&stranger.token, false), (&owner, false), (&new.token, true)] {
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(created.session, "hello").await?;
+    let (stranger, path) = (http::create_visitor(addr, SITE).await?, format!("/v1/conversations/{}", created.session));
+    let handoff = json!({ "id": 2, "handoff": { "session": created.session.to_string() } });
+    for (token, is_allowed) in [(&stranger.token, false), (&owner, false), (&created.token, true)] {
         let response = Socket::hello(addr, token, None).await?.ask(&handoff, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(
             if is_allowed { response["error"].is_null() } else { response["error"]["code"] == "forbidden" },

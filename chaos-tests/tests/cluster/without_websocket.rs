@@ -28,7 +28,7 @@ async fn survives_a_kill(via: Via) -> anyhow::Result<()> {
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{via:?}: {tally:?}");
-    ensure!(tally.reconnects > 0, "no client reconnected: the kill proved nothing");
+    ensure!(tally.reconnects > 0, "no client reconnected, so failover was not tested");
     Ok(())
 }
 
@@ -46,15 +46,15 @@ async fn call(addr: &str, method: &str, path: &str, body: &str) -> anyhow::Resul
     Connection::open(addr).await?.request(method, path, &[("Connection", "close")], body.as_bytes()).await
 }
 
-/// Polls until a frame satisfies `is_match`. Returns the number to continue from, and the frame.
+/// Polls until a frame satisfies `is_match`. Returns the `after` value for the next poll, and the frame.
 async fn poll_for(
     addr: &str,
-    polls: &str,
+    poll_path: &str,
     mut after: u64,
     is_match: impl Fn(&Value) -> bool,
 ) -> anyhow::Result<(u64, Value)> {
     for _ in 0..20 {
-        let response = json_of(&call(addr, "GET", &format!("{polls}?after={after}"), "").await?)?;
+        let response = json_of(&call(addr, "GET", &format!("{poll_path}?after={after}"), "").await?)?;
         after = response["next"].as_u64().context("no next")?;
         if let Some(frame) = response["frames"].as_array().context("no frames")?.iter().find(|frame| is_match(frame)) {
             return Ok((after, frame.clone()));
@@ -67,34 +67,35 @@ async fn poll_for(
 async fn poll_response_repeats_on_any_node_until_the_next_poll() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (first, other) = (cluster.node(1).client.clone(), cluster.node(2).client.clone());
-    let new = http::create_visitor(&first, SITE).await?;
-    let hello = json!({ "id": 1, "hello": { "token": new.token, "device": "d" } }).to_string();
+    let created = http::create_visitor(&first, SITE).await?;
+    let hello = json!({ "id": 1, "hello": { "token": created.token, "device": "d" } }).to_string();
     let opened = json_of(&call(&first, "POST", "/v1/poll", &hello).await?)?;
-    let polls = format!("/v1/poll/{}", opened["connection"].as_str().context("no connection")?);
-    let (after, _) = poll_for(&first, &polls, 0, |frame| frame["welcome"].is_object()).await?;
+    let poll_path = format!("/v1/poll/{}", opened["connection"].as_str().context("no connection")?);
+    let (after, _) = poll_for(&first, &poll_path, 0, |frame| frame["welcome"].is_object()).await?;
     // A load balancer may send the requests of one client to different nodes.
     let send = |id: u64, text: &str| {
-        let send = json!({ "session": new.session.to_string(), "cid": format!("c{id}"), "text": text, "n": id - 1 });
+        let send =
+            json!({ "session": created.session.to_string(), "cid": format!("c{id}"), "text": text, "n": id - 1 });
         json!({ "id": id, "send": send }).to_string()
     };
-    let both = format!("{}\n{}", send(2, "one"), send(3, "two"));
+    let two_sends = format!("{}\n{}", send(2, "one"), send(3, "two"));
     for _ in 0..2 {
         // The second request is a duplicate and is not executed.
-        ensure!(call(&other, "POST", &format!("{polls}?n=1"), &both).await?.status == 204);
+        ensure!(call(&other, "POST", &format!("{poll_path}?n=1"), &two_sends).await?.status == 204);
     }
-    let gap = call(&other, "POST", &format!("{polls}?n=3"), &send(4, "three")).await?;
+    let gap = call(&other, "POST", &format!("{poll_path}?n=3"), &send(4, "three")).await?;
     ensure!(gap.status == 409 && json_of(&gap)?["error"]["expected_n"] == 2, "{}", gap.text());
-    let (next, ack) = poll_for(&other, &polls, after, |frame| frame["ack"]["cid"] == "c3").await?;
+    let (next, ack) = poll_for(&other, &poll_path, after, |frame| frame["ack"]["cid"] == "c3").await?;
     ensure!(ack["ack"]["seq"] == 2, "{ack}");
     // A lost response is repeated unchanged.
-    let again: Vec<String> = {
+    let repeated: Vec<String> = {
         let mut texts = Vec::new();
         for addr in [&first, &other] {
-            texts.push(call(addr, "GET", &format!("{polls}?after={}", next - 1), "").await?.text());
+            texts.push(call(addr, "GET", &format!("{poll_path}?after={}", next - 1), "").await?.text());
         }
         texts
     };
-    ensure!(again[0] == again[1] && again[0].contains("\"c3\""), "{again:?}");
+    ensure!(repeated[0] == repeated[1] && repeated[0].contains("\"c3\""), "{repeated:?}");
     let unknown = call(&first, "GET", "/v1/poll/n1-00000000000000000000000000000000?after=0", "").await?;
     ensure!(unknown.status == 404 && json_of(&unknown)?["error"]["code"] == "not_found", "{}", unknown.text());
     Ok(())
@@ -107,16 +108,16 @@ async fn any_origin_may_connect_and_times_out_without_hello() -> anyhow::Result<
     let headers = [("Origin", "https://shop.example"), ("Connection", "close")];
     let opened = Connection::open(&addr).await?.request("POST", "/v1/poll", &headers, b"").await?;
     ensure!(header(&opened.head, "access-control-allow-origin") == Some("https://shop.example"), "{}", opened.head);
-    let polls = format!("/v1/poll/{}", json_of(&opened)?["connection"].as_str().context("no connection")?);
-    let polled = json_of(&call(&addr, "GET", &format!("{polls}?after=0"), "").await?)?;
+    let poll_path = format!("/v1/poll/{}", json_of(&opened)?["connection"].as_str().context("no connection")?);
+    let polled = json_of(&call(&addr, "GET", &format!("{poll_path}?after=0"), "").await?)?;
     ensure!(polled["frames"][0]["error"]["code"] == "hello_timeout", "{polled}");
     // The close may arrive with the error or after it.
     let end = match polled["closed"].is_null() {
-        true => json_of(&call(&addr, "GET", &format!("{polls}?after=1"), "").await?)?,
+        true => json_of(&call(&addr, "GET", &format!("{poll_path}?after=1"), "").await?)?,
         false => polled,
     };
     ensure!(end["closed"] == 1008, "{end}");
-    ensure!(call(&addr, "GET", &format!("{polls}?after=1"), "").await?.status == 404);
+    ensure!(call(&addr, "GET", &format!("{poll_path}?after=1"), "").await?.status == 404);
     // A stream ends the same way, with a complete response.
     let stream = Connection::open(&addr).await?.request("GET", "/v1/sse", &headers, b"").await?;
     let text = stream.text();

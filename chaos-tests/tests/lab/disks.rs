@@ -13,6 +13,7 @@ use crate::{exclusive, is_skipped};
 
 const ACK_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The exit code of a node after a fatal disk error.
 const EXIT_DISK: i32 = 75;
 
 /// Starts nodes that each have a disk of their own, whose power can be cut.
@@ -34,7 +35,7 @@ fn lose_power(rig: &mut Rig, disks: &mut [PowerDisk], numbers: &[u64]) -> anyhow
     for &number in numbers {
         disks[number as usize - 1].power_off()?;
     }
-    let off = start.elapsed();
+    let power_off_time = start.elapsed();
     for &number in numbers {
         rig.kill(number);
     }
@@ -42,7 +43,7 @@ fn lose_power(rig: &mut Rig, disks: &mut [PowerDisk], numbers: &[u64]) -> anyhow
     for &number in numbers {
         disks[number as usize - 1].power_on()?;
     }
-    println!("power of {numbers:?} cut in {off:?}, disks mounted again in {:?}", start.elapsed());
+    println!("power of {numbers:?} cut in {power_off_time:?}, disks mounted again in {:?}", start.elapsed());
     let start = Instant::now();
     for &number in numbers {
         rig.start(number)?;
@@ -82,16 +83,16 @@ fn nodes_recover_from_single_and_total_power_loss() -> anyhow::Result<()> {
 /// Starts three nodes. Those in `numbers` have disks that can fail.
 fn with_faults(numbers: &[u64]) -> anyhow::Result<(Rig, Vec<DiskFaults>)> {
     let mut rig = Rig::new(3)?;
-    let mut all = Vec::new();
+    let mut disk_faults = Vec::new();
     for &number in numbers {
         let data_dir = rig.node(number).data_dir.clone();
         std::fs::create_dir_all(&data_dir)?;
         let faults = DiskFaults::new(rig.dir.path(), &data_dir)?;
         rig.node(number).prefix = faults.vars().prefix();
-        all.push(faults);
+        disk_faults.push(faults);
     }
     rig.start_all()?;
-    Ok((rig, all))
+    Ok((rig, disk_faults))
 }
 
 fn expect_exit_75(rig: &mut Rig, reason: &str) -> anyhow::Result<()> {
@@ -153,20 +154,20 @@ fn slow_disks_slow_a_cluster_and_it_keeps_serving() -> anyhow::Result<()> {
     })?;
     let before = rig.send_message(&[1], ACK_TIMEOUT)?.took;
     for slow_ms in [50, 200] {
-        for (slow, what) in [(1, "the leader's syncs"), (2, "two nodes' syncs")] {
-            faults.iter().take(slow).try_for_each(|faults| faults.delay_syncs(Duration::from_millis(slow_ms)))?;
+        for (slow_disks, what) in [(1, "the leader's syncs"), (2, "two nodes' syncs")] {
+            faults.iter().take(slow_disks).try_for_each(|faults| faults.delay_syncs(Duration::from_millis(slow_ms)))?;
             let mut took = Vec::new();
             for _ in 0..4 {
                 took.push(rig.send_message(&[1], ACK_TIMEOUT)?.took);
             }
             println!("{what} {slow_ms} ms slower: {took:?}, {before:?} before; ready {:?}", rig.ready_status(1));
             let is_slow = took.iter().any(|took| *took >= Duration::from_millis(slow_ms));
-            ensure!(slow == 1 || is_slow, "no message waited for a slow disk: {took:?}");
+            ensure!(slow_disks == 1 || is_slow, "no message waited for a slow disk: {took:?}");
             faults.iter().try_for_each(DiskFaults::heal)?;
         }
     }
-    // Votes are synced too and are valid for only 500 ms. With such long delays, the test only prints what the cluster
-    // does.
+    // Raft votes are also synced to disk, and are valid for only 500 ms. Elections may fail at these delays, so the
+    // test prints the outcome without asserting it.
     for slow_ms in [500, 1_000] {
         faults.iter().try_for_each(|faults| faults.delay_syncs(Duration::from_millis(slow_ms)))?;
         let start = Instant::now();
@@ -203,11 +204,11 @@ fn node_exits_on_a_full_disk_and_restarts_with_free_space() -> anyhow::Result<()
     let start = Instant::now();
     disk.fill_leaving(0)?;
     println!("disk created in {setup_time:?}, filled in {:?}", start.elapsed());
-    let (mut sent, long) = (0, "x".repeat(16_000));
+    let (mut sent, long_text) = (0, "x".repeat(16_000));
     let exited = until("node 2 exits", Duration::from_secs(60), || {
         // The messages are long because RocksDB preallocates space for its log, where short messages would still fit
         // for a while.
-        sent += rig.send_messages(&[1, 3], &[long.as_str(); 100], ACK_TIMEOUT).map_or(0, |_| 100);
+        sent += rig.send_messages(&[1, 3], &[long_text.as_str(); 100], ACK_TIMEOUT).map_or(0, |_| 100);
         rig.exit_status(2)
     });
     let status = exited.with_context(|| format!("{sent} messages; log:\n{}", rig.log_tail(2)))?;
@@ -263,7 +264,7 @@ fn node_with_damaged_files_recovers_or_reports_the_cause() -> anyhow::Result<()>
             (Ok(took), _) => println!("{what}: ready in {took:?}, replicated {:?}", rig.wait_replicated().is_ok()),
             (Err(_), Some(status)) => {
                 println!("{what}: exited with {status}: {line}");
-                // 101 is a panic, and a process that a signal ended has no code.
+                // Exit code 101 means a panic, and a process killed by a signal has no exit code.
                 ensure!(!matches!(status.code(), None | Some(0 | 101)), "{what}: the node crashed or reported success");
             }
             (Err(error), None) => return Err(error).context(format!("{what}: neither ready nor exited")),

@@ -23,7 +23,7 @@ use std::time::Duration;
 const ADDRESS: &str = "203.0.113.7";
 const VISITORS: &str = "/v1/sites/demo/visitors";
 
-/// Starts a node with the limits that a new cluster has.
+/// Starts a node with the default limits of a new cluster.
 async fn start() -> anyhow::Result<Cluster> {
     let defaults = ["/usr/bin/env", "-u", "EVERDESK_RATE_LIMITS"];
     Cluster::start_one_with_prefix(&defaults, &["--shards", "1", "--trusted-proxy", "127.0.0.1"]).await
@@ -39,7 +39,7 @@ async fn new_visitor(cluster: &Cluster, address: &str, body: &Value) -> anyhow::
     connection.request("POST", VISITORS, &headers, body.to_string().as_bytes()).await
 }
 
-/// Creates visitors until one gets this status.
+/// Repeats the request to create a visitor until it returns `status`. Returns the body of that response.
 async fn new_visitor_gets(cluster: &Cluster, status: u16) -> anyhow::Result<Value> {
     let what = format!("a new visitor gets {status}");
     let response = wait::until(&what, DEFAULT_TIMEOUT, async || {

@@ -74,9 +74,9 @@ async fn a_limited_send_arrives_once_and_in_order() -> anyhow::Result<()> {
     let cluster = start().await?;
     set(&cluster, "visitor_sends_burst", "2").await?;
     set(&cluster, "visitor_sends_per_minute", "600").await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
     let texts: Vec<String> = (0..20).map(|number| format!("message {number}")).collect();
-    let acks = try_join_all(texts.iter().map(|text| visitor.client.send(new.session, text.as_str()))).await?;
+    let acks = try_join_all(texts.iter().map(|text| visitor.client.send(created.session, text.as_str()))).await?;
     ensure!(acks.is_sorted_by(|one, next| one.seq < next.seq) && acks.iter().all(|ack| !ack.dup), "{acks:?}");
     let limited = cluster.metric(1, r#"chat_errors_sent_total{code="rate_limited"}"#).await?;
     ensure!(limited > 0.0, "nothing was limited");
@@ -91,9 +91,9 @@ async fn a_key_above_its_rate_gets_429_and_can_still_read() -> anyhow::Result<()
     let addr = &cluster.node(1).client;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let key = create_key(addr, &owner, "crm", &["conversations:read", "conversations:write"]).await?;
-    let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    visitor.client.send(new.session, "hello").await?;
-    let (path, body) = (format!("/v1/conversations/{}/events", new.session), json!({ "text": "hi" }));
+    let (created, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(created.session, "hello").await?;
+    let (path, body) = (format!("/v1/conversations/{}/events", created.session), json!({ "text": "hi" }));
     ensure!(call(addr, &key, "POST", &path, Some(&body)).await?.status < 300);
     let limited = call(addr, &key, "POST", &path, Some(&body)).await?;
     ensure!(limited.status == 429 && limited.head.contains("retry-after"), "{}", limited.text());
@@ -117,9 +117,9 @@ async fn limited_address_can_create_visitors_with_proof_of_work() -> anyhow::Res
         async |address, body: &Value| new_visitor(&cluster, address, body).await.map(|response| response.status);
     ensure!(status("203.0.113.8", &json!({})).await? == 200, "another address has its own count");
     ensure!(status("203.0.113.8", &solution).await? == 429, "a solution is valid for one address only");
-    let mut wrong = solution.clone();
-    wrong["altcha"]["solution"]["derivedKey"] = "00".repeat(32).into();
-    ensure!(status(ADDRESS, &wrong).await? == 429);
+    let mut wrong_solution = solution.clone();
+    wrong_solution["altcha"]["solution"]["derivedKey"] = "00".repeat(32).into();
+    ensure!(status(ADDRESS, &wrong_solution).await? == 429);
     ensure!(status(ADDRESS, &solution).await? == 200);
     ensure!(status(ADDRESS, &solution).await? == 429, "a solution works once");
     let mut challenges = 0;
