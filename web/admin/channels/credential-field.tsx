@@ -10,10 +10,12 @@ interface CredentialFieldProps {
   isStored: boolean
   /** The server address has changed, so the stored secret must be entered again. */
   isOutdated: boolean
+  /** Says what happens if an optional field is empty. */
+  optionalHint?: string | undefined
   onChange: (value: string | undefined) => void
 }
 
-export function CredentialField({ field, value, isStored, isOutdated, onChange }: CredentialFieldProps) {
+export function CredentialField({ field, value, isStored, isOutdated, optionalHint, onChange }: CredentialFieldProps) {
   const t = useChannelWords()
   const { isSecret, isOptional, generate, format } = field
   const name = t(`credential.${field.name}`)
@@ -30,7 +32,7 @@ export function CredentialField({ field, value, isStored, isOutdated, onChange }
     <div class="credential">
       <TextField
         label={name}
-        hint={hint && t(hint)}
+        hint={(hint === 'channel_account.optional' && optionalHint) || (hint && t(hint))}
         error={format && value?.trim() && !format[0].test(value.trim()) ? t(format[1]) : undefined}
         type={isSecret && !generate ? 'password' : 'text'}
         // Keeps browsers from filling in the admin's own password.

@@ -16,9 +16,8 @@ const OAUTH_FIELDS: Record<Exclude<Method, 'password'>, readonly Field[]> = {
   microsoft: [{ name: 'tenant' }, ...CLIENT],
   microsoft_app: [{ name: 'tenant' }, ...CLIENT],
 }
-const SERVER_FIELDS = (['imap_server', 'smtp_server', 'username', 'trusted_authserv'] as const).map(
-  (name): Field => ({ name, isOptional: true }),
-)
+const SERVER_NAMES = ['imap_server', 'smtp_server', 'username', 'trusted_authserv'] as const
+const SERVER_FIELDS = SERVER_NAMES.map((name): Field => ({ name, isOptional: true }))
 
 interface MailboxProps {
   draft: Draft
@@ -68,6 +67,10 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
   const [provider, setProvider] = useState(() => providerOf(fields))
   const method = methodOf(fields)
   const password: Field = { name: 'password', isSecret: true, isOptional: !fields.imap_server }
+  const optionalHint = (field: Field) => {
+    const name = [...SERVER_NAMES, 'password' as const].find(each => each === field.name)
+    return name && t(`mailbox.optional.${name}`)
+  }
   const input = (field: Field) => (
     <CredentialField
       key={field.name}
@@ -75,6 +78,7 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
       value={fields[field.name]}
       isStored={saved?.secrets.includes(field.name) ?? false}
       isOutdated={saved !== null && changesServer(draft, saved)}
+      optionalHint={optionalHint(field)}
       onChange={value => change({ fields: { ...fields, [field.name]: value } })}
     />
   )

@@ -38,7 +38,19 @@ export function Imports() {
       {commands.map(([key, command]) => (
         <section key={key} class="import-command">
           <SectionTitle level={2} text={t(key)} />
-          <p class="description">{t(`${key}_hint`)}</p>
+          <p class="description">
+            {t(`${key}_hint`)
+              .split(/(--[a-z-]+)/)
+              .map((part, at) =>
+                at % 2 ? (
+                  <code key={part} class="import-flag">
+                    {part}
+                  </code>
+                ) : (
+                  part
+                ),
+              )}
+          </p>
           <Code label={t(key)} text={`EVERDESK_API_KEY=KEY ${command}`} />
         </section>
       ))}

@@ -28,10 +28,15 @@ export function Visitors() {
   const [query, setQuery] = useState('')
   const [found, setFound] = useState<SearchResult | null>(null)
   const { act, problem } = useAction()
-  const search = async () => setFound(await findCustomers(site.api, query))
+  const [hasErased, setHasErased] = useState(false)
+  const search = async () => {
+    setHasErased(false)
+    setFound(await findCustomers(site.api, query))
+  }
   const nameOf = ({ session, name, email, phone, user }: Customer) =>
     visitorName({ session, name: name ?? email ?? phone ?? user }, session, t)
   const erase = async (customer: Customer) => {
+    setHasErased(false)
     const name = nameOf(customer)
     const path = `customers/${customer.session}`
     const question = {
@@ -42,6 +47,7 @@ export function Visitors() {
     }
     if (!(await site.confirm(question))) return
     await site.write('DELETE', path)
+    setHasErased(true)
     if (found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }
   const save = ({ session }: Customer) =>
@@ -66,6 +72,7 @@ export function Visitors() {
           </button>
         </p>
       </form>
+      <div role="status">{hasErased && <p>{erasureWords('erasure.done')}</p>}</div>
       <ErrorMessage problem={problem} />
       {found?.partial && <Warning>{t('reports.partial')}</Warning>}
       {found?.customers.length === 0 && <EmptyState title={t('empty.no_results')} />}

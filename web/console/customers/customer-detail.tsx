@@ -22,11 +22,12 @@ import { useCustomerWords } from './words.ts'
 interface Props {
   session: string
   onSelect(session: string | null): void
+  onErased(): void
   onOpenConversation(session: string): void
 }
 
 /** One customer's details, identities and conversations. The URL changes to the customer's first session. */
-export function CustomerDetail({ session, onSelect, onOpenConversation }: Props) {
+export function CustomerDetail({ session, onSelect, onErased, onOpenConversation }: Props) {
   const t = useCustomerWords()
   const conversation = useScreen().desk.conversation(session)
   const state = useStore(conversation)
@@ -73,7 +74,7 @@ export function CustomerDetail({ session, onSelect, onOpenConversation }: Props)
       </div>
       {view && (
         <div class="customer">
-          <Panel view={view} profile={profile} name={name} onChanged={reload} onErased={() => onSelect(null)} />
+          <Panel view={view} profile={profile} name={name} onChanged={reload} onErased={onErased} />
           <section class="customer-history" aria-label={t('inbox.list')}>
             <h2>{t('inbox.list')}</h2>
             {timeline && <CustomerTimeline timeline={timeline} merged={view.merged ?? []} onMore={loadMore} />}

@@ -19,7 +19,14 @@ import { useCustomerWords } from './words.ts'
 
 const PAGE_SIZE = 50
 
-export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSelect: (session: string) => void }) {
+interface Props {
+  isHidden: boolean
+  /** Whether the customer who was shown last has been erased. */
+  hasErased: boolean
+  onSelect(session: string): void
+}
+
+export function CustomerList({ isHidden, hasErased, onSelect }: Props) {
   const t = useCustomerWords()
   const canAdd = useDesk().me.role !== 'viewer'
   const isSupervisor = useIsSupervisor()
@@ -72,7 +79,10 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
         {numbers.length > 0 && dialogButton('whatsapp', t('customers.new_whatsapp'))}
         {canAdd && dialogButton('add', t('customers.add'))}
       </div>
-      <div role="status">{results.isPartial && <p class="banner warn">{t('customers.partial')}</p>}</div>
+      <div role="status">
+        {hasErased && <p class="banner">{t('erasure.done')}</p>}
+        {results.isPartial && <p class="banner warn">{t('customers.partial')}</p>}
+      </div>
       <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
         {results.customers.length > 0 ? (
           <CustomerTable customers={results.customers} />

@@ -1,3 +1,4 @@
+import { useEffect, useState } from 'preact/hooks'
 import '../visitor/visitor.css'
 import { CustomerDetail } from './customer-detail.tsx'
 import { CustomerList } from './customer-list.tsx'
@@ -12,11 +13,25 @@ interface Props {
 
 /** The list of customers, or one customer. The list stays mounted, so that it keeps its search and its page. */
 export function CustomersPage({ session, onSelect, onOpenConversation }: Props) {
+  const [hasErased, setHasErased] = useState(false)
+  useEffect(() => {
+    if (session) setHasErased(false)
+  }, [session])
+  const onErased = () => {
+    setHasErased(true)
+    onSelect(null)
+  }
   return (
     <>
-      <CustomerList isHidden={session !== null} onSelect={onSelect} />
+      <CustomerList isHidden={session !== null} hasErased={hasErased} onSelect={onSelect} />
       {session && (
-        <CustomerDetail key={session} session={session} onSelect={onSelect} onOpenConversation={onOpenConversation} />
+        <CustomerDetail
+          key={session}
+          session={session}
+          onSelect={onSelect}
+          onErased={onErased}
+          onOpenConversation={onOpenConversation}
+        />
       )}
     </>
   )

@@ -33,6 +33,11 @@ export const adminMailboxEn = {
   'mailbox.redirect_uri': 'Redirect URI',
   'mailbox.trusted_server_hint':
     'The trusted mail server detects forged senders. Unverified senders get no automatic replies. In the source of a received email, copy the name before the semicolon in the first Authentication-Results header, such as mx.google.com.',
+  'mailbox.optional.password': 'Needed only if you enter a server that requires it.',
+  'mailbox.optional.imap_server': 'Leave empty if your mail server posts emails to Everdesk.',
+  'mailbox.optional.smtp_server': "Leave empty to send through the cluster's mail server, if it has one.",
+  'mailbox.optional.username': 'Leave empty to sign in with the email address.',
+  'mailbox.optional.trusted_authserv': 'If this is empty, no sender is verified.',
   'mailbox.servers': 'Servers',
   'mailbox.signature': 'Signature',
   'mailbox.signature_hint': "Added below agents' replies. You can use {agent} and {site}.",

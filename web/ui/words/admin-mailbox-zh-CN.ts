@@ -30,6 +30,11 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'mailbox.redirect_uri': '重定向 URI',
   'mailbox.trusted_server_hint':
     '填写可信邮件服务器后可以识别伪造的发件人，未验证的发件人不会收到自动回复。请查看一封来信的源码，复制第一个 Authentication-Results 头中分号之前的名称，例如 mx.google.com。',
+  'mailbox.optional.password': '仅当填写的服务器需要密码时才需填写。',
+  'mailbox.optional.imap_server': '如果邮件服务器会将邮件提交给 Everdesk，可留空。',
+  'mailbox.optional.smtp_server': '留空则通过集群的邮件服务器发送（如已配置）。',
+  'mailbox.optional.username': '留空则使用邮箱地址登录。',
+  'mailbox.optional.trusted_authserv': '留空则不验证任何发件人。',
   'mailbox.servers': '服务器',
   'mailbox.signature': '签名',
   'mailbox.signature_hint': '添加在客服回复的末尾。可使用 {agent} 和 {site}。',
