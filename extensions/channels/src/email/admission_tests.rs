@@ -152,9 +152,11 @@ fn an_email_does_not_wait_for_the_archive() {
     fixture.host.state().responder = Some(Box::new(|call| {
         matches!(call, ShardCall::History { .. }).then(|| Err(Error::new(503, "the archive is unavailable")))
     }));
-    // The second cannot be compared with the first, and there is no Filtered list yet.
-    for text in ["Hello", "Bye", "Bye"] {
-        ready(accept(&fixture.host, &fixture.account, email(PASS, 1, text), MAILBOX)).unwrap();
-    }
-    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7", "channel: Bye", "subject: Order 7"]);
+    let deliver = |id: u32| ready(accept(&fixture.host, &fixture.account, email(PASS, id, "Hello"), MAILBOX));
+    deliver(1).unwrap();
+    // Only a repeated delivery needs the archive, and it holds up no other email.
+    let error = deliver(1).unwrap_err();
+    assert!(error.is_temporary() && !error.is_outage(), "{error}");
+    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7"]);
+    assert!(matches!(deliver(2), Ok(Arrival::Message(_, Stored { dup: false, .. }))));
 }

@@ -28,7 +28,7 @@ const CLOCK_ERROR_MS: u64 = 86_400_000;
 pub(super) enum Verdict {
     Same,
     Different,
-    /// List it for an agent to decide, or else store it.
+    /// Show it to agents in the Filtered list or in a note, but not as a message.
     Unsure,
     /// The earlier one was recalled or erased, and nothing shows that this one is newer. Report it without its content.
     Removed,
@@ -45,9 +45,9 @@ pub(super) async fn compare(
 ) -> Result<Verdict, Error> {
     let (sender, is_archived) =
         (Visitor { session, ..email.sender }, state.head.saturating_sub(seq) >= state.unarchived);
-    // No email waits for the archive.
     let later = match events(host, sender, Page::After(seq.saturating_sub(1))).await {
-        Err(_) if is_archived => Vec::new(),
+        Err(_) if is_archived && (state.is_erased || email.is_released) => Vec::new(),
+        Err(_) if is_archived => return Err(archive_unavailable()),
         page => page?,
     };
     let Some(event) = later.iter().find(|event| event.seq >= seq) else {
@@ -73,9 +73,9 @@ pub(super) async fn compare(
     if email.original.is_empty() {
         return Ok(mismatch);
     }
-    let earlier = match events(host, sender, Page::Before(seq)).await {
-        Err(_) if state.unarchived < state.head => Vec::new(),
-        page => page?,
+    let (earlier, lacks_quotes) = match events(host, sender, Page::Before(seq)).await {
+        Err(_) if state.unarchived < state.head => (Vec::new(), true),
+        page => (page?, false),
     };
     let sent = sent(session, &earlier);
     let (raw, id) = (email.original.clone(), email.id.clone());
@@ -91,10 +91,22 @@ pub(super) async fn compare(
     let is_same_text = content.text.is_empty() && text == NO_TEXT
         || sent.paragraphs.iter().any(|paragraph| paragraph.lines().any(|line| line == choice))
         || is_stored_as(host, sender, own, text).await?;
+    if !is_same_text && lacks_quotes && !email.is_released {
+        return Err(archive_unavailable());
+    }
     let is_same = is_same_text
         && has_same_files(host, session, (&email.id, &content, &hashes), &later).await?
         && has_same_subject(host, sender, email, &later).await?;
     Ok(if is_same { Verdict::Same } else { mismatch })
+}
+
+/// The problem type defers only this email, so that the rest of the mailbox does not wait for the archive.
+fn archive_unavailable() -> Error {
+    let kind = Some("urn:everdesk:problem:archive-unavailable".to_owned());
+    Error {
+        kind,
+        ..Error::new(503, "an earlier email with this Message-ID cannot be read from the archive: try again")
+    }
 }
 
 /// Whether `stored` is this text, with or without the site's filters. Releases differ in how they lay out a text.

@@ -4,7 +4,7 @@
 
 use super::comparison::Verdict;
 use super::headers::{address, one_line};
-use super::identity::{Candidate, REMOVED_TEXT, identify, short_hash};
+use super::identity::{Candidate, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
@@ -81,7 +81,7 @@ pub async fn deliver(
     stored
 }
 
-/// There is no Filtered list for replies, so one that may be a duplicate is stored.
+/// There is no Filtered list for replies, so one that may be a duplicate becomes a note.
 async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sent: SentText) -> Result<Stored, Error> {
     let sender = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
     let mut candidate = Candidate {
@@ -111,12 +111,25 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
         {
             return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
         }
+        if identity.verdict == Some(Verdict::Unsure) {
+            Box::pin(note_possible_duplicate(host, sender, id, content)).await?;
+            let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
+            return Ok(Stored { seq: first.map(|(_, seq)| seq).or(candidate.duplicate_of).unwrap_or(0), dup: true });
+        }
         let stored = Box::pin(store(host, (to.site, to.session, DEVICE), id, content, None)).await?;
         if !identity.needs_comparison(stored) {
             return Ok(stored);
         }
         candidate.duplicate_of = Some(stored.seq);
     }
+}
+
+async fn note_possible_duplicate(host: &impl Host, from: Visitor, id: &str, mut content: Content) -> Result<(), Error> {
+    mask(host, from, &mut content).await?;
+    let files: String =
+        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
+    let text = format!("An email reply was left out: {UNSURE_TEXT}.\n{files}\n{}", content.text);
+    add_note_or(Notice::EmailReplyRefused, host, (from.site, from.session), &format!("{id}\nunsure"), text).await
 }
 
 /// Tells agents that an automatic email to a genuine reply address was ignored, once a day.

@@ -4,6 +4,7 @@ use super::*;
 use crate::email::{Received, Wrapping, read};
 use futures_util::FutureExt;
 use host::FakeHost;
+use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::peer::Refused;
 
@@ -45,6 +46,23 @@ fn an_email_that_is_delivered_twice_is_stored_once() {
     assert_eq!(deliver_from(&host, "ada@example.org"), Ok(Stored { seq: 1, dup: true }));
     assert_eq!(events(&host), ["message: Blue, please. (1 files)"]);
     assert_eq!(host.state().files.len(), 1);
+}
+
+#[test]
+fn a_reply_that_may_be_a_duplicate_becomes_one_note() {
+    let host = FakeHost::default();
+    deliver_body(&host, "ada@example.org", "\r\nCard ****").unwrap();
+    host.state().responder = Some(Box::new(|call| {
+        let (from, device, cid, text) = (Party::Visitor, DEVICE.into(), "first".into(), "Card ****".into());
+        let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: vec![] };
+        let events = vec![Event { seq: 1, ts_ms: 0, body }];
+        matches!(call, ShardCall::History { .. }).then_some(Ok(ShardReply::History { events, head: 1 }))
+    }));
+    for _ in 0..2 {
+        assert_eq!(deliver_body(&host, "ada@example.org", "\r\nCard 4111"), Ok(Stored { seq: 1, dup: true }));
+    }
+    let note = format!("note: An email reply was left out: {UNSURE_TEXT}.\n\nCard 4111");
+    assert_eq!(events(&host), ["message: Card **** (0 files)", note.as_str()]);
 }
 
 #[test]

@@ -38,7 +38,7 @@ pub(super) async fn keep(
     let (visitor, parent) = (thread_visitor(account, pin), left_out.session);
     let (site, session) = (visitor.site, visitor.session);
     let known = host.find_message(session, "").await?.email.and_then(|email| email.thread);
-    if known.is_some_and(|thread| thread.filtered.is_some()) || host.takeover(session).has_erased(email.received_ms) {
+    if known.is_some_and(|thread| thread.filtered.is_some()) || host.takeover(session).has_erased(email.arrived_ms()) {
         return Ok(());
     }
     let read = move || {

@@ -19,6 +19,8 @@ use sha2::{Digest, Sha256};
 
 /// Why an email with `Verdict::Removed` is left out.
 pub(super) const REMOVED_TEXT: &str = "it has the Message-ID of an email that was recalled or erased";
+/// Why an email with `Verdict::Unsure` is left out.
+pub(super) const UNSURE_TEXT: &str = "it has the Message-ID of an earlier email, and may be its duplicate";
 
 /// One delivery of an email.
 pub(super) struct Candidate {

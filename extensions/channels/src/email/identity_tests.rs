@@ -84,17 +84,19 @@ fn erased_emails_with_one_message_id_do_not_come_back() {
 }
 
 #[test]
-fn each_content_is_stored_once_before_and_after_finalization() {
+fn possible_duplicate_becomes_one_note_before_finalization() {
     for hides_deliveries in [false, true] {
         for pair in similar_pairs() {
             let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
             *desk.host.hides_deliveries.lock() = hides_deliveries;
-            let deliver = || pair.clone().map(|email| desk.receive(email));
-            assert_eq!(deliver(), deliver());
-            *desk.host.hides_deliveries.lock() = false;
-            desk.host.set_version(THREADS_SINCE);
-            assert_eq!(deliver(), [desk.sender(MIA); 2]);
-            assert_eq!((desk.texts(desk.sender(MIA)).len(), desk.filtered().len()), (2, 0), "{pair:?}");
+            let [first, second] = pair;
+            let session = desk.receive(first.clone());
+            let note = || match desk.try_accept(second.clone()).unwrap() {
+                Arrival::Ignored(left_out) => left_out.seq.unwrap(),
+                other => panic!("{other:?}"),
+            };
+            assert_eq!(note(), note());
+            assert_eq!((desk.receive(first), desk.texts(session).len()), (session, 1), "{second:?}");
         }
     }
 }

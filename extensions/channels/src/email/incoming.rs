@@ -13,6 +13,7 @@ use super::report::Report;
 use super::thread::Thread;
 use bytes::Bytes;
 use host::Error;
+use mail_parser::DateTime;
 use proto::ids::SessionId;
 use sha2::{Digest, Sha256};
 
@@ -31,6 +32,8 @@ pub struct Incoming {
     pub skip_reason: Option<String>,
     /// When the mailbox received it, in milliseconds since 1970. 0: unknown.
     pub received_ms: u64,
+    /// The time in its topmost `Received` header, or else its `Date`, in milliseconds since 1970. 0: unknown.
+    pub(super) header_ms: u64,
     /// Whether a group or a program sent the email. It then gets no automatic reply.
     pub is_relayed: bool,
     /// Whether an agent has released it from the Filtered list. Only message filters can then refuse it.
@@ -79,6 +82,7 @@ impl Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
             received_ms: 0,
+            header_ms: header_ms(&email).unwrap_or(0),
             is_released: false,
             refusal: None,
             mailboxes: Vec::new(),
@@ -142,6 +146,11 @@ impl Incoming {
         self.report.is_none() && (self.refusal.is_some() || is_anonymous)
     }
 
+    /// The time to compare with an erasure, in milliseconds since 1970. 0: none applies.
+    pub(super) fn arrived_ms(&self) -> u64 {
+        if self.received_ms > 0 || self.is_released { self.received_ms } else { self.header_ms }
+    }
+
     /// The cid of the email's first message.
     pub fn cid(&self) -> String {
         super::delivery::message_cid(&self.id, 0)
@@ -193,6 +202,14 @@ impl Incoming {
         let mut words = dmarc.split_whitespace();
         words.next() == Some("dmarc=pass") && words.any(|word| word == domain)
     }
+}
+
+/// A `Received` header ends with a semicolon and a date. Source: RFC 5322, section 3.6.7.
+fn header_ms(email: &Part<'_>) -> Option<u64> {
+    let topmost = email.fields().find(|(name, _)| name.eq_ignore_ascii_case("Received"));
+    let received = topmost.and_then(|(_, value)| DateTime::parse_rfc822(value.rsplit_once(';')?.1));
+    let seconds = received.as_ref().or(email.headers.date()).filter(|date| date.is_valid())?.to_timestamp();
+    Some(u64::try_from(seconds).ok()?.saturating_mul(1_000))
 }
 
 /// A header's value in lower case, without comments and quoted strings, which can contain text that the sender chose.

@@ -11,7 +11,7 @@ use super::context::{
 use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
 use super::filtered;
 use super::headers::subject_line;
-use super::identity::{Candidate, Identity, REMOVED_TEXT, identify};
+use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, pin_of, relink};
@@ -29,7 +29,6 @@ use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
-const UNSURE_TEXT: &str = "it has the Message-ID of an earlier email, and may be its duplicate";
 
 /// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
@@ -80,7 +79,7 @@ pub async fn accept(
             return Ok(Arrival::Ignored(LeftOut::new(&email.cid(), Reason::Erased, REMOVED_TEXT)));
         }
         email.id.clone_from(&identity.id);
-        let is_unsure = has_headers && identity.verdict == Some(Verdict::Unsure);
+        let is_unsure = identity.verdict == Some(Verdict::Unsure);
         let intake = Intake { host, account, sent_from, has_headers, is_unsure };
         match Box::pin(intake.sort(email.clone(), contact.clone())).await? {
             Arrival::Message(_, stored) if identity.needs_comparison(stored) => {
@@ -197,6 +196,7 @@ impl<H: Host> Intake<'_, H> {
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
+            _ if self.is_unsure && !is_exempt && !self.has_headers => LeftOut::new(&cid, Reason::Other, UNSURE_TEXT),
             _ if self.is_unsure && !is_exempt => {
                 let left_out = LeftOut::new(&cid, Reason::Other, UNSURE_TEXT);
                 return Ok(Err(Arrival::Ignored(
@@ -215,7 +215,7 @@ impl<H: Host> Intake<'_, H> {
         };
         let text = summary(&email, &content);
         let left_out = match forwarded_sender(&text, addresses).filter(|_| !has_contact).map(sender_of) {
-            Some(customer) => Box::pin(self.leave_out_forward(&customer, email.received_ms, left_out, &text)).await?,
+            Some(customer) => Box::pin(self.leave_out_forward(&customer, email.arrived_ms(), left_out, &text)).await?,
             None => self.leave_out(sender, &own.state, left_out, Some(&text)).await?,
         };
         Ok(Err(match email.refusal {

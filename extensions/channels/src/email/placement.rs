@@ -54,7 +54,7 @@ impl<'a> Placement<'a> {
         let pins = [pin_of(account, "email", &format!("{author}\n{}", email.id)), pin_of(account, "id", &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
         let (cid, bytes) = (message_cid(&email.id, 0), email.raw.len() as u64);
-        Placement { account, sender, cid, pins, references, bytes, received_ms: email.received_ms }
+        Placement { account, sender, cid, pins, references, bytes, received_ms: email.arrived_ms() }
     }
 
     /// Whether the email is from before a restore, and was erased with its sender or its thread. The backup may lack
@@ -94,6 +94,7 @@ impl<'a> Placement<'a> {
         for (id, pin) in self.references.iter().zip(pinned) {
             let session = match pin.or_else(|| session_in(id)) {
                 Some(session) => session,
+                None if self.is_erased(host, alias_of(account, id)) => alias_of(account, id),
                 // Emails from before version 5 have no pin.
                 None if has_threads && self.is_senders_email(host, id).await? => sender.visitor.session,
                 None => continue,
@@ -231,11 +232,30 @@ pub(super) async fn relink(
 }
 
 /// The IDs to add to the cluster's erasure list with a thread, so that a restore brings back none of its replies. The
-/// parent needs none, because its own session is listed.
-pub fn erased_participant_ids(account: Option<&Account>, session: SessionId, thread: &EmailThread) -> Vec<SessionId> {
+/// parent needs none, because its own session is listed. `first_id` is the Message-ID of the thread's first email.
+pub fn erased_participant_ids(
+    account: Option<&Account>,
+    session: SessionId,
+    thread: &EmailThread,
+    first_id: Option<&str>,
+) -> Vec<SessionId> {
     let is_parent = |address: &str| account.is_some_and(|one| Some(visitor_of(one, address).session) == thread.parent);
     let others = thread.participants.iter().filter(|address| !is_parent(address.as_str()));
-    others.map(|address| participant_id(session, address)).collect()
+    let alias = account.zip(first_id).map(|(account, id)| alias_of(account, id));
+    let mut ids = Vec::new();
+    for address in others {
+        ids.push(participant_id(session, address));
+        ids.extend(alias.map(|alias| participant_id(alias, address)));
+    }
+    if !ids.is_empty() {
+        ids.extend(alias);
+    }
+    ids
+}
+
+/// A second ID of an erased thread, which a reply can derive from its `References` without a pin. No session has it.
+fn alias_of(account: &Account, first_id: &str) -> SessionId {
+    SessionId(pin_of(account, "alias", first_id))
 }
 
 /// No session has this ID. It is stored, so it must never change.

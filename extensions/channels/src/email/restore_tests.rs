@@ -25,7 +25,7 @@ impl Desk {
 
     fn participant_ids(&self, session: SessionId) -> Vec<SessionId> {
         let thread = ready(self.host.find_message(session, "")).unwrap().email.unwrap().thread.unwrap();
-        erased_participant_ids(Some(&self.account), session, &thread)
+        erased_participant_ids(Some(&self.account), session, &thread, Some("1@example.org"))
     }
 }
 
@@ -36,7 +36,7 @@ fn erased_thread_stays_erased_after_a_restore_whoever_wrote_in_it() {
         [old(MIA, 1, WITH_NOA), old(NOA, 2, &answering(1)), old(MIA, 3, &answering(2)), old(NOA, 4, &answering(3))];
     let [thread, replies @ ..] = emails.clone().map(|email| before.receive(email));
     let participants = before.participant_ids(thread);
-    assert_eq!((replies, participants.len()), ([thread; 3], 1));
+    assert_eq!((replies, participants.len()), ([thread; 3], 3));
     let desk = Desk::restored(participants.into_iter().chain([thread, before.sender(MIA)]));
     for _ in 0..2 {
         assert!(emails.iter().all(|email| desk.skips(email.clone())));
@@ -70,4 +70,36 @@ fn erased_filtered_email_is_not_listed_again_after_a_restore() {
     let desk = Desk::restored([before.filtered()[0].session]);
     desk.try_accept(old(MIA, 1, AWAY)).unwrap();
     assert_eq!(desk.filtered(), []);
+}
+
+#[test]
+fn reply_that_arrives_before_the_first_email_of_its_erased_thread_is_skipped() {
+    let before = Desk::new();
+    let thread = before.receive(old(MIA, 1, WITH_NOA));
+    let desk = Desk::restored(before.participant_ids(thread).into_iter().chain([thread]));
+    let reply = old(NOA, 3, "References: <1@example.org> <2@example.org>\r\n");
+    for email in [reply.clone(), reply, old(NOA, 4, &answering(3))] {
+        assert!(desk.skips(email));
+    }
+    assert_eq!(desk.texts(desk.receive(old(EVE, 5, &answering(1)))), ["Text"]);
+}
+
+#[test]
+fn headers_date_an_email_without_an_arrival_time() {
+    let mut desk = Desk::new();
+    desk.host.restored_ms = 1_800_000_000_000;
+    // In November 2023.
+    desk.host.erasures.lock().insert(desk.sender(MIA), 1_700_000_000_000);
+    let (earlier, later) = ("Mon, 2 Jan 2023 09:00:00 +0000", "Tue, 2 Jan 2024 09:00:00 +0000");
+    let received = |date: &str| format!("Received: from a.example (b; c)\r\n by mx.example;\r\n {date}\r\n");
+    let cases = [
+        (format!("Date: {earlier}\r\n"), true),
+        (format!("{}Date: {later}\r\n", received(earlier)), true),
+        (format!("{}{}Date: {earlier}\r\n", received(later), received(earlier)), false),
+        (format!("Date: {later}\r\n"), false),
+        (String::new(), false),
+    ];
+    for (id, (headers, is_skipped)) in (1..).zip(cases) {
+        assert_eq!(desk.skips(email(MIA, id, &headers, "Text")), is_skipped, "{headers}");
+    }
 }

@@ -26,7 +26,7 @@ use node_sockets::connection::client_event;
 use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::log::command::{Command, EventBody, MetaCommand, Party, Target};
 use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
@@ -306,9 +306,20 @@ async fn participant_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>
     let Some(thread) = inbound::find(app, &request).await?.email.and_then(|email| email.thread) else {
         return Ok(Vec::new());
     };
+    let (session, site) = (view.session, Some(view.site));
+    let call = ShardCall::History { session, page: Page::After(0), limit: HISTORY_LIMIT_MAX as u32, site };
+    // An erasure does not wait for the archive.
+    let events = match call_session(app, session, call).await {
+        Ok(ShardReply::History { events, .. }) => events,
+        _ => Vec::new(),
+    };
+    let first_id = events.iter().find_map(|event| match &event.body {
+        EventBody::Headers(email) => Some(email.headers.message_id.as_str()).filter(|id| !id.is_empty()),
+        _ => None,
+    });
     let live = node_channels::channels::accounts::find(app, view.site, &link.account);
     let account = live.as_deref().map(|live| &**live);
-    Ok(erased_participant_ids(account, view.session, &thread))
+    Ok(erased_participant_ids(account, session, &thread, first_id))
 }
 
 /// Adds these IDs to the cluster's erasure list.

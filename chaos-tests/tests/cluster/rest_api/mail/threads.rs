@@ -1,6 +1,7 @@
 //! Tests the routes of email threads: headers, HTML, search, the Filtered list, erasure and ratings.
 
 use super::super::inbound_mail::{ACCOUNT, MAILBOX, add_mailbox};
+use super::super::restores::{backup_dir, restore, wait_for_list};
 use super::replies::deliver;
 use super::*;
 
@@ -99,6 +100,25 @@ async fn erased_person_who_never_wrote_leaves_the_cc_of_other_threads() -> anyho
     let body = json!({ "to": "noa@example.org", "subject": "Fwd: Order", "forward_of": received["session"] });
     mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
     ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == json!(["noa@example.org"]));
+    erased_thread_takes_no_old_reply_after_a_restore(mail, &bearer).await
+}
+
+async fn erased_thread_takes_no_old_reply_after_a_restore(mut mail: MailSite, bearer: &str) -> anyhow::Result<()> {
+    mail.cluster.command(&["backup", "create", &backup_dir(&mail.cluster)], "").await?;
+    let received = json_of(&deliver(&mail, bearer, &email(2, "Cc: zoe@example.org\r\n", "Hello")).await?)?;
+    let emails =
+        mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&received["session"])?), None).await?;
+    mail.call_ok("DELETE", &format!("/v1/customers/{}", text(&emails["thread"]["parent"])?), None).await?;
+    wait_for_list(&mail.cluster, &mail.owner).await?;
+    mail.cluster = restore(&mail.cluster, &["--keep-credentials"]).await?.0;
+    let headers = "Date: Mon, 2 Jan 2023 09:00:00 +0000\r\nReferences: <2@example.org>\r\n";
+    for (id, from, field) in [(3, "zoe@", "ignored"), (4, "kim@", "session")] {
+        let reply = email(id, headers, "Hello").replacen("mia@", from, 1);
+        let post =
+            async || json_of(&deliver(&mail, bearer, &reply).await.ok().filter(|answer| answer.status < 300)?).ok();
+        let result = wait::until("the mailbox accepts the email", DEFAULT_TIMEOUT, post).await?;
+        ensure!(result[field].is_string(), "{from}: {result}");
+    }
     Ok(())
 }
 
