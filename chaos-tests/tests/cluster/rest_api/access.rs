@@ -19,16 +19,17 @@ const ROLES: [(AgentRole, &str); 5] = [
     (AgentRole::Owner, "owner"),
 ];
 
-/// Keys cannot use this route, whatever their scopes: an invitation comes from a person.
+/// API keys cannot use this route with any scope, because only an agent can invite a visitor.
 const NOT_FOR_KEYS: &str = "conversations invite";
 /// Routes that an agent may use only in their own conversation.
 const OWN_CONVERSATION_ONLY: [&str; 2] = ["conversations read", "conversations typing"];
-/// Routes with which agents change their personal entries, and supervisors change the shared ones.
+/// Routes where agents may change only their personal entries, while supervisors may also change shared ones.
 const PERSONAL_OR_SHARED: [&str; 4] = ["canned set", "canned remove", "views set", "views remove"];
 
 /// The route that ends every login of its caller.
 const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
-/// Routes that end the logins of the agent in the path. No other route could be tested as that agent afterward.
+/// Routes that end the logins of the agent in the path. They target a spare agent, so that later checks can still
+/// use the main agent's token.
 const ENDS_AGENT: [&str; 5] =
     ["agents suspend", "agents remove", "agents log-out", "agents reset-factors", "agents reset-sign-in"];
 
@@ -37,7 +38,7 @@ struct Resources {
     session: String,
     visitor: String,
     agent: AgentId,
-    /// Receives whatever the node sends to webhooks, browsers and LLMs.
+    /// A mock server that receives the node's webhooks, push notifications and LLM requests.
     receiver: Receiver,
 }
 
@@ -137,7 +138,7 @@ impl Resources {
     }
 }
 
-/// The bodies of the routes for a site's reusable content and rules.
+/// Returns a sample body for a route that sets reusable content or rules. `words` is the route's command name.
 fn content_body(words: &str) -> Option<Value> {
     Some(match words {
         "views set" => json!({ "filters": { "q": "by somebody else" } }),
@@ -156,7 +157,8 @@ fn experiment(control: &str) -> Value {
     json!({ "on": false, "variants": [{ "name": control, "percent": 90 }, { "name": "new", "percent": 10 }] })
 }
 
-/// The passwords and confirmations are wrong, so that every agent can still sign in afterwards.
+/// Returns a sample body for a route that changes sign-in methods.
+/// The passwords and confirmations are wrong on purpose, so that every agent can still sign in afterwards.
 pub fn sign_in_body(words: &str) -> Option<Value> {
     let passkey = json!({ "id": "x", "client_data": "x", "authenticator_data": "x", "public_key": "x" });
     Some(match words {
@@ -175,7 +177,7 @@ pub fn sign_in_body(words: &str) -> Option<Value> {
 
 /// Returns a snapshot of everything that the site's owner can see.
 async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow::Result<String> {
-    let mut seen = String::new();
+    let mut snapshot = String::new();
     for path in [
         "/v1/desk".to_owned(),
         "/v1/agents".to_owned(),
@@ -209,19 +211,21 @@ async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow
     ] {
         let response = call(addr, owner, "GET", &path, None).await?;
         ensure!(response.status == 200, "{path}: {}", response.text());
-        seen.push_str(&response.text());
+        snapshot.push_str(&response.text());
     }
-    Ok(seen)
+    Ok(snapshot)
 }
 
 /// Two sites, and a credential for every kind of caller.
 struct Callers {
     cluster: Cluster,
     resources: Resources,
+    /// A login token for each role.
     people: BTreeMap<AgentRole, String>,
     visitor: String,
+    /// An API key with every scope.
     every_scope: String,
-    /// Keys with every scope but one, by the scope that they lack.
+    /// API keys that have every scope except one, indexed by the missing scope.
     lacking: BTreeMap<&'static str, String>,
     foreign_owner: String,
     foreign_key: String,
@@ -278,12 +282,12 @@ impl Callers {
         let names: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         let every_scope = create_key(&addr, &owner, "demo-all", &names).await?;
         let mut lacking = BTreeMap::new();
-        for (scope, lacks) in SCOPES {
-            let broad = scope.included_in().and_then(Scope::name);
+        for (scope, missing_scope) in SCOPES {
+            let broader_scope = scope.included_in().and_then(Scope::name);
             let others: Vec<&str> =
-                names.iter().copied().filter(|name| *name != lacks && Some(*name) != broad).collect();
-            let name = format!("demo-not-{}", lacks.replace(':', "-"));
-            lacking.insert(lacks, create_key(&addr, &owner, &name, &others).await?);
+                names.iter().copied().filter(|name| *name != missing_scope && Some(*name) != broader_scope).collect();
+            let name = format!("demo-not-{}", missing_scope.replace(':', "-"));
+            lacking.insert(missing_scope, create_key(&addr, &owner, &name, &others).await?);
         }
         // The other tenant has the highest role, and a key with every scope.
         let (_, foreign_owner) = add_account(&cluster, "shop", "eve", "owner").await?;
@@ -339,9 +343,12 @@ impl Callers {
     /// not found.
     async fn check_foreign(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
         let path = self.resources.path(route);
-        let has = |part: &str| route.path.contains(part);
+        let path_contains = |part: &str| route.path.contains(part);
         let is_upsert = route.words.ends_with(" set") || route.words.ends_with(" remove");
-        let names_resource = has("{session}") || has("{agent}") || has("{visitor}") || has("{name}") && !is_upsert;
+        let names_resource = path_contains("{session}")
+            || path_contains("{agent}")
+            || path_contains("{visitor}")
+            || path_contains("{name}") && !is_upsert;
         let mut failures = Vec::new();
         if route.words == ENDS_OWN_LOGINS {
             return Ok(failures);
@@ -355,15 +362,15 @@ impl Callers {
             };
             let is_expected = match (is_allowed, names_resource) {
                 (false, _) => response.status == 403,
-                // Only the upload of a module creates a plug-in, and this file is empty.
+                // Only an upload creates a plug-in. This upload is empty, so no plug-in exists to configure.
                 (true, _) if route.words == "plugins upload" => response.status == 422,
                 (true, _) if route.words == "plugins set" => response.status == 404,
                 (true, true) => response.status == 404,
                 // The old password is wrong.
                 (true, false) if matches!(route.words, "me set-password" | "me set-email") => response.status == 422,
                 (true, false) if sign_in_body(route.words).is_some() => response.status == 422,
-                (true, false) if has("{device}") => response.status == 404,
-                // The keys are empty.
+                (true, false) if path_contains("{device}") => response.status == 404,
+                // The encryption keys in the sample body are empty.
                 (true, false) if route.words.starts_with("end-to-end add") => response.status == 400,
                 // The body is not an email.
                 (true, false) if route.words == "mail receive" => response.status == 400,
@@ -409,11 +416,12 @@ impl Callers {
                 }
             }
             let response = call(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
-            let is_known = response.status == route.success.0 || route.refusals().contains(&response.status);
+            let is_documented_status =
+                response.status == route.success.0 || route.refusals().contains(&response.status);
             // The conversation is assigned to another agent or to none, which is unrelated to roles.
             let is_not_assigned = OWN_CONVERSATION_ONLY.contains(&route.words)
                 && ["is not yours", "not assigned to you"].iter().any(|part| response.text().contains(part));
-            if !is_known || matches!(response.status, 401 | 403) && !is_not_assigned {
+            if !is_documented_status || matches!(response.status, 401 | 403) && !is_not_assigned {
                 failures.push(format!("{} must allow {caller}: {} {}", route.words, response.status, response.text()));
             }
         }

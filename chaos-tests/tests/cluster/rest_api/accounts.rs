@@ -53,9 +53,9 @@ impl Desk {
 async fn removed_agent_loses_access_on_every_node_during_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
     let (sam, token) = add_account(&desk.cluster, SITE, "sam", "supervisor").await?;
-    let leader = desk.cluster.overview().await?;
-    let shard = u64::from(Target::Agent(sam).shard(leader.data_shards().count() as u32).0);
-    let leads = |node: &u64| leader.led_by(*node).contains(&shard);
+    let overview = desk.cluster.overview().await?;
+    let shard = u64::from(Target::Agent(sam).shard(overview.data_shards().count() as u32).0);
+    let leads = |node: &u64| overview.led_by(*node).contains(&shard);
     let victim = (1..=3).find(leads).context("the agent's shard has no leader")?;
     let remaining: Vec<u64> = (1..=3).filter(|node| *node != victim).collect();
     let (mut sockets, mut streams) = (Vec::new(), Vec::new());
@@ -73,7 +73,7 @@ async fn removed_agent_loses_access_on_every_node_during_a_failover() -> anyhow:
         let response = call(node, &desk.owner, "DELETE", &format!("/v1/agents/{sam}"), None).await.ok()?;
         (response.status == 204).then_some(Instant::now())
     });
-    let since = removed.await?;
+    let removed_at = removed.await?;
     for node in &remaining {
         wait::until("the token is refused", REVOKE_TIMEOUT, async || {
             (desk.status(*node, &token).await.ok()? == 401).then_some(())
@@ -86,7 +86,7 @@ async fn removed_agent_loses_access_on_every_node_during_a_failover() -> anyhow:
     for stream in streams {
         tokio::time::timeout(REVOKE_TIMEOUT, read_to_end(stream)).await.context("a stream stays open")??;
     }
-    println!("access revoked on {} nodes {:?} after the response", remaining.len(), since.elapsed());
+    println!("access revoked on {} nodes {:?} after the response", remaining.len(), removed_at.elapsed());
     let agents = desk.call_ok(&desk.owner, "GET", "/v1/agents", None).await?;
     ensure!(!agents.to_string().contains("\"sam\""), "{agents}");
     Ok(())
@@ -105,33 +105,36 @@ async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyh
     expect_disconnected(&desk.ann).await?;
     ensure!(desk.status(3, &desk.ann_token).await? == 200, "the other login must stay valid");
 
-    let new = "a longer passphras\u{e9}";
-    let wrong = json!({ "old": "not this one", "new": new });
-    ensure!(desk.call(&desk.ann_token, "PUT", "/v1/me/password", Some(wrong)).await?.status == 422);
-    let right = json!({ "old": PASSWORD, "new": new });
-    let now = desk.call_ok(&desk.ann_token, "PUT", "/v1/me/password", Some(right)).await?;
-    let token = now["token"].as_str().context("no token")?.to_owned();
+    let new_password = "a longer passphras\u{e9}";
+    let wrong_old_password = json!({ "old": "not this one", "new": new_password });
+    ensure!(desk.call(&desk.ann_token, "PUT", "/v1/me/password", Some(wrong_old_password)).await?.status == 422);
+    let valid_change = json!({ "old": PASSWORD, "new": new_password });
+    let changed = desk.call_ok(&desk.ann_token, "PUT", "/v1/me/password", Some(valid_change)).await?;
+    let token = changed["token"].as_str().context("no token")?.to_owned();
     for node in 1..=3 {
         wait::until("the old token is refused and the new one is not", REVOKE_TIMEOUT, async || {
-            let both = (desk.status(node, &desk.ann_token).await.ok()?, desk.status(node, &token).await.ok()?);
-            (both == (401, 200)).then_some(())
+            let statuses = (desk.status(node, &desk.ann_token).await.ok()?, desk.status(node, &token).await.ok()?);
+            (statuses == (401, 200)).then_some(())
         })
         .await?;
     }
     ensure!(http::login(&address, SITE, "ann", PASSWORD).await.is_err(), "the old password must be invalid");
-    http::login(&address, SITE, "Ann", new).await.context("names must be case-insensitive")?;
-    http::login(&address, SITE, "ann", "a longer passphrase\u{301}").await.context("a separate accent must match")?;
+    http::login(&address, SITE, "Ann", new_password).await.context("names must be case-insensitive")?;
+    http::login(&address, SITE, "ann", "a longer passphrase\u{301}")
+        .await
+        .context("a password with a combining accent must match its precomposed form")?;
 
     // An invited colleague sets a password through a link, which works once.
     let created = desk.call_ok(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
     let ben = created["agent"].as_str().context("no agent")?.to_owned();
-    let taken = desk.call(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "BEN", "password": new }))).await?;
-    ensure!(taken.status == 409, "adding an agent must not change an existing one: {}", taken.text());
+    let duplicate =
+        desk.call(&desk.owner, "POST", "/v1/agents", Some(json!({ "name": "BEN", "password": new_password }))).await?;
+    ensure!(duplicate.status == 409, "adding an agent must not change an existing one: {}", duplicate.text());
     let link = desk.call_ok(&desk.owner, "POST", &format!("/v1/agents/{ben}/link"), None).await?;
-    let choose = json!({ "link": link["link"], "password": PASSWORD });
-    let first = call(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
+    let set_password = json!({ "link": link["link"], "password": PASSWORD });
+    let first = call(&address, "", "POST", "/v1/agents/password", Some(&set_password)).await?;
     ensure!(first.status == 200, "{}", first.text());
-    let again = call(&address, "", "POST", "/v1/agents/password", Some(&choose)).await?;
+    let again = call(&address, "", "POST", "/v1/agents/password", Some(&set_password)).await?;
     ensure!(again.status == 422, "{} {}", again.status, again.text());
     http::login(&address, SITE, "ben", PASSWORD).await?;
     Ok(())
@@ -181,11 +184,11 @@ async fn take_transfer_and_close_return_the_updated_conversation() -> anyhow::Re
         let to_ann = json!({ "agent": ann_id(&desk).await? });
         let transferred = desk.call_ok(&token, "POST", &format!("{path}/transfer"), Some(to_ann)).await?;
         ensure!(transferred["agent"] == json!(ann_id(&desk).await?), "{transferred}");
-        // A supervisor can take over even with a full seat, and can close at once.
-        let back = desk
+        // A supervisor can take over even when at capacity, and can close at once.
+        let taken_back = desk
             .call_ok(&token, "POST", &format!("{path}/transfer"), Some(json!({ "agent": boss.to_string() })))
             .await?;
-        ensure!(back["agent"] == json!(boss.to_string()), "{back}");
+        ensure!(taken_back["agent"] == json!(boss.to_string()), "{taken_back}");
         let closed = desk.call_ok(&token, "POST", &format!("{path}/close"), Some(json!({}))).await?;
         ensure!(closed["state"] == "closed", "{closed}");
     }
@@ -292,12 +295,18 @@ async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Res
     let ann = visitor.wait("an agent is assigned", |received| received.assignee(session)).await?;
     let seen = visitor.received.lock().events.last().context("no event")?.seq;
     let is_refused = |result: Result<(), ClientError>| matches!(result, Err(ClientError::Refused(_)));
-    ensure!(is_refused(sid_console.client.close_seen(session, seen).await), "closed from another site");
-    ensure!(is_refused(sid_console.client.transfer(session, TransferTo::Agent(*sid)).await), "taken to another site");
+    ensure!(
+        is_refused(sid_console.client.close_seen(session, seen).await),
+        "a supervisor of another site closed the conversation"
+    );
+    ensure!(
+        is_refused(sid_console.client.transfer(session, TransferTo::Agent(*sid)).await),
+        "a supervisor of another site took the conversation"
+    );
     let assignee = if ann == *sue { sue_console } else { &desk.ann };
     ensure!(
         is_refused(assignee.client.transfer(session, TransferTo::Agent(*sid)).await),
-        "transferred to another site"
+        "the conversation was transferred to another site"
     );
     visitor.client.send(session, "still there?").await?;
     ensure!(visitor.received.lock().assignee(session) == Some(ann), "the assignment changed");

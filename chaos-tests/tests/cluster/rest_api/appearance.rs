@@ -1,4 +1,4 @@
-//! Tests what visitors see of a site before they write, and of the agents who answer them.
+//! Tests how a site's widget and its agents appear to visitors.
 
 use super::*;
 use chaos_tests::http::{Connection, header};
@@ -25,31 +25,36 @@ async fn appearance_is_served_only_to_listed_origins() -> anyhow::Result<()> {
     ensure!(first.status == 200 && json_of(&first)?["open"] == true, "{}", first.text());
     ensure!(header(&first.head, "access-control-allow-origin") == Some("https://anywhere.example"), "{}", first.head);
     ensure!(header(&first.head, "cache-control").is_some_and(|cache| cache.contains("max-age=60")));
-    let tag = header(&first.head, "etag").context("no tag")?.to_owned();
-    let same = raw_request(&addr, "GET", &widget, &[("If-None-Match", &tag)], b"").await?;
-    ensure!(same.status == 304 && same.body.is_empty(), "{} {}", same.status, same.text());
+    let etag = header(&first.head, "etag").context("no ETag")?.to_owned();
+    let not_modified = raw_request(&addr, "GET", &widget, &[("If-None-Match", &etag)], b"").await?;
+    ensure!(
+        not_modified.status == 304 && not_modified.body.is_empty(),
+        "{} {}",
+        not_modified.status,
+        not_modified.text()
+    );
 
-    let set = json!({ "name": "Pinemoss", "color": "#0f6b4f", "corner": "right", "greeting": { "en": "Hello" },
+    let appearance = json!({ "name": "Pinemoss", "color": "#0f6b4f", "corner": "right", "greeting": { "en": "Hello" },
         "fields": [{ "name": "email", "required": true }], "origins": ["https://shop.example"] });
     call_ok(&cluster, &owner, "PUT", "/v1/teams/t1", Some(json!({ "name": "Orders" }))).await?;
-    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(set)).await?;
+    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(appearance)).await?;
     let shown = call(&addr, &owner, "GET", "/v1/appearance", None).await?;
     ensure!(json_of(&shown)?["origins"] == json!(["https://shop.example"]), "{}", shown.text());
     for (path, body) in [
         ("/v1/appearance", r#"{"name":"Moss","origins":["https://shop.example"]}"#),
         ("/v1/mail", r#"{"sender":"Moss"}"#),
     ] {
-        let seen = call(&addr, &owner, "GET", path, None).await?;
-        let tag = header(&seen.head, "etag").context("no tag")?;
+        let current = call(&addr, &owner, "GET", path, None).await?;
+        let etag = header(&current.head, "etag").context("no ETag")?;
         let bearer = format!("Bearer {owner}");
-        let headers = [("Authorization", &*bearer), ("Content-Type", "application/json"), ("If-Match", tag)];
+        let headers = [("Authorization", &*bearer), ("Content-Type", "application/json"), ("If-Match", etag)];
         for status in [200, 412] {
             let response = raw_request(&addr, "PUT", path, &headers, body.as_bytes()).await?;
             ensure!(response.status == status, "{path}: {}", response.text());
         }
     }
-    let wrong = call(&addr, &owner, "PUT", "/v1/appearance", Some(&json!({ "color": "green" }))).await?;
-    ensure!(wrong.status == 422 && wrong.text().contains("color: "), "{}", wrong.text());
+    let invalid_color = call(&addr, &owner, "PUT", "/v1/appearance", Some(&json!({ "color": "green" }))).await?;
+    ensure!(invalid_color.status == 422 && invalid_color.text().contains("color: "), "{}", invalid_color.text());
 
     let config = json_of(&raw_request(&addr, "GET", &widget, &[], b"").await?)?;
     ensure!(config["appearance"] == json!({ "name": "Moss" }) && config["teams"][0]["name"] == "Orders", "{config}");
@@ -79,14 +84,14 @@ async fn pages_of_one_node_may_call_the_other_nodes() -> anyhow::Result<()> {
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "origins": ["https://shop.example"] }))).await?;
     let addr = cluster.node(1).client.clone();
-    let other = format!("http://{}", cluster.node(2).client);
-    let operators = format!("http://{}", cluster.node(2).admin);
+    let peer_origin = format!("http://{}", cluster.node(2).client);
+    let admin_origin = format!("http://{}", cluster.node(2).admin);
     let visitors = format!("/v1/sites/{SITE}/visitors");
     let paths =
         [("PUT", "/v1/appearance"), ("GET", "/v1/conversations"), ("POST", "/v1/agents/login"), ("POST", &visitors)];
     for (method, path) in paths {
         for (origin, is_allowed) in
-            [(&other, true), (&operators, false), (&"http://elsewhere.example".to_owned(), false)]
+            [(&peer_origin, true), (&admin_origin, false), (&"http://elsewhere.example".to_owned(), false)]
         {
             let preflight = [("Origin", origin.as_str()), ("Access-Control-Request-Method", method)];
             let response = raw_request(&addr, "OPTIONS", path, &preflight, b"").await?;
@@ -98,7 +103,8 @@ async fn pages_of_one_node_may_call_the_other_nodes() -> anyhow::Result<()> {
     }
     let bearer = format!("Bearer {owner}");
     let response =
-        raw_request(&addr, "GET", "/v1/appearance", &[("Origin", &other), ("Authorization", &bearer)], b"").await?;
+        raw_request(&addr, "GET", "/v1/appearance", &[("Origin", &peer_origin), ("Authorization", &bearer)], b"")
+            .await?;
     ensure!(
         response.status == 200 && header(&response.head, "access-control-allow-origin").is_some(),
         "{}",
@@ -119,8 +125,8 @@ async fn visitors_see_the_display_name_and_picture_of_agents() -> anyhow::Result
     let cluster = Cluster::start(3).await?;
     let addr = cluster.node(1).client.clone();
     let (ann, token) = add_account(&cluster, SITE, "ann.login", "agent").await?;
-    let set = call(&addr, &token, "PUT", "/v1/me/profile", Some(&json!({ "name": "Fern" }))).await?;
-    ensure!(set.status == 200 && json_of(&set)?["name"] == "Fern", "{}", set.text());
+    let updated = call(&addr, &token, "PUT", "/v1/me/profile", Some(&json!({ "name": "Fern" }))).await?;
+    ensure!(updated.status == 200 && json_of(&updated)?["name"] == "Fern", "{}", updated.text());
     let bearer = format!("Bearer {token}");
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "image/png")];
     let uploaded = raw_request(&addr, "PUT", "/v1/me/picture", &headers, PIXEL).await?;
@@ -153,9 +159,10 @@ async fn visitors_see_the_display_name_and_picture_of_agents() -> anyhow::Result
     ensure!(agents[0] == json!({ "agent": ann.to_string(), "name": "Fern", "picture": picture, "online": true }));
     ensure!(!widget.text().contains("ann.login"), "{}", widget.text());
     let colleagues = json_of(&call(&addr, &token, "GET", "/v1/agents", None).await?)?["agents"].clone();
-    let invitees = colleagues.as_array().into_iter().flatten().filter(|one| one["invited"] == true);
-    ensure!(invitees.map(|one| &one["agent"]).eq([&invited]), "{colleagues}");
-    let ann_entry = colleagues.as_array().and_then(|all| all.iter().find(|one| one["agent"] == ann.to_string()));
+    let invitees = colleagues.as_array().into_iter().flatten().filter(|colleague| colleague["invited"] == true);
+    ensure!(invitees.map(|colleague| &colleague["agent"]).eq([&invited]), "{colleagues}");
+    let ann_entry =
+        colleagues.as_array().and_then(|all| all.iter().find(|colleague| colleague["agent"] == ann.to_string()));
     let ann_entry = ann_entry.with_context(|| colleagues.to_string())?;
     ensure!(ann_entry["name"] == "ann.login" && ann_entry["display_name"] == "Fern" && ann_entry["picture"] == picture);
     Ok(())
@@ -189,8 +196,8 @@ async fn api_key_can_offer_choices_and_the_visitor_picks_one() -> anyhow::Result
         call(&addr, &owner, "POST", &path, Some(&question)).await?.status == 422,
         "only API keys may offer choices"
     );
-    let many = json!({ "text": "Which?", "choices": ["1", "2", "3", "4", "5", "6", "7"] });
-    ensure!(call(&addr, &bot, "POST", &path, Some(&many)).await?.status == 422);
+    let too_many_choices = json!({ "text": "Which?", "choices": ["1", "2", "3", "4", "5", "6", "7"] });
+    ensure!(call(&addr, &bot, "POST", &path, Some(&too_many_choices)).await?.status == 422);
     Ok(())
 }
 

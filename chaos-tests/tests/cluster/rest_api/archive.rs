@@ -8,13 +8,13 @@ use proto::ids::{SessionId, VisitorId};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The length of a day for the archive, in seconds.
+/// The value of `--retention-day-s`: a day lasts this many seconds, so that archiving starts quickly.
 const DAY_S: u64 = 2;
 /// The number of closed conversations, which is enough for every shard to have one.
 const CLOSED_CHATS: usize = 10;
-/// The content of a file.
+/// The content of the test attachment.
 const FILE: &[u8] = b"\x00 neither text nor an image";
-/// This is long, because archiving runs periodically and cannot be triggered.
+/// The timeout is long because archiving runs periodically and cannot be triggered.
 pub(super) const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A site whose conversations are closed, except for one.
@@ -63,7 +63,7 @@ impl Desk {
     /// the moment.
     async fn read(&self, node: u64, nth: usize) -> anyhow::Result<Option<Vec<String>>> {
         let (session, visitor, _) = &self.chats[nth];
-        let mut all = Vec::new();
+        let mut responses = Vec::new();
         for path in [
             format!("/v1/conversations/{session}/events?limit=200"),
             format!("/v1/conversations/{session}/transcript?notes=true"),
@@ -73,31 +73,31 @@ impl Desk {
             let response = call(&self.cluster.node(node).client, &self.owner, "GET", &path, None).await?;
             match response.status {
                 // The response also reports how far the index is behind, which differs each time.
-                200 if path.contains("search") => all.push(json_of(&response)?["hits"].to_string()),
-                200 => all.push(String::from_utf8_lossy(&response.body).into_owned()),
+                200 if path.contains("search") => responses.push(json_of(&response)?["hits"].to_string()),
+                200 => responses.push(String::from_utf8_lossy(&response.body).into_owned()),
                 503 => return Ok(None),
                 other => anyhow::bail!("{path}: {other} {}", response.text()),
             }
         }
-        Ok(Some(all))
+        Ok(Some(responses))
     }
 
-    /// Reads a session from every node, and checks that all return the same.
+    /// Reads a session from every node, and checks that all responses are identical.
     async fn read_everywhere(&self, nth: usize) -> anyhow::Result<Vec<String>> {
-        let seven_hits = |all: &Vec<String>| all[3].matches("\"seq\"").count() == 7;
-        let mut known: Option<Vec<String>> = None;
+        let has_seven_hits = |responses: &Vec<String>| responses[3].matches("\"seq\"").count() == 7;
+        let mut expected: Option<Vec<String>> = None;
         for node in 1..=3 {
             let read = wait::until("the search finds all messages", ARCHIVE_TIMEOUT, async || {
-                self.read(node, nth).await.ok().flatten().filter(seven_hits)
+                self.read(node, nth).await.ok().flatten().filter(has_seven_hits)
             });
             let read = read.await.with_context(|| format!("session {nth} at node {node}"))?;
             ensure!(
-                known.as_ref().is_none_or(|known| *known == read),
-                "node {node} returned {read:?}, expected {known:?}"
+                expected.as_ref().is_none_or(|expected| *expected == read),
+                "node {node} returned {read:?}, expected {expected:?}"
             );
-            known = Some(read);
+            expected = Some(read);
         }
-        known.context("no nodes")
+        expected.context("no nodes")
     }
 
     /// Sends a file in an open conversation, and configures files to be archived at once. Returns the file's path.
@@ -115,21 +115,22 @@ impl Desk {
 
     async fn archive_after(&self, days: u32) -> anyhow::Result<()> {
         let body = json!({ "archive_after_days": days });
-        let set = wait::until("the setting is stored", DEFAULT_TIMEOUT, async || {
+        let settings = wait::until("the setting is stored", DEFAULT_TIMEOUT, async || {
             let response =
                 call(&self.cluster.node(1).client, &self.owner, "PUT", "/v1/settings", Some(&body)).await.ok()?;
             (response.status == 200).then(|| json_of(&response).ok()).flatten()
         });
-        ensure!(set.await?["archive_after_days"] == days);
+        ensure!(settings.await?["archive_after_days"] == days);
         Ok(())
     }
 }
 
-/// Returns the objects of a session under a directory.
+/// Returns the paths of a session's archive objects under `dir`.
 pub(super) fn objects_of(dir: &Path, session: SessionId) -> Vec<PathBuf> {
     files(dir).into_iter().filter(|path| path.to_string_lossy().contains(&session.to_string())).collect()
 }
 
+/// Returns all files under `dir`, except for those in `.incoming` directories.
 pub(super) fn files(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
@@ -143,8 +144,8 @@ pub(super) fn files(dir: &Path) -> Vec<PathBuf> {
 }
 
 async fn wait_until_archived(dir: &Path, sessions: &[SessionId]) -> anyhow::Result<()> {
-    let all = async || sessions.iter().all(|session| !objects_of(dir, *session).is_empty()).then_some(());
-    wait::until("all sessions are archived", ARCHIVE_TIMEOUT, all).await
+    let are_all_archived = async || sessions.iter().all(|session| !objects_of(dir, *session).is_empty()).then_some(());
+    wait::until("all sessions are archived", ARCHIVE_TIMEOUT, are_all_archived).await
 }
 
 /// Creates a directory with the archive's marker file, as an operator does.
@@ -175,8 +176,8 @@ async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow:
     wait_until_archived(&dir, &sessions).await?;
     ensure!(objects_of(&dir, desk.chats[CLOSED_CHATS].0).is_empty(), "an open conversation was archived");
     for (nth, before) in before.iter().enumerate() {
-        let now = desk.read_everywhere(nth).await?;
-        ensure!(now == *before, "session {nth}: {now:?}, not {before:?}");
+        let after = desk.read_everywhere(nth).await?;
+        ensure!(after == *before, "session {nth}: got {after:?}, expected {before:?}");
     }
     // An interrupted move may leave unreferenced objects. They are deleted, so that each session has one object.
     let one_each = wait::until("unreferenced objects are deleted", ARCHIVE_TIMEOUT, async || {
@@ -193,7 +194,7 @@ async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow:
     });
     erasure.await?;
     let is_deleted = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
+    wait::until("the erased session's object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
     let path = format!("/v1/conversations/{erased}/events?limit=200");
     let response = call(&desk.cluster.node(1).client, &desk.owner, "GET", &path, None).await?;
     ensure!(response.status == 200 && !response.text().contains("secret2"), "{}", response.text());
@@ -201,9 +202,9 @@ async fn archived_conversations_survive_failovers_and_can_be_erased() -> anyhow:
     // A visitor returns, and the session continues after its last event.
     let (session, _, visitor) = &desk.chats[4];
     visitor.client.send(*session, "back again").await?;
-    let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
-    ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap: {seen:?}");
-    ensure!(format!("{seen:?}").contains("parcel 5 of secret4"), "{seen:?}");
+    let history = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
+    ensure!(history.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap: {history:?}");
+    ensure!(format!("{history:?}").contains("parcel 5 of secret4"), "{history:?}");
     Ok(())
 }
 
@@ -235,11 +236,11 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
         ensure!(status.await? == 503);
     }
     // Sending still works, both in an open conversation and in an archived one.
-    let (open, _, visitor) = &desk.chats[CLOSED_CHATS];
-    visitor.client.send(*open, "still here").await?;
-    desk.ann.client.send(*open, "so am I").await?;
-    let (old, _, visitor) = &desk.chats[3];
-    visitor.client.send(*old, "back again").await?;
+    let (open_session, _, visitor) = &desk.chats[CLOSED_CHATS];
+    visitor.client.send(*open_session, "still here").await?;
+    desk.ann.client.send(*open_session, "so am I").await?;
+    let (archived_session, _, visitor) = &desk.chats[3];
+    visitor.client.send(*archived_session, "back again").await?;
     // Erasing needs no access to the objects. They are deleted when the archive is back.
     let (erased, erased_visitor, _) = &desk.chats[1];
     let erasure = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
@@ -253,7 +254,7 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
     drop(std::fs::remove_dir_all(&dir));
     std::fs::rename(&moved_dir, &dir)?;
     let is_deleted = async || objects_of(&dir, *erased).is_empty().then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
+    wait::until("the erased session's object is deleted", ARCHIVE_TIMEOUT, is_deleted).await?;
     let read = wait::until("other sessions are readable again", ARCHIVE_TIMEOUT, async || {
         desk.read(3, 5).await.ok().flatten()
     });
@@ -290,8 +291,8 @@ async fn lost_archive_object_blocks_neither_search_nor_other_reads() -> anyhow::
         found.await.with_context(|| format!("session {nth}"))?;
     }
     let addr = &desk.cluster.node(1).client;
-    // The index may still have the lost texts, because indexing began before the node had reapplied the last entries of
-    // its log.
+    // Check only the status. The index may still contain the lost messages, because indexing began before the node
+    // had reapplied the last entries of its log.
     let hits = call(addr, &desk.owner, "GET", "/v1/search?q=secret2", None).await?;
     ensure!(hits.status == 200, "{}", hits.text());
     let path = format!("/v1/conversations/{}/events?limit=200", sessions[2]);
@@ -318,12 +319,12 @@ async fn archive_reads_and_erases_data_in_an_s3_compatible_store() -> anyhow::Re
     let before = desk.read_everywhere(6).await?;
     let file = desk.send_file(CLOSED_CHATS).await?;
     desk.archive_after(1).await?;
-    let all = async || {
+    let are_all_stored = async || {
         let names = list_s3_objects().await.ok()?;
-        let has = |session: SessionId| names.contains(&session.to_string());
-        (sessions.iter().all(|session| has(*session)) && has(desk.chats[CLOSED_CHATS].0)).then_some(())
+        let is_stored = |session: SessionId| names.contains(&session.to_string());
+        (sessions.iter().all(|session| is_stored(*session)) && is_stored(desk.chats[CLOSED_CHATS].0)).then_some(())
     };
-    wait::until("all are in the store", ARCHIVE_TIMEOUT, all).await?;
+    wait::until("all sessions are in the store", ARCHIVE_TIMEOUT, are_all_stored).await?;
     for node in 1..=3 {
         desk.cluster.kill(node);
         desk.cluster.restart(&[node]).await?;
@@ -344,5 +345,5 @@ async fn archive_reads_and_erases_data_in_an_s3_compatible_store() -> anyhow::Re
     });
     erasure.await?;
     let is_deleted = async || (!list_s3_objects().await.ok()?.contains(&erased.to_string())).then_some(());
-    wait::until("its object is deleted", ARCHIVE_TIMEOUT, is_deleted).await
+    wait::until("the erased session's object is deleted", ARCHIVE_TIMEOUT, is_deleted).await
 }

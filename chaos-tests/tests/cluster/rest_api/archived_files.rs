@@ -1,5 +1,5 @@
-//! Tests of archived files on real nodes. They stay readable and unchanged, even after failovers. Recalled or erased
-//! ones are deleted from the archive.
+//! Tests that archived files stay readable and unchanged on real nodes, even after failovers. Recalled or erased
+//! files are deleted from the archive.
 //! An unavailable archive affects only the requests that read from it.
 
 use super::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
@@ -26,7 +26,7 @@ struct Desk {
     dir: PathBuf,
 }
 
-/// The parts of a response that must stay the same.
+/// The parts of a response that must not change when a file is archived.
 #[derive(Debug, PartialEq)]
 struct Download {
     headers: Vec<Option<String>>,
@@ -57,8 +57,8 @@ impl Desk {
 
     async fn move_files_after(&self, hours: Value) -> anyhow::Result<()> {
         let body = json!({ "archive_files_after_hours": hours });
-        let set = call_ok(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
-        ensure!(set["archive_files_after_hours"] == hours, "{set}");
+        let settings = call_ok(&self.cluster, &self.owner, "PUT", "/v1/settings", Some(body)).await?;
+        ensure!(settings["archive_files_after_hours"] == hours, "{settings}");
         Ok(())
     }
 
@@ -94,8 +94,8 @@ impl Desk {
         moved.await
     }
 
-    async fn wait_for_objects(&self, session: SessionId, left: usize) -> anyhow::Result<()> {
-        let has_count = async || (objects_of(&self.dir, session).len() == left).then_some(());
+    async fn wait_for_objects(&self, session: SessionId, expected_count: usize) -> anyhow::Result<()> {
+        let has_count = async || (objects_of(&self.dir, session).len() == expected_count).then_some(());
         wait::until("the objects are deleted", ARCHIVE_TIMEOUT, has_count).await
     }
 }
@@ -104,17 +104,17 @@ impl Desk {
 async fn archived_files_survive_a_failover_and_can_be_deleted() -> anyhow::Result<()> {
     let home = tempfile::tempdir()?;
     let mut desk = Desk::start(3, home.path()).await?;
-    let (one, two) = (desk.start_chat(0).await?, desk.start_chat(1).await?);
+    let (first_chat, second_chat) = (desk.start_chat(0).await?, desk.start_chat(1).await?);
     let large = noise(9, (3 << 20) + 4_321);
-    let (image, _) = desk.send(&one, "image.png", &png(400, 300)).await?;
-    let (dump, _) = desk.send(&one, "dump.bin", &large).await?;
-    let (bill, _) = desk.send(&two, "bill.pdf", b"%PDF-1.4 a bill").await?;
+    let (image, _) = desk.send(&first_chat, "image.png", &png(400, 300)).await?;
+    let (dump, _) = desk.send(&first_chat, "dump.bin", &large).await?;
+    let (bill, _) = desk.send(&second_chat, "bill.pdf", b"%PDF-1.4 a bill").await?;
     let paths = [
-        format!("/v1/images/{}/{image}", one.session),
-        format!("/v1/images/{}/{image}/thumbnail", one.session),
-        format!("/v1/files/{}/{image}", one.session),
-        format!("/v1/files/{}/{dump}", one.session),
-        format!("/v1/files/{}/{bill}", two.session),
+        format!("/v1/images/{}/{image}", first_chat.session),
+        format!("/v1/images/{}/{image}/thumbnail", first_chat.session),
+        format!("/v1/files/{}/{image}", first_chat.session),
+        format!("/v1/files/{}/{dump}", first_chat.session),
+        format!("/v1/files/{}/{bill}", second_chat.session),
     ];
     let mut before = Vec::new();
     for path in &paths {
@@ -124,45 +124,45 @@ async fn archived_files_survive_a_failover_and_can_be_deleted() -> anyhow::Resul
     ensure!(files(&desk.dir).len() == 1, "files were archived although archiving is off");
     desk.move_files_after(json!(0)).await?;
     desk.wait_until_archived(3.0).await?;
-    ensure!(objects_of(&desk.dir, one.session).len() == 3, "an image, its thumbnail, and a file");
-    ensure!(objects_of(&desk.dir, two.session).len() == 1);
+    ensure!(objects_of(&desk.dir, first_chat.session).len() == 3, "expected an image, its thumbnail, and a file");
+    ensure!(objects_of(&desk.dir, second_chat.session).len() == 1);
     for node in 1..=3 {
         for (path, before) in paths.iter().zip(&before) {
             ensure!(desk.download(node, path).await? == *before, "{path} on n{node} has changed");
         }
     }
-    // The session is open, and the next leader must know where the bytes are.
-    let leader = desk.cluster.leader_of(one.session).await?;
+    // The session is still open, so the new leader must know that its files are in the archive.
+    let leader = desk.cluster.leader_of(first_chat.session).await?;
     desk.cluster.kill(leader);
-    let other = leader % 3 + 1;
+    let survivor = leader % 3 + 1;
     for (path, before) in paths.iter().zip(&before) {
-        ensure!(desk.download(other, path).await? == *before, "{path} has changed");
+        ensure!(desk.download(survivor, path).await? == *before, "{path} has changed");
     }
     desk.cluster.restart(&[leader]).await?;
     // A recalled file is deleted from the archive, and the others stay.
-    let (wrong, seq) = desk.send(&one, "wrong.bin", &noise(5, 70_000)).await?;
+    let (recalled, seq) = desk.send(&first_chat, "wrong.bin", &noise(5, 70_000)).await?;
     let archived = wait::until("the file is archived", ARCHIVE_TIMEOUT, async || {
-        (objects_of(&desk.dir, one.session).len() == 4).then_some(())
+        (objects_of(&desk.dir, first_chat.session).len() == 4).then_some(())
     });
     archived.await?;
-    one.person.client.act(one.session, Act::Recall { seq }).await?;
-    desk.wait_for_objects(one.session, 3).await?;
-    let path = format!("/v1/files/{}/{wrong}", one.session);
+    first_chat.person.client.act(first_chat.session, Act::Recall { seq }).await?;
+    desk.wait_for_objects(first_chat.session, 3).await?;
+    let path = format!("/v1/files/{}/{recalled}", first_chat.session);
     for node in 1..=3 {
         let status = get(desk.addr(node), &desk.owner, &path).await?.status;
         ensure!(status == 404, "a recalled file returned {status}");
     }
     // The files of an erased visitor are deleted too.
-    desk.ann.client.close(two.session).await?;
-    let erase = format!("/v1/visitors/{}", two.visitor);
+    desk.ann.client.close(second_chat.session).await?;
+    let erase = format!("/v1/visitors/{}", second_chat.visitor);
     let erased = wait::until("the visitor is erased", DEFAULT_TIMEOUT, async || {
         let response = call(desk.addr(2), &desk.owner, "DELETE", &erase, None).await.ok()?;
         (response.status == 200).then_some(())
     });
     erased.await?;
-    desk.wait_for_objects(two.session, 0).await?;
+    desk.wait_for_objects(second_chat.session, 0).await?;
     ensure!(get(desk.addr(3), &desk.owner, &paths[4]).await?.status == 404);
-    ensure!(desk.download(other, &paths[3]).await? == before[3]);
+    ensure!(desk.download(survivor, &paths[3]).await? == before[3]);
     check_same_state(&desk.cluster).await
 }
 
@@ -192,10 +192,10 @@ async fn archive_outage_fails_downloads_but_not_uploads() -> anyhow::Result<()> 
     ensure!(files(&desk.dir).is_empty());
     drop(std::fs::remove_dir_all(&desk.dir));
     std::fs::rename(&moved_dir, &desk.dir)?;
-    let all = wait::until("the second file is archived too", ARCHIVE_TIMEOUT, async || {
+    let both_archived = wait::until("the second file is archived too", ARCHIVE_TIMEOUT, async || {
         (objects_of(&desk.dir, chat.session).len() == 2).then_some(())
     });
-    all.await?;
+    both_archived.await?;
     desk.wait_until_archived(1.0).await?;
     for (id, seed) in [(first, 1), (second, 2)] {
         ensure!(desk.download(1, &path(id)).await?.body == noise(seed, 300_000));

@@ -33,28 +33,29 @@ fn crc32(bytes: &[u8]) -> u32 {
 
 /// Returns a gray PNG with a comment that contains a location.
 pub(super) fn png(width: u32, height: u32) -> Vec<u8> {
-    let part = |kind: &[u8], body: &[u8]| {
-        let both = [kind, body].concat();
-        [&(body.len() as u32).to_be_bytes()[..], &both, &crc32(&both).to_be_bytes()].concat()
+    let chunk = |kind: &[u8], body: &[u8]| {
+        let type_and_data = [kind, body].concat();
+        [&(body.len() as u32).to_be_bytes()[..], &type_and_data, &crc32(&type_and_data).to_be_bytes()].concat()
     };
     let head = [&width.to_be_bytes()[..], &height.to_be_bytes(), &[8, 0, 0, 0, 0]].concat();
     let row: Vec<u8> = std::iter::once(0).chain((0..width).map(|x| (x % 251) as u8)).collect();
     let pixels = row.repeat(height as usize);
-    let mut packed = vec![0x78, 1];
+    let mut zlib_stream = vec![0x78, 1];
     let blocks: Vec<&[u8]> = pixels.chunks(0xffff).collect();
     for (at, block) in blocks.iter().enumerate() {
         let len = block.len() as u16;
-        packed.push(u8::from(at + 1 == blocks.len()));
-        packed.extend([len.to_le_bytes(), (!len).to_le_bytes()].concat());
-        packed.extend(*block);
+        zlib_stream.push(u8::from(at + 1 == blocks.len()));
+        zlib_stream.extend([len.to_le_bytes(), (!len).to_le_bytes()].concat());
+        zlib_stream.extend(*block);
     }
     let (a, b) = pixels.iter().fold((1_u32, 0_u32), |(a, b), byte| {
         let a = (a + u32::from(*byte)) % 65_521;
         (a, (a + b) % 65_521)
     });
-    packed.extend((b << 16 | a).to_be_bytes());
-    let location = part(b"tEXt", b"Comment\0taken at 52.52N 13.40E");
-    [b"\x89PNG\r\n\x1a\n", &part(b"IHDR", &head)[..], &location, &part(b"IDAT", &packed), &part(b"IEND", b"")].concat()
+    zlib_stream.extend((b << 16 | a).to_be_bytes());
+    let location = chunk(b"tEXt", b"Comment\0taken at 52.52N 13.40E");
+    [b"\x89PNG\r\n\x1a\n", &chunk(b"IHDR", &head)[..], &location, &chunk(b"IDAT", &zlib_stream), &chunk(b"IEND", b"")]
+        .concat()
 }
 
 pub(super) async fn get(addr: &str, token: &str, path: &str) -> anyhow::Result<Answer> {
@@ -68,7 +69,7 @@ pub(super) async fn get(addr: &str, token: &str, path: &str) -> anyhow::Result<A
 
 async fn upload(addr: &str, token: &str, path: &str, key: &str, bytes: &[u8]) -> anyhow::Result<Answer> {
     let bearer = format!("Bearer {token}");
-    // Every file is declared as a PNG, whatever it is.
+    // Every file is declared as a PNG, regardless of its content.
     let mut headers = vec![("Connection", "close"), ("Authorization", &bearer), ("Content-Type", "image/png")];
     if !key.is_empty() {
         headers.push(("Idempotency-Key", key));
@@ -107,9 +108,10 @@ struct Chat {
     session: SessionId,
     visitor_token: String,
     visitor: Person,
-    /// The visitor's other window, on the same node.
+    /// The visitor's second browser window, connected to the same node.
     window: Person,
     ann_token: String,
+    /// Ann's connection.
     console: Person,
 }
 
@@ -149,35 +151,35 @@ impl Chat {
         let others: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
         let (addr, retry_addr) = (self.addr(others[0]).to_owned(), self.addr(others[1]).to_owned());
         let (token, path) = (self.visitor_token.clone(), "/v1/attachments?name=dump.bin");
-        let first = self.applied(leader, shard).await?;
+        let applied_before = self.applied(leader, shard).await?;
         let kill = async {
-            let some = wait::until("some parts are stored", DEFAULT_TIMEOUT, async || {
-                self.applied(leader, shard).await.ok().filter(|applied| *applied > first + 7)
+            let partly_stored = wait::until("some parts are stored", DEFAULT_TIMEOUT, async || {
+                self.applied(leader, shard).await.ok().filter(|applied| *applied > applied_before + 7)
             });
-            let applied = some.await?;
+            let applied = partly_stored.await?;
             self.cluster.kill(leader);
-            anyhow::Ok(applied - first)
+            anyhow::Ok(applied - applied_before)
         };
-        let (file, pieces) = tokio::join!(uploaded(&addr, &token, path, "k-large", bytes), kill);
-        let (file, pieces) = (file?, pieces?);
-        ensure!(pieces <= bytes.len() as u64 >> 18, "the last part was stored before the leader was killed");
-        println!("n{leader} died after {pieces} of {} commands", bytes.len() / (256 << 10) + 2);
+        let (file, stored_parts) = tokio::join!(uploaded(&addr, &token, path, "k-large", bytes), kill);
+        let (file, stored_parts) = (file?, stored_parts?);
+        ensure!(stored_parts <= bytes.len() as u64 >> 18, "the last part was stored before the leader was killed");
+        println!("n{leader} died after {stored_parts} of {} commands", bytes.len() / (256 << 10) + 2);
         self.cluster.restart(&[leader]).await?;
-        let again = uploaded(&retry_addr, &token, path, "k-large", bytes).await?;
-        ensure!(again["id"] == file["id"], "{again} {file}");
-        let other = upload(&retry_addr, &token, path, "k-large", b"another file").await?;
-        ensure!(other.status == 422 && other.text().contains("key-reused"), "{}", other.text());
+        let retry = uploaded(&retry_addr, &token, path, "k-large", bytes).await?;
+        ensure!(retry["id"] == file["id"], "{retry} {file}");
+        let reused_key = upload(&retry_addr, &token, path, "k-large", b"another file").await?;
+        ensure!(reused_key.status == 422 && reused_key.text().contains("key-reused"), "{}", reused_key.text());
         Ok(file)
     }
 
-    /// Returns the log index up to which a node's replica has applied.
+    /// Returns the last applied log index of a node's replica of the shard.
     async fn applied(&self, node: u64, shard: u64) -> anyhow::Result<u64> {
         let status = self.cluster.status(node).await?;
         let found = status.data_shards().find(|found| found.shard == shard).and_then(|found| found.applied);
         found.context("no such shard")
     }
 
-    /// Checks that a file can be read at every node: by its visitor, by the agent, and by its signed URL.
+    /// Checks that a file can be read on every node with the visitor's token, the agent's token, and its signed URL.
     async fn check_readable(&self, file: &Attachment<'_>, path: &str, expected: &[u8]) -> anyhow::Result<()> {
         for node in 1..=3 {
             for (token, path) in [(&self.visitor_token, path), (&self.ann_token, path), (&String::new(), &*file.url)] {
@@ -238,8 +240,8 @@ async fn acked_uploads_are_readable_on_every_node_after_failovers() -> anyhow::R
     ensure!(image["type"] == "image/png" && image["width"] == 400 && image["name"] == "broken 😀.png", "{image}");
     let html = uploaded(chat.addr(2), &chat.visitor_token, "/v1/attachments?name=..%2Fevil.html", "", HTML).await?;
     ensure!(html["type"] == "text/html" && html["name"] == "evil.html" && html["width"].is_null(), "{html}");
-    let kept = chat.upload_during_failover(&large).await?;
-    let ids = [id_of(&image)?, id_of(&html)?, id_of(&kept)?];
+    let large_upload = chat.upload_during_failover(&large).await?;
+    let ids = [id_of(&image)?, id_of(&html)?, id_of(&large_upload)?];
     let ack = chat.visitor.client.send_files(session, "", ids.to_vec()).await?;
     let leader = chat.leader().await?;
     chat.cluster.kill(leader);
@@ -254,17 +256,21 @@ async fn acked_uploads_are_readable_on_every_node_after_failovers() -> anyhow::R
     let files = files.await?;
     ensure!(files.iter().map(|file| file.id).collect::<Vec<_>>() == ids, "{files:?}");
     chat.cluster.restart(&[leader]).await?;
-    let at = |kind: &str, id: AttachmentId| format!("/v1/{kind}/{session}/{id}");
-    let shown = get(chat.addr(1), &chat.ann_token, &at("images", ids[0])).await?.body;
+    let url_of = |kind: &str, id: AttachmentId| format!("/v1/{kind}/{session}/{id}");
+    let shown = get(chat.addr(1), &chat.ann_token, &url_of("images", ids[0])).await?.body;
     ensure!(shown.starts_with(b"\x89PNG") && shown != sent, "the image must be re-encoded");
     ensure!(!shown.windows(5).any(|part| part == b"52.52"), "the location must be stripped");
-    chat.check_readable(&files[0], &at("images", ids[0]), &shown).await?;
-    chat.check_readable(&files[1], &at("files", ids[1]), HTML).await?;
-    chat.check_readable(&files[2], &at("files", ids[2]), &large).await?;
-    let small = get(chat.addr(3), "", files[0].thumbnail.as_deref().context("no thumbnail")?).await?;
-    ensure!(small.status == 200 && header(&small.head, "content-type") == Some("image/png"), "{}", small.head);
+    chat.check_readable(&files[0], &url_of("images", ids[0]), &shown).await?;
+    chat.check_readable(&files[1], &url_of("files", ids[1]), HTML).await?;
+    chat.check_readable(&files[2], &url_of("files", ids[2]), &large).await?;
+    let thumbnail_response = get(chat.addr(3), "", files[0].thumbnail.as_deref().context("no thumbnail")?).await?;
     ensure!(
-        status(chat.addr(1), &chat.ann_token, &at("images", ids[1])).await? == 404,
+        thumbnail_response.status == 200 && header(&thumbnail_response.head, "content-type") == Some("image/png"),
+        "{}",
+        thumbnail_response.head
+    );
+    ensure!(
+        status(chat.addr(1), &chat.ann_token, &url_of("images", ids[1])).await? == 404,
         "HTML must not be served as an image"
     );
     ensure!(
@@ -274,7 +280,7 @@ async fn acked_uploads_are_readable_on_every_node_after_failovers() -> anyhow::R
     chat.visitor.client.act(session, Act::Recall { seq: ack.seq }).await?;
     for node in 1..=3 {
         ensure!(
-            status(chat.addr(node), &chat.ann_token, &at("files", ids[2])).await? == 404,
+            status(chat.addr(node), &chat.ann_token, &url_of("files", ids[2])).await? == 404,
             "a recalled file must be gone"
         );
         ensure!(status(chat.addr(node), "", &files[2].url).await? == 401, "its signed URL must be invalid");
@@ -292,33 +298,41 @@ async fn files_are_private_to_their_session_and_site() -> anyhow::Result<()> {
     let (id, not_sent) = (id_of(&file)?, id_of(&ann_upload)?);
     let path = |id: AttachmentId| format!("/v1/files/{session}/{id}");
     ensure!(get(&addr, &chat.ann_token, &path(id)).await?.body == b"for ann only");
-    ensure!(status(&addr, &chat.visitor_token, &path(not_sent)).await? == 404, "ann has not sent it yet");
-    // Try another visitor, and another tenant with every permission that it can have.
-    let (other, _client) = Person::visitor(&chat.cluster, 0).await?;
+    ensure!(
+        status(&addr, &chat.visitor_token, &path(not_sent)).await? == 404,
+        "an unsent file must be hidden from the visitor"
+    );
+    // Try as another visitor, and as the owner and an API key of another site.
+    let (other_visitor, _client) = Person::visitor(&chat.cluster, 0).await?;
     admin_call(&chat.cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
     let (_, eve) = add_account(&chat.cluster, "shop", "eve", "owner").await?;
-    let all = create_key(&addr, &eve, "all", &["conversations:read", "conversations:write"]).await?;
-    for (caller, token) in [("a visitor", &other.token), ("an owner elsewhere", &eve), ("a key elsewhere", &all)] {
+    let foreign_key = create_key(&addr, &eve, "all", &["conversations:read", "conversations:write"]).await?;
+    for (caller, token) in
+        [("a visitor", &other_visitor.token), ("an owner elsewhere", &eve), ("a key elsewhere", &foreign_key)]
+    {
         ensure!(status(&addr, token, &path(id)).await? == 404, "{caller}");
         let attempt = upload(&addr, token, &agent_upload_path, "", b"x").await?;
         ensure!(attempt.status == if caller == "a visitor" { 401 } else { 404 }, "{caller}: {}", attempt.text());
     }
-    let own = format!("/v1/files/{}/{id}", other.session);
-    ensure!(status(&addr, &other.token, &own).await? == 404, "the file must not be found in another session");
+    let other_session_path = format!("/v1/files/{}/{id}", other_visitor.session);
+    ensure!(
+        status(&addr, &other_visitor.token, &other_session_path).await? == 404,
+        "the file must not be found in another session"
+    );
     for token in ["", "v1.x.y", "key.AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"] {
         ensure!(status(&addr, token, &path(id)).await? == 401, "{token}");
         ensure!(upload(&addr, token, "/v1/attachments", "", b"x").await?.status == 401, "{token}");
     }
-    // A signed URL is valid only as it was issued.
+    // Any change to a signed URL invalidates it.
     let url = file["url"].as_str().context("no URL")?;
     ensure!(status(&addr, "", url).await? == 200);
     let unknown = url.replace(&id.to_string(), &not_sent.to_string());
-    for wrong in [unknown, url.replace("sign=", "sign=0"), url.replace("until=1", "until=2"), path(id)] {
-        ensure!(status(&addr, "", &wrong).await? == 401, "{wrong}");
+    for tampered_url in [unknown, url.replace("sign=", "sign=0"), url.replace("until=1", "until=2"), path(id)] {
+        ensure!(status(&addr, "", &tampered_url).await? == 401, "{tampered_url}");
     }
     ensure!(status(&addr, &chat.ann_token, &path(AttachmentId(5))).await? == 404);
-    let wrong = chat.visitor.client.send_files(session, "", vec![not_sent]).await;
-    ensure!(wrong.is_err(), "a visitor cannot send what ann uploaded");
+    let foreign_send = chat.visitor.client.send_files(session, "", vec![not_sent]).await;
+    ensure!(foreign_send.is_err(), "a visitor cannot send what ann uploaded");
     ensure!(upload(&addr, &chat.visitor_token, "/v1/attachments", "", b"").await?.status == 400);
     // Send the file through the API, with a text.
     let events = format!("/v1/conversations/{session}/events");
@@ -355,7 +369,7 @@ async fn slow_uploads_of_one_visitor_do_not_block_others() -> anyhow::Result<()>
     );
     let mut slow = Vec::new();
     let refused = wait::until("all upload slots are taken", DEFAULT_TIMEOUT, async || {
-        // A slow upload is refused if the upload below holds the last slot just then, so each attempt opens more.
+        // A slow upload may be refused while the probe below holds the last slot, so each attempt opens more of them.
         for _ in 0..8 {
             let mut stream = TcpStream::connect(&addr).await.ok()?;
             stream.write_all(head.as_bytes()).await.ok()?;
@@ -367,9 +381,11 @@ async fn slow_uploads_of_one_visitor_do_not_block_others() -> anyhow::Result<()>
     let refused = refused.await?;
     ensure!(header(&refused.head, "retry-after") == Some("2"), "{}", refused.head);
     // This must succeed long before the slow uploads time out.
-    let other = http::create_visitor(&addr, SITE).await?;
-    let others = uploaded(&addr, &other.token, "/v1/attachments", "", b"of somebody else");
-    tokio::time::timeout(Duration::from_secs(30), others).await.context("another visitor's upload was blocked")??;
+    let other_visitor = http::create_visitor(&addr, SITE).await?;
+    let other_upload = uploaded(&addr, &other_visitor.token, "/v1/attachments", "", b"of somebody else");
+    tokio::time::timeout(Duration::from_secs(30), other_upload)
+        .await
+        .context("another visitor's upload was blocked")??;
     // Aborted uploads free their slots, and leave nothing behind.
     drop(slow);
     uploaded(&addr, &visitor.token, "/v1/attachments", "", b"one more").await?;

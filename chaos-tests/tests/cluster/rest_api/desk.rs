@@ -5,9 +5,10 @@ use everdesk_client::ClientError;
 use proto::client::ErrorCode;
 use proto::ids::{SessionId, VisitorId};
 
-/// A site with its owner, and the agent ann, who is online.
+/// A site with an owner and one online agent, ann.
 pub struct Desk {
     pub cluster: Cluster,
+    /// The owner's login token.
     pub owner: String,
     pub ann_token: String,
     pub ann: Person,
@@ -74,9 +75,10 @@ impl Desk {
     }
 }
 
+/// Returns the error code of a refused request. Fails on any other result.
 pub fn code<T: std::fmt::Debug>(refused: Result<T, ClientError>) -> anyhow::Result<ErrorCode> {
     match refused {
         Err(ClientError::Refused(info)) => Ok(info.code),
-        other => anyhow::bail!("not refused: {other:?}"),
+        other => anyhow::bail!("expected a refusal, got {other:?}"),
     }
 }

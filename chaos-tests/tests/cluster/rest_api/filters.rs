@@ -10,11 +10,11 @@ use std::time::Duration;
 
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Four conversations whose visitors wrote "kiwi":
-/// - `one` went to team 1. Ann has it, and it is open and labelled `vip`.
-/// - `two` came from an app, without a team. Bob had it, and it is closed and rated 2.
-/// - `three` waits for team 2, which has no agents.
-/// - `four` went to team 1. Ann had it, and it is closed, labelled `late` and rated 5.
+/// Four conversations whose visitors wrote "kiwi". The checks refer to them by index:
+/// - 0 was routed to team 1. It is assigned to ann, open and labelled `vip`.
+/// - 1 came from an app, without a team. It was assigned to bob, and is closed and rated 2.
+/// - 2 waits for team 2, which has no agents.
+/// - 3 was routed to team 1. It was assigned to ann, and is closed, labelled `late` and rated 5.
 struct Conversations {
     cluster: Cluster,
     ann: AgentId,
@@ -65,25 +65,28 @@ impl Conversations {
             visitor.client.about(About { session, team, facts: std::collections::BTreeMap::new(), channel }).await?;
             let ts = visitor.client.send(session, "kiwi").await?.ts;
             if let Some(agent) = agent {
-                let desk = &self.consoles[usize::from(agent == self.bob)];
-                desk.wait("the agent is assigned", |received| {
-                    (received.assignee(session) == Some(agent)).then_some(())
-                })
-                .await?;
+                let console = &self.consoles[usize::from(agent == self.bob)];
+                console
+                    .wait("the agent is assigned", |received| (received.assignee(session) == Some(agent)).then_some(()))
+                    .await?;
             }
             ensure!(self.all.last().is_none_or(|(_, _, before)| *before < ts), "two messages have the same timestamp");
             self.all.push((session, visitor, ts));
-            // The next message gets a later time.
+            // Pause so that the next message gets a later timestamp.
             wait::pause(Duration::from_millis(20)).await;
         }
-        let [(one, ..), (two, second_visitor, _), _, (four, fourth_visitor, _)] = self.all.as_slice() else {
+        let [(first_session, ..), (second_session, second_visitor, _), _, (fourth_session, fourth_visitor, _)] =
+            self.all.as_slice()
+        else {
             anyhow::bail!("expected four conversations")
         };
         let [ann, bob] = &self.consoles;
-        ann.client.send(*one, "melon").await?;
-        ann.client.act(*one, Act::Label { label: "vip".into(), on: true }).await?;
-        ann.client.act(*four, Act::Label { label: "late".into(), on: true }).await?;
-        for (agent, session, visitor, score) in [(bob, two, second_visitor, 2), (ann, four, fourth_visitor, 5)] {
+        ann.client.send(*first_session, "melon").await?;
+        ann.client.act(*first_session, Act::Label { label: "vip".into(), on: true }).await?;
+        ann.client.act(*fourth_session, Act::Label { label: "late".into(), on: true }).await?;
+        for (agent, session, visitor, score) in
+            [(bob, second_session, second_visitor, 2), (ann, fourth_session, fourth_visitor, 5)]
+        {
             agent.client.close(*session).await?;
             visitor.client.act(*session, Act::Rate { conversation: 1, score, comment: String::new() }).await?;
         }
@@ -92,7 +95,7 @@ impl Conversations {
 
     /// Waits until a node's index is complete, and the search finds exactly the `expected` conversations.
     async fn expect_hits(&self, addr: &str, query: &str, expected: &[usize]) -> anyhow::Result<()> {
-        let mut last = None;
+        let mut last_result = None;
         let wanted: BTreeSet<usize> = expected.iter().copied().collect();
         let matched = wait::until(query, SEARCH_TIMEOUT, async || {
             let response =
@@ -101,12 +104,12 @@ impl Conversations {
             let index_of =
                 |hit: &Value| self.all.iter().position(|(session, ..)| hit["session"] == session.to_string());
             let hits: Option<Vec<usize>> = found["hits"].as_array().and_then(|all| all.iter().map(index_of).collect());
-            let is_known = response.status == 200 && found["behind"] == 0;
-            last = Some(found);
-            let hits = hits.filter(|_| is_known)?;
+            let is_complete = response.status == 200 && found["behind"] == 0;
+            last_result = Some(found);
+            let hits = hits.filter(|_| is_complete)?;
             (hits.len() == wanted.len() && hits.into_iter().collect::<BTreeSet<_>>() == wanted).then_some(())
         });
-        matched.await.with_context(|| format!("{addr}: {query}: {expected:?} expected: {last:?}"))
+        matched.await.with_context(|| format!("{addr}: {query}: {expected:?} expected: {last_result:?}"))
     }
 
     /// Tries each filter alone, and some of them together.
@@ -199,8 +202,8 @@ impl Conversations {
 fn query_of(filters: &Value) -> anyhow::Result<String> {
     let filters = filters.as_object().context("no filters")?;
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let known = filters.iter().filter(|(_, value)| !value.is_null());
-    let parts: Vec<String> = known.map(|(name, value)| format!("{name}={}", text(value))).collect();
+    let set_filters = filters.iter().filter(|(_, value)| !value.is_null());
+    let parts: Vec<String> = set_filters.map(|(name, value)| format!("{name}={}", text(value))).collect();
     ensure!(!parts.is_empty(), "a view without a filter");
     Ok(parts.join("&"))
 }
@@ -215,10 +218,10 @@ async fn search_filters_match_exactly_even_after_a_failover() -> anyhow::Result<
     conversations.check_filters(&addrs[..2]).await?;
 
     // Filter results reflect changes to a conversation.
-    let (one, ..) = &conversations.all[0];
+    let (first_session, ..) = &conversations.all[0];
     let ann = &conversations.consoles[0];
-    ann.client.act(*one, Act::Label { label: "vip".into(), on: false }).await?;
-    ann.client.close(*one).await?;
+    ann.client.act(*first_session, Act::Label { label: "vip".into(), on: false }).await?;
+    ann.client.close(*first_session).await?;
     for (filter, found) in
         [("label=vip", [].as_slice()), ("state=open", &[]), ("state=closed", &[0, 1, 3]), ("state=waiting", &[2])]
     {

@@ -13,7 +13,7 @@ struct Desk {
     sue: Person,
     sue_token: String,
     visitors: Vec<(SessionId, Person)>,
-    /// The node that is dead.
+    /// The node that is currently killed, if any.
     dead: Option<u64>,
 }
 
@@ -71,7 +71,7 @@ impl Desk {
         Ok(found)
     }
 
-    /// Waits until the newest push for a conversation is the same as its line in the list.
+    /// Waits until the latest update pushed to sue for a conversation equals `line`, its row in the list.
     async fn expect_pushed(&self, line: &InboxLine) -> anyhow::Result<()> {
         let has_line =
             |received: &chaos_tests::person::Received| (received.lines.get(&line.session) == Some(line)).then_some(());
@@ -83,10 +83,10 @@ impl Desk {
 async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow::Result<()> {
     let mut desk = Desk::start().await?;
     let sessions: Vec<SessionId> = desk.visitors.iter().map(|(session, _)| *session).collect();
-    let newest: Vec<SessionId> = sessions.iter().rev().copied().collect();
+    let newest_first: Vec<SessionId> = sessions.iter().rev().copied().collect();
     let waiting = desk.expect_on_all_nodes("state=waiting&sort=wait", &sessions).await?;
     ensure!(waiting[3].text == "Where is parcel 3?" && waiting[3].unread == 1, "{:?}", waiting[3]);
-    desk.expect_on_all_nodes("", &newest).await?;
+    desk.expect_on_all_nodes("", &newest_first).await?;
     for line in &waiting {
         desk.expect_pushed(line).await?;
     }
@@ -101,23 +101,23 @@ async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow:
     ];
     let plan = json!({ "type": "text" });
     put_as_admin(&desk.cluster, "/v1/attributes/visitor/plan", &plan).await?;
-    for (nth, what, method, body) in changes {
-        let path = format!("/v1/conversations/{}/{what}", sessions[nth]);
+    for (nth, resource, method, body) in changes {
+        let path = format!("/v1/conversations/{}/{resource}", sessions[nth]);
         call_ok(&desk.cluster, &desk.sue_token, method, &path, Some(body)).await?;
     }
-    let low = desk.expect_on_all_nodes("rating_max=3", &[*rated]).await?;
-    ensure!(low[0].comment.as_deref() == Some("slow") && low[0].score == Some(2), "{low:?}");
-    desk.expect_pushed(&low[0]).await?;
+    let low_rated = desk.expect_on_all_nodes("rating_max=3", &[*rated]).await?;
+    ensure!(low_rated[0].comment.as_deref() == Some("slow") && low_rated[0].score == Some(2), "{low_rated:?}");
+    desk.expect_pushed(&low_rated[0]).await?;
     desk.expect_on_all_nodes("label=vip", &[sessions[5]]).await?;
     desk.expect_on_all_nodes("who=plus%20gold", &[sessions[6]]).await?;
     desk.expect_on_all_nodes("state=closed,snoozed", &[*rated]).await?;
 
-    // Lines can also be requested by session, even for visitors who have not written.
+    // Rows can also be requested by session ID, even for visitors who have not sent a message.
     let (silent, _page) = Person::visitor(&desk.cluster, 1).await?;
     let path = format!("/v1/inbox/lines?sessions={},{:032x},{rated}", silent.session, 7);
     let found = call_ok(&desk.cluster, &desk.sue_token, "GET", &path, None).await?;
     let lines = serde_json::from_value::<Vec<InboxLine>>(found["lines"].clone())?;
-    ensure!(lines.len() == 2 && lines[1] == low[0] && found["partial"] == false, "{found}");
+    ensure!(lines.len() == 2 && lines[1] == low_rated[0] && found["partial"] == false, "{found}");
     ensure!(lines[0].session == silent.session && lines[0].conversation == 0 && lines[0].text.is_empty(), "{found}");
 
     desk.cluster.kill(2);
@@ -140,7 +140,7 @@ async fn lists_match_on_every_node_and_are_pushed_across_a_failover() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn polls_get_small_answers_and_plain_requests_see_every_write() -> anyhow::Result<()> {
+async fn polls_get_compact_responses_and_uncached_reads_are_fresh() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, token) = add_account(&cluster, SITE, "ada", "admin").await?;
     add_account(&cluster, SITE, "bo", "agent").await?;
@@ -163,7 +163,7 @@ async fn polls_get_small_answers_and_plain_requests_see_every_write() -> anyhow:
     visitor.client.send(new.session, "Hello").await?;
     let counts = get("/v1/inbox/counts").await?;
     ensure!(counts["waiting"] == 1 && counts["online_visitors"].is_null(), "{counts}");
-    wait::until("the shared counts are renewed", DEFAULT_TIMEOUT, async || {
+    wait::until("the cached counts are refreshed", DEFAULT_TIMEOUT, async || {
         let counts = get(summary).await.ok()?;
         (counts["waiting"] == 1 && counts["online_visitors"]["count"] == 1).then_some(())
     })
@@ -172,7 +172,7 @@ async fn polls_get_small_answers_and_plain_requests_see_every_write() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn socket_with_lists_gets_only_ids_of_other_conversations() -> anyhow::Result<()> {
+async fn socket_gets_only_ids_for_conversations_outside_its_lists() -> anyhow::Result<()> {
     use chaos_tests::socket::{Incoming, Socket};
     let cluster = Cluster::start(1).await?;
     let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
@@ -237,8 +237,8 @@ async fn invalid_list_queries_are_refused_and_labels_have_colors() -> anyhow::Re
         listed["labels"] == json!([{ "label": "To refund", "color": "#b42318", "about": "Money goes back" }]),
         "{listed}"
     );
-    let wrong = call(&addr, &sue, "PUT", "/v1/labels/x", Some(&json!({ "color": "red" }))).await?;
-    ensure!(wrong.status == 422, "{}", wrong.text());
+    let invalid_color = call(&addr, &sue, "PUT", "/v1/labels/x", Some(&json!({ "color": "red" }))).await?;
+    ensure!(invalid_color.status == 422, "{}", invalid_color.text());
     call_ok(&cluster, &sue, "DELETE", "/v1/labels/To%20refund", None).await?;
     let listed = call_ok(&cluster, &sue, "GET", "/v1/labels", None).await?;
     ensure!(listed["labels"] == json!([]), "{listed}");

@@ -14,13 +14,14 @@ struct Teams {
     desk: Desk,
     bob_token: String,
     bob: Person,
+    /// The IDs of ann and bob, in that order.
     ids: [AgentId; 2],
     session: SessionId,
     visitor: Person,
 }
 
-async fn new_visitor(desk: &Desk, team: Option<TeamId>, at: usize) -> anyhow::Result<(SessionId, Person)> {
-    let (new, visitor) = Person::visitor(&desk.cluster, at).await?;
+async fn new_visitor(desk: &Desk, team: Option<TeamId>, node_index: usize) -> anyhow::Result<(SessionId, Person)> {
+    let (new, visitor) = Person::visitor(&desk.cluster, node_index).await?;
     let facts = [("name".into(), "Zoë".into())].into();
     visitor.client.about(About { session: new.session, team, facts, channel: Channel::WEB }).await?;
     Ok((new.session, visitor))
@@ -95,29 +96,32 @@ impl Teams {
             "an agent must not set a team's reply"
         );
         self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(team_reply)).await?;
-        let fill = self.path("/canned/bye");
-        let team_path = format!("{fill}?team=t1");
-        let filled = async |path: &str| self.desk.call(ann_token, "GET", path, None).await;
-        ensure!(filled(&fill).await?.status == 200, "ann is in the team");
-        ensure!(self.desk.call(&self.bob_token, "GET", &fill, None).await?.status == 404, "there is no shared reply");
-        ensure!(filled(&format!("{fill}?team=t2")).await?.status == 404, "that team has no reply");
-        let all = json!({ "text": "Bye from all of us" });
-        self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(all)).await?;
+        let canned_path = self.path("/canned/bye");
+        let team_path = format!("{canned_path}?team=t1");
+        let get_as_ann = async |path: &str| self.desk.call(ann_token, "GET", path, None).await;
+        ensure!(get_as_ann(&canned_path).await?.status == 200, "a team member must get the team's reply");
+        ensure!(
+            self.desk.call(&self.bob_token, "GET", &canned_path, None).await?.status == 404,
+            "bob must not get another team's reply"
+        );
+        ensure!(get_as_ann(&format!("{canned_path}?team=t2")).await?.status == 404, "team 2 must have no reply");
+        let shared_reply = json!({ "text": "Bye from all of us" });
+        self.desk.call_ok(owner, "PUT", "/v1/canned/bye", Some(shared_reply)).await?;
         for (path, text) in [
             (team_path.clone(), "Zoë, ann of sales says bye"),
-            (fill.clone(), "Zoë, ann of sales says bye"),
-            (format!("{fill}?team=t2"), "Bye from all of us"),
+            (canned_path.clone(), "Zoë, ann of sales says bye"),
+            (format!("{canned_path}?team=t2"), "Bye from all of us"),
         ] {
-            let response = json_of(&filled(&path).await?)?;
+            let response = json_of(&get_as_ann(&path).await?)?;
             ensure!(response == json!({ "text": text }), "{path}: {response}");
         }
-        let bob_reply = self.desk.call_ok(&self.bob_token, "GET", &fill, None).await?;
+        let bob_reply = self.desk.call_ok(&self.bob_token, "GET", &canned_path, None).await?;
         ensure!(bob_reply == json!({ "text": "Bye from all of us" }), "{bob_reply}");
         let list = self.desk.call_ok(ann_token, "GET", "/v1/canned", None).await?;
         let seen: Vec<_> = list["canned"].as_array().context("no list")?.iter().map(|one| &one["team"]).collect();
         ensure!(seen == [&json!("t1"), &Value::Null], "{list}");
-        // The visitor gets the filled text.
-        let text = json_of(&filled(&team_path).await?)?["text"].clone();
+        // The visitor receives the text with its placeholders filled in.
+        let text = json_of(&get_as_ann(&team_path).await?)?["text"].clone();
         self.desk.call_ok(ann_token, "POST", &self.path("/events"), Some(json!({ "text": text }))).await?;
         let has_reply = |received: &chaos_tests::person::Received| {
             let is_match = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, ann of sales says bye");
@@ -125,7 +129,7 @@ impl Teams {
         };
         self.visitor.wait("the visitor receives the reply", has_reply).await?;
         ensure!(self.desk.call(owner, "DELETE", "/v1/canned/bye?team=t1", None).await?.status == 204);
-        ensure!(json_of(&filled(&team_path).await?)? == json!({ "text": "Bye from all of us" }));
+        ensure!(json_of(&get_as_ann(&team_path).await?)? == json!({ "text": "Bye from all of us" }));
         Ok(())
     }
 
@@ -219,7 +223,7 @@ async fn team_canned_replies_and_every_macro_action_work() -> anyhow::Result<()>
     [&teams.desk.ann, &teams.bob, &teams.visitor].into_iter().try_for_each(Person::check)
 }
 
-/// Checks which agent gets the conversation when this visitor writes.
+/// Sends a message as the visitor, checks that `agent` is assigned, and closes the conversation.
 async fn expect_routed_to(
     teams: &Teams,
     (session, visitor): &(SessionId, Person),
@@ -252,22 +256,22 @@ async fn routing_uses_visitor_attributes_after_failover() -> anyhow::Result<()> 
     teams.desk.call_ok(&owner, "PUT", "/v1/rules", Some(routes)).await?;
     let mut visitors = Vec::new();
     for (at, plan) in [None, Some("pro"), Some("free")].into_iter().enumerate() {
-        let one = new_visitor(&teams.desk, None, at).await?;
+        let chat = new_visitor(&teams.desk, None, at).await?;
         // Until they have attributes, all visitors are routed the same way.
-        expect_routed_to(&teams, &one, ann).await?;
+        expect_routed_to(&teams, &chat, ann).await?;
         if let Some(plan) = plan {
-            let set = json!({ "visitor": { "plan": plan } });
-            let path = format!("/v1/conversations/{}/attributes", one.0);
-            teams.desk.call_ok(&teams.desk.ann_token, "PUT", &path, Some(set)).await?;
+            let attributes = json!({ "visitor": { "plan": plan } });
+            let path = format!("/v1/conversations/{}/attributes", chat.0);
+            teams.desk.call_ok(&teams.desk.ann_token, "PUT", &path, Some(attributes)).await?;
         }
-        visitors.push(one);
+        visitors.push(chat);
     }
     let victim = teams.desk.cluster.leader_of(visitors[1].0).await?;
     teams.desk.cluster.kill(victim);
-    for (one, agent) in visitors.iter().zip([ann, bob, ann]) {
-        expect_routed_to(&teams, one, agent).await?;
+    for (chat, agent) in visitors.iter().zip([ann, bob, ann]) {
+        expect_routed_to(&teams, chat, agent).await?;
     }
-    // Facts that the page reports are not attributes.
+    // Page data does not match a rule on visitor attributes, even if it has the same name.
     let (session, visitor) = &visitors[0];
     let facts: BTreeMap<_, _> = [("plan".into(), "pro".into())].into();
     visitor.client.about(About { session: *session, team: None, facts, channel: Channel::WEB }).await?;
@@ -279,29 +283,32 @@ async fn routing_uses_visitor_attributes_after_failover() -> anyhow::Result<()> 
 /// The visitor rates a conversation twice, with comments. Agents see both ratings in the history, the export and the
 /// event stream.
 async fn check_ratings(teams: &Teams, (session, visitor): &(SessionId, Person)) -> anyhow::Result<()> {
-    let (hasty, calm) = ("<b>slow</b> 客服", "slow, but \"kind\"");
-    for (score, comment) in [(2, hasty), (4, calm)] {
+    let (first_comment, second_comment) = ("<b>slow</b> 客服", "slow, but \"kind\"");
+    for (score, comment) in [(2, first_comment), (4, second_comment)] {
         visitor.client.act(*session, Act::Rate { conversation: 2, score, comment: comment.into() }).await?;
     }
     let view = teams.desk.show(*session).await?;
     ensure!(view["rating"] == json!({ "conversation": 2, "score": 4 }), "{view}");
     let extract_ratings = |events: &Value| -> anyhow::Result<Vec<Value>> {
         let events = events.as_array().context("no events")?;
-        let events = events.iter().map(|one| if one["event"].is_object() { &one["event"] } else { one });
-        Ok(events.filter(|one| one["kind"] == "rated").map(|one| json!([one["score"], one["comment"]])).collect())
+        let events = events.iter().map(|entry| if entry["event"].is_object() { &entry["event"] } else { entry });
+        Ok(events
+            .filter(|entry| entry["kind"] == "rated")
+            .map(|entry| json!([entry["score"], entry["comment"]]))
+            .collect())
     };
-    let both = [json!([2, hasty]), json!([4, calm])];
+    let both = [json!([2, first_comment]), json!([4, second_comment])];
     let desk = &teams.desk;
     let path = format!("/v1/conversations/{session}/events?after=0&limit=200");
     let read = desk.call_ok(&desk.ann_token, "GET", &path, None).await?;
     ensure!(extract_ratings(&read["events"])? == both, "{read}");
-    let mine = desk.ann.client.history(*session, HistoryFrom::After(0), None).await?;
+    let agent_history = desk.ann.client.history(*session, HistoryFrom::After(0), None).await?;
     let is_rating = |event: &proto::client::Event<'_>| match &event.kind {
         EventKind::Act { act: Act::Rate { score, comment, .. }, .. } => Some((*score, comment.clone())),
         _ => None,
     };
-    let seen: Vec<(u8, String)> = mine.events.iter().filter_map(is_rating).collect();
-    ensure!(seen == [(2, hasty.to_owned()), (4, calm.to_owned())], "{seen:?}");
+    let seen: Vec<(u8, String)> = agent_history.events.iter().filter_map(is_rating).collect();
+    ensure!(seen == [(2, first_comment.to_owned()), (4, second_comment.to_owned())], "{seen:?}");
     let visitor = read["events"][0]["from"]["id"].as_str().context("no visitor")?.to_owned();
     let export = desk.call_ok(&desk.owner, "GET", &format!("/v1/visitors/{visitor}/export"), None).await?;
     ensure!(extract_ratings(&export["events"])? == both, "{export}");

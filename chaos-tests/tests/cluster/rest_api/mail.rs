@@ -1,7 +1,7 @@
-//! Tests of emails on real nodes while leaders are killed. The mail server refuses temporarily and permanently, stalls,
-//! and drops connections.
+//! Tests email delivery on real nodes while leaders are killed. The mock mail server returns temporary and permanent
+//! errors, stalls, and drops connections.
 
-/// Single sign-on, resets of an account, and notices of changes.
+/// Single sign-on, account resets, and notifications of account changes.
 mod account_access;
 /// Emails that start a conversation.
 mod mailbox;
@@ -10,7 +10,7 @@ mod password_resets;
 mod presentation;
 /// Replies from visitors.
 mod replies;
-/// Limits of inbound email, and what happens beyond them.
+/// Limits on inbound email, and how email over a limit is handled.
 mod reply_limits;
 mod threads;
 mod write_only_keys;
@@ -257,8 +257,8 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     // A visitor who replies has read the message, whatever cursor their page reports before it closes.
     replied_page.client.send(replied_session, "yes, thank you").await?;
     drop(replied_page);
-    let seen = |received: &chaos_tests::person::Received| received.events.last().map(|event| event.seq);
-    let head = read_page.wait("the message arrives", |received| seen(received).filter(|seq| *seq >= 4)).await?;
+    let last_seq = |received: &chaos_tests::person::Received| received.events.last().map(|event| event.seq);
+    let head = read_page.wait("the message arrives", |received| last_seq(received).filter(|seq| *seq >= 4)).await?;
     read_page.client.cursor(read_session, Some(head), Some(head)).await?;
     drop((read_page, left_page));
     let notices = mail.wait_for_emails("goes@example.com", 1).await?;
@@ -270,21 +270,21 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     mail.wait_for_emails("stays@example.com", 1).await?;
     ensure!(mail.accepted_for("reads@example.com")?.is_empty(), "a read message was emailed");
     ensure!(mail.accepted_for("answers@example.com")?.is_empty(), "an answered message was emailed");
-    // The visitor unsubscribes. Neither opening the link nor a wrong key changes anything.
+    // The visitor unsubscribes. A GET of the link, or a POST with a wrong key, must not unsubscribe them.
     let at = notices[0].text.find("/v1/unsubscribe/").context("no unsubscribe link")?;
     let path = notices[0].text[at..].split_whitespace().next().context("no URL")?.to_owned();
     ensure!(mail.call("", "GET", &path, None).await?.status == 200);
-    let wrong = format!("{}0", &path[..path.len() - 1]);
-    if wrong != path {
-        ensure!(mail.call("", "POST", &wrong, None).await?.status == 404);
+    let forged = format!("{}0", &path[..path.len() - 1]);
+    if forged != path {
+        ensure!(mail.call("", "POST", &forged, None).await?.status == 404);
     }
     mail.ann.client.send(left_session, "and this?").await?;
     mail.wait_for_emails("goes@example.com", 2).await?;
-    let stopped = mail.call("", "POST", &path, None).await?;
-    ensure!(stopped.status == 200, "{} {}", stopped.status, stopped.text());
+    let unsubscribed = mail.call("", "POST", &path, None).await?;
+    ensure!(unsubscribed.status == 200, "{} {}", unsubscribed.status, unsubscribed.text());
     mail.ann.client.send(left_session, "nobody hears this").await?;
-    let (marker, _, last) = mail.visitor("marker@example.com").await?;
-    drop(last);
+    let (marker, _, marker_page) = mail.visitor("marker@example.com").await?;
+    drop(marker_page);
     mail.ann.client.send(marker, "a later one").await?;
     mail.wait_for_emails("marker@example.com", 1).await?;
     ensure!(mail.accepted_for("goes@example.com")?.len() == 2, "an email was sent after unsubscribing");
@@ -303,23 +303,23 @@ async fn offline_message_is_emailed_once_with_fixed_headers() -> anyhow::Result<
     closed.await?;
     let names =
         ["Bea", "=?utf-8?q?Bea=0D=0ABcc:_victim@example.com?=", "\u{202e}aeB, <mallory@example.com>", "访客 🙂"];
-    let mut usual = None;
+    let mut first_headers = None;
     for (at, name) in names.into_iter().enumerate() {
         let (new, visitor) = Person::visitor(&mail.cluster, at).await?;
         mail.report_facts(&visitor, new.session, &[("email", "bea@example.com"), ("name", name)]).await?;
         visitor.client.send(new.session, format!("{at}: are you there?")).await?;
         visitor.client.send(new.session, "Bcc: victim@example.com\r\n\r\n.\r\nQUIT").await?;
         let emails = mail.wait_for_emails("desk@shop.example", at + 1).await?;
-        let mine: Vec<&Email> =
+        let sent: Vec<&Email> =
             emails.iter().filter(|parsed_email| parsed_email.id.contains(&new.session.to_string())).collect();
-        ensure!(mine.len() == 1, "{emails:#?}");
-        ensure!(mine[0].text.contains(&format!("{at}: are you there?")) && mine[0].text.contains("QUIT"), "{mine:?}");
+        ensure!(sent.len() == 1, "{emails:#?}");
+        ensure!(sent[0].text.contains(&format!("{at}: are you there?")) && sent[0].text.contains("QUIT"), "{sent:?}");
         let delivery = mail.server.accepted().pop().context("no email")?;
         ensure!(delivery.to == ["desk@shop.example"], "{:?}", delivery.to);
         let parsed = MessageParser::default().parse(&delivery.text).context("not a valid email")?;
         ensure!(parsed.reply_to().and_then(|to| to.first()?.address()) == Some("bea@example.com"));
         let headers: Vec<String> = parsed.headers().iter().map(|header| header.name().to_owned()).collect();
-        ensure!(usual.get_or_insert_with(|| headers.clone()) == &headers, "{name}: {headers:?}");
+        ensure!(first_headers.get_or_insert_with(|| headers.clone()) == &headers, "{name}: {headers:?}");
     }
     Ok(())
 }
@@ -337,12 +337,12 @@ async fn transcript_is_shown_and_emailed_and_a_dead_email_is_retried() -> anyhow
     ensure!(page.text().contains("@media print") && !page.text().contains("between us"), "{}", page.text());
     let json = json_of(&mail.call(&token, "GET", "/v1/visitors/transcript?format=json", None).await?)?;
     ensure!(json["lines"].as_array().map(Vec::len) == Some(2) && json["lines"][1]["from"] == "The shop", "{json}");
-    let other_end = if token.ends_with('x') { "y" } else { "x" };
-    for wrong in ["", mail.owner.as_str(), &format!("{}{other_end}", &token[..token.len() - 1])] {
-        let refused = mail.call(wrong, "GET", "/v1/visitors/transcript", None).await?;
+    let last_char = if token.ends_with('x') { "y" } else { "x" };
+    for invalid_token in ["", mail.owner.as_str(), &format!("{}{last_char}", &token[..token.len() - 1])] {
+        let refused = mail.call(invalid_token, "GET", "/v1/visitors/transcript", None).await?;
         ensure!(refused.status == 401, "{} {}", refused.status, refused.text());
     }
-    // The server refuses permanently.
+    // The mail server returns a permanent error.
     mail.server.decide(|_, _| Verdict::Reply("550 no such mailbox"));
     let requested = mail.call(&token, "POST", "/v1/visitors/transcript/mail", Some(json!({}))).await?;
     ensure!(requested.status == 202, "{} {}", requested.status, requested.text());
@@ -406,11 +406,11 @@ async fn smtp_auth_failure_loses_no_email_and_is_the_first_warning() -> anyhow::
     ensure!(queue["total"] == 1 && queue["emails"][0]["state"] == "waits", "{queue}");
     mail.server.refuse(None);
     mail.wait_for_emails("bea@example.com", 1).await?;
-    let ended = wait::until("the warning is cleared", DEFAULT_TIMEOUT, async || {
+    let cleared = wait::until("the warning is cleared", DEFAULT_TIMEOUT, async || {
         let text = mail.cluster.command(&["status"], "").await.ok()?;
         (!text.contains("5.7.60")).then_some(())
     });
-    ended.await
+    cleared.await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -488,13 +488,13 @@ async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::R
     ensure!(mail.accepted_for("bea@example.com")?.len() == 1, "the confirmation must be sent only once");
     let at = confirmation.text.find("/v1/confirm/").context("no confirmation link")?;
     let path = confirmation.text[at..].split_whitespace().next().context("no URL")?;
-    let other = path.replace("bea", "eve");
-    ensure!(mail.call("", "POST", &other, None).await?.status == 404, "the link confirmed another address");
+    let forged = path.replace("bea", "eve");
+    ensure!(mail.call("", "POST", &forged, None).await?.status == 404, "the link confirmed another address");
     ensure!(mail.call("", "GET", path, None).await?.status == 200);
     ensure!(mail.call("", "POST", path, None).await?.status == 200);
     let emails = mail.wait_for_emails("bea@example.com", 2).await?;
-    let all =
+    let has_both =
         |parsed_email: &Email| parsed_email.text.contains("has left") && parsed_email.text.contains("has arrived");
-    ensure!(emails.iter().any(all), "{emails:?}");
+    ensure!(emails.iter().any(has_both), "{emails:?}");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Tests which mail servers with TLS are trusted, and that nothing is sent to the others.
+//! Tests that email is sent over TLS to servers with a trusted certificate, and is never sent to other servers.
 
 use super::*;
 use base64ct::{Base64, Encoding};
@@ -12,10 +12,10 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 const HOST: &str = "127.0.0.1";
 const SECRET: &str = "a word of the mail server";
 
-/// Signs the certificates of servers.
+/// A certificate authority that signs the certificates of test servers.
 pub(super) struct Authority {
     issuer: Issuer<'static, KeyPair>,
-    /// X.509, DER.
+    /// The authority's own X.509 certificate, in DER encoding.
     certificate: Vec<u8>,
 }
 
@@ -29,7 +29,7 @@ impl Authority {
         Ok(Authority { issuer: Issuer::new(params, key), certificate })
     }
 
-    /// Returns the certificate as PEM, the format of files with trusted authorities.
+    /// Returns the certificate in PEM format, for use in a CA bundle.
     pub(super) fn pem(&self) -> String {
         let text = Base64::encode_string(&self.certificate);
         let lines: Vec<&str> = text.as_bytes().chunks(64).filter_map(|line| std::str::from_utf8(line).ok()).collect();
@@ -88,21 +88,21 @@ async fn nothing_is_sent_to_a_server_without_valid_tls() -> anyhow::Result<()> {
     let untrusted = other.server(HOST, VALID_YEARS)?;
     let wrong_name = authority.server("mail.elsewhere.example", VALID_YEARS)?;
     let expired = authority.server(HOST, (2000, 2001))?;
-    let mut all = vec![("no STARTTLS", "smtp", Tls::Never), ("no TLS at all", "smtps", Tls::Never)];
+    let mut cases = vec![("no STARTTLS", "smtp", Tls::Never), ("no TLS at all", "smtps", Tls::Never)];
     for (case, config) in
         [("an untrusted issuer", untrusted), ("a wrong name", wrong_name), ("an expired certificate", expired)]
     {
-        all.push((case, "smtp", Tls::StartTls(config.clone())));
-        all.push((case, "smtps", Tls::Implicit(config)));
+        cases.push((case, "smtp", Tls::StartTls(config.clone())));
+        cases.push((case, "smtps", Tls::Implicit(config)));
     }
-    for (case, scheme, tls) in all {
+    for (case, scheme, tls) in cases {
         let server = SmtpServer::start_with(tls).await?;
         let result = send_test_email(scheme, &server, &authority).await?;
-        ensure!(result["sent"] == false, "{case} by {scheme}: {result}");
+        ensure!(result["sent"] == false, "{case} over {scheme}: {result}");
         ensure!(result["why"].as_str().is_some_and(|reason| !reason.contains(SECRET)), "{result}");
-        ensure!(server.received().is_empty(), "{case} by {scheme}: {:?}", server.received());
+        ensure!(server.received().is_empty(), "{case} over {scheme}: {:?}", server.received());
         check_no_plaintext(case, &server)?;
-        println!("{case} by {scheme}: {}", result["why"]);
+        println!("{case} over {scheme}: {}", result["why"]);
     }
     Ok(())
 }
@@ -110,10 +110,10 @@ async fn nothing_is_sent_to_a_server_without_valid_tls() -> anyhow::Result<()> {
 /// Checks that only the commands that start TLS were sent in plain text: no sender, no recipient, no password.
 fn check_no_plaintext(case: &str, server: &SmtpServer) -> anyhow::Result<()> {
     let plaintext = server.plaintext_commands();
-    let is_needed =
+    let is_allowed =
         |line: &String| line.starts_with("EHLO ") || line == "STARTTLS" || line == "QUIT" || line.is_empty();
     // A server without TLS may receive TLS bytes, which are not commands.
-    let is_noise = |line: &String| line.contains(|c: char| c.is_control());
-    ensure!(plaintext.iter().all(|line| is_needed(line) || is_noise(line)), "{case}: {plaintext:?}");
+    let is_tls_data = |line: &String| line.contains(|c: char| c.is_control());
+    ensure!(plaintext.iter().all(|line| is_allowed(line) || is_tls_data(line)), "{case}: {plaintext:?}");
     Ok(())
 }

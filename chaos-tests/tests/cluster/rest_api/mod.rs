@@ -1,5 +1,5 @@
-//! Tests of a site's API: every route with every role, scope and foreign tenant, and the workflows of users and
-//! integrations.
+//! Tests of a site's API: access to every route for each role, for each key scope and from another site, and the
+//! workflows of users and integrations.
 
 /// Access control for each route.
 mod access;
@@ -19,8 +19,9 @@ mod appearance;
 pub mod channels;
 /// Common variations of valid input.
 mod common_inputs;
-/// Customers, notes, and supervisors' actions on the conversations of others.
+/// Merging of one person's sessions into one customer.
 mod customer_links;
+/// Customers, notes, and supervisors' actions on other agents' conversations.
 mod customers;
 mod desk;
 /// Encryption at rest.
@@ -37,13 +38,13 @@ mod guides;
 mod history;
 /// A mock IMAP server.
 mod imap;
-/// The set-up of tests that receive email.
+/// Shared setup for tests that receive email.
 mod inbound_mail;
 /// Lists of conversations.
 mod inbox;
-/// Hostile texts in every field.
+/// Injection payloads in every text field.
 mod injection;
-/// What erasure, retention, restores and other operations do with each kind of data.
+/// The effect of erasure, retention, restores and other operations on each kind of data.
 mod lifecycle;
 /// Invalidation of password links.
 mod password_links;
@@ -54,12 +55,12 @@ mod reports;
 mod reports_sla;
 /// Changes that a restore replays, and data that it keeps.
 pub mod restores;
-/// What the scopes of a key do not grant.
+/// Limits of API key scopes.
 mod scopes;
 mod search;
 /// An agent's actions on their own seat.
 mod seat;
-/// Second factors.
+/// Two-factor authentication.
 mod sign_in;
 /// The event stream for integrations.
 mod stream;

@@ -1,4 +1,4 @@
-//! Tests that reports have exact counts on every node, even if a leader is killed while people write.
+//! Tests that reports have exact counts on every node, even if a leader is killed during conversations.
 
 use super::*;
 use futures_util::future::try_join_all;
@@ -6,7 +6,7 @@ use proto::client::Act;
 use proto::ids::SessionId;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// This is enough sessions for every shard to have one.
+/// The number of visitors, which is enough for every shard to have a session.
 const VISITORS: usize = 12;
 /// The number of visitors who write while the leader of one of their shards is killed.
 const CONCURRENCY: usize = 4;
@@ -15,7 +15,7 @@ const HOUR_MS: u64 = 3_600_000;
 struct Desk {
     addrs: Vec<String>,
     ann: AgentId,
-    /// `None` once she has disconnected.
+    /// Ann's connection, or `None` once she has disconnected.
     console: Option<Person>,
     visitors: Vec<(SessionId, Person)>,
 }
@@ -39,9 +39,9 @@ impl Desk {
         Ok(())
     }
 
-    async fn get(&self, at: usize, token: &str, path: &str) -> anyhow::Result<Answer> {
+    async fn get(&self, node_index: usize, token: &str, path: &str) -> anyhow::Result<Answer> {
         let result = wait::until("a response", DEFAULT_TIMEOUT, async || {
-            call(&self.addrs[at], token, "GET", path, None).await.ok().filter(|response| response.status != 503)
+            call(&self.addrs[node_index], token, "GET", path, None).await.ok().filter(|response| response.status != 503)
         });
         result.await.with_context(|| path.to_owned())
     }
@@ -49,13 +49,13 @@ impl Desk {
     /// Returns a report, which must be the same at every node.
     async fn report(&self, token: &str, query: &str) -> anyhow::Result<Value> {
         let mut reports = Vec::new();
-        for at in 0..self.addrs.len() {
-            let response = self.get(at, token, &format!("/v1/reports/summary?{query}")).await?;
+        for node_index in 0..self.addrs.len() {
+            let response = self.get(node_index, token, &format!("/v1/reports/summary?{query}")).await?;
             ensure!(response.status == 200, "{query}: {}", response.text());
             reports.push(json_of(&response)?);
         }
         ensure!(reports[0]["partial"] == false, "{}", reports[0]);
-        ensure!(reports.iter().all(|one| *one == reports[0]), "{reports:?}");
+        ensure!(reports.iter().all(|report| *report == reports[0]), "{reports:?}");
         Ok(reports.swap_remove(0))
     }
 }
@@ -93,10 +93,14 @@ fn check_counts(row: &Value, is_whole_site: bool) -> anyhow::Result<()> {
     for (pointer, count) in expected {
         ensure!(row.pointer(pointer) == Some(&json!(count)), "{pointer} is not {count}: {row}");
     }
-    let times = |name: &str| row[name]["mean"].as_u64().zip(row[name]["max"].as_u64());
-    // Time in the queue is not charged to an agent.
-    let (wait, first) = (times("wait").unwrap_or_default(), times("first_response").context("no response")?);
-    ensure!(wait.1 <= first.1 && first.1 <= times("resolution").context("no resolution")?.1, "{row}");
+    let mean_and_max = |name: &str| row[name]["mean"].as_u64().zip(row[name]["max"].as_u64());
+    // Queue time does not count toward an agent's figures, so `wait` is empty in a report for one agent.
+    let (wait, first_response) =
+        (mean_and_max("wait").unwrap_or_default(), mean_and_max("first_response").context("no response")?);
+    ensure!(
+        wait.1 <= first_response.1 && first_response.1 <= mean_and_max("resolution").context("no resolution")?.1,
+        "{row}"
+    );
     Ok(())
 }
 
@@ -116,7 +120,8 @@ async fn check_csv(desk: &Desk, token: &str, range: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// At any time, the date in at least one of the two zones differs from the date in UTC.
+/// Checks that the inbox and the search use the same day boundaries as reports.
+/// At any time, the date in at least one of the two tested time zones differs from the date in UTC.
 async fn check_lists_use_the_days_of_reports(desk: &Desk, token: &str) -> anyhow::Result<()> {
     for (route, list, time) in [("/v1/inbox", "lines", "at_ms"), ("/v1/search", "hits", "ts")] {
         let newest = wait::until("the list has a row", DEFAULT_TIMEOUT, async || {
@@ -164,7 +169,7 @@ async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Res
         desk.run_conversation(nth).await?;
     }
     cluster.restart(&[leader]).await?;
-    // Ann disconnects. One more visitor writes, and gives up.
+    // Ann disconnects. One more visitor sends a message and abandons the conversation.
     desk.console.take().context("ann has disconnected")?.check()?;
     let is_offline = |seat: &Value| seat["agent"] == ann.to_string() && seat["state"] == "offline";
     let offline = wait::until("ann is offline", DEFAULT_TIMEOUT * 2, async || {
@@ -179,11 +184,11 @@ async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Res
     let range = format!("from={began_ms}&to={}", now_ms()? + HOUR_MS);
     let ann_report = desk.report(&sue_token, &format!("{range}&agent={ann}")).await?;
     check_counts(only_row(&ann_report)?, false)?;
-    let online = only_row(&ann_report)?["presence"]["online"].as_u64().context("no time")?;
-    ensure!((1..=now_ms()? - began_ms).contains(&online), "{ann_report}");
+    let online_ms = only_row(&ann_report)?["presence"]["online"].as_u64().context("no online time")?;
+    ensure!((1..=now_ms()? - began_ms).contains(&online_ms), "{ann_report}");
     let site = desk.report(&sue_token, &range).await?;
     check_counts(only_row(&site)?, true)?;
-    ensure!(only_row(&site)?["presence"]["online"] == online, "{site}");
+    ensure!(only_row(&site)?["presence"]["online"] == online_ms, "{site}");
     ensure!(only_row(&site)?["opened"] == VISITORS + 1, "{site}");
     ensure!(only_row(&site)?["messages"]["visitors"] == 2 * VISITORS + 1, "{site}");
     let hours = desk.report(&sue_token, &format!("{range}&group_by=hour,team")).await?;
@@ -193,7 +198,7 @@ async fn report_counts_are_exact_on_every_node_after_a_failover() -> anyhow::Res
     check_csv(&desk, &sue_token, &range).await?;
     check_lists_use_the_days_of_reports(&desk, &sue_token).await?;
     ensure!(desk.get(0, &ann_token, "/v1/reports/summary").await?.status == 403);
-    let wrong = desk.get(0, &sue_token, "/v1/reports/summary?group_by=agent,team").await?;
-    ensure!(wrong.status == 400, "{}", wrong.text());
+    let invalid_grouping = desk.get(0, &sue_token, "/v1/reports/summary?group_by=agent,team").await?;
+    ensure!(invalid_grouping.status == 400, "{}", invalid_grouping.text());
     visitor.check()
 }

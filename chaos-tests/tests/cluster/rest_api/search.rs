@@ -1,4 +1,4 @@
-//! Tests of the search on real nodes, one of which is killed.
+//! Tests search on a real cluster, including after a node is killed.
 
 use super::*;
 use everdesk_client::Config;
@@ -51,8 +51,8 @@ impl Sites {
     }
 
     /// Returns the search result of one node, or `None` if it is unavailable at the moment.
-    async fn find(&self, at: usize, token: &str, query: &str) -> anyhow::Result<Option<Value>> {
-        let response = call(&self.addrs[at], token, "GET", &format!("/v1/search?{query}"), None).await?;
+    async fn find(&self, node_index: usize, token: &str, query: &str) -> anyhow::Result<Option<Value>> {
+        let response = call(&self.addrs[node_index], token, "GET", &format!("/v1/search?{query}"), None).await?;
         match response.status {
             200 => Ok(Some(json_of(&response)?)),
             503 => Ok(None),
@@ -61,49 +61,56 @@ impl Sites {
     }
 
     /// Waits until a node's index is complete, and the search has `count` hits.
-    async fn expect_hits(&self, at: usize, token: &str, query: &str, count: usize) -> anyhow::Result<Vec<Value>> {
+    async fn expect_hits(
+        &self,
+        node_index: usize,
+        token: &str,
+        query: &str,
+        count: usize,
+    ) -> anyhow::Result<Vec<Value>> {
         let mut last = None;
         let found = wait::until(query, SEARCH_TIMEOUT, async || {
-            let found = self.find(at, token, query).await.ok().flatten()?;
+            let found = self.find(node_index, token, query).await.ok().flatten()?;
             let hits = found["hits"].as_array()?.clone();
             let is_match = found["behind"] == 0 && hits.len() == count;
             last = Some(found);
             is_match.then_some(hits)
         });
-        found.await.with_context(|| format!("n{}: {count} of {query}: {last:?}", at + 1))
+        found.await.with_context(|| format!("n{}: expected {count} hits for {query}: {last:?}", node_index + 1))
     }
 
-    /// Checks that these nodes find both languages, and nothing of the other site.
+    /// Checks that these nodes find messages in both languages, and that each site finds only its own.
     async fn check_all_found(&self, nodes: &[usize], visitors: usize) -> anyhow::Result<()> {
-        for at in nodes {
-            let refunds = self.expect_hits(*at, &self.sue_token, &escaped("q=退款&limit=100"), visitors).await?;
-            let parcels = self.expect_hits(*at, &self.sue_token, "q=parcel&limit=100", visitors).await?;
+        for node_index in nodes {
+            let refunds =
+                self.expect_hits(*node_index, &self.sue_token, &escaped("q=退款&limit=100"), visitors).await?;
+            let parcels = self.expect_hits(*node_index, &self.sue_token, "q=parcel&limit=100", visitors).await?;
             for hit in refunds.iter().chain(&parcels) {
                 let session: SessionId = hit["session"].as_str().context("no session")?.parse()?;
-                ensure!(self.visitors.iter().any(|(own, _)| *own == session), "{hit}");
+                ensure!(self.visitors.iter().any(|(visitor_session, _)| *visitor_session == session), "{hit}");
                 let parts = hit["snippet"].as_array().context("no snippet")?;
                 ensure!(parts.iter().any(|part| part["found"] == true), "{hit}");
                 ensure!(!hit.to_string().contains("foreignsecret"), "{hit}");
             }
-            self.expect_hits(*at, &self.sue_token, "q=foreignsecret", 0).await?;
-            self.expect_hits(*at, &self.eve_token, "q=foreignsecret", 1).await?;
-            self.expect_hits(*at, &self.eve_token, &escaped("q=退款"), 1).await?;
+            self.expect_hits(*node_index, &self.sue_token, "q=foreignsecret", 0).await?;
+            self.expect_hits(*node_index, &self.eve_token, "q=foreignsecret", 1).await?;
+            self.expect_hits(*node_index, &self.eve_token, &escaped("q=退款"), 1).await?;
         }
         Ok(())
     }
 
-    /// Checks that the pages of a search have every hit once, newest first.
-    async fn check_paging(&self, at: usize) -> anyhow::Result<()> {
-        let (mut seen, mut after, mut last) = (std::collections::BTreeSet::new(), String::new(), u64::MAX);
+    /// Checks that paging returns every hit once, newest first.
+    async fn check_paging(&self, node_index: usize) -> anyhow::Result<()> {
+        let (mut seen, mut after, mut previous_ts) = (std::collections::BTreeSet::new(), String::new(), u64::MAX);
         loop {
             let page = self
-                .find(at, &self.sue_token, &format!("q=parcels&limit=5{after}"))
+                .find(node_index, &self.sue_token, &format!("q=parcels&limit=5{after}"))
                 .await?
                 .context("the search is unavailable")?;
             for hit in page["hits"].as_array().context("no hits")? {
                 let ts = hit["ts"].as_u64().context("no time")?;
-                ensure!(ts <= last && seen.insert(hit["session"].to_string()), "{hit}");
-                last = ts;
+                ensure!(ts <= previous_ts && seen.insert(hit["session"].to_string()), "{hit}");
+                previous_ts = ts;
             }
             match page["next"].as_str() {
                 Some(next) => after = format!("&after={next}"),
@@ -122,9 +129,11 @@ impl Sites {
         self.expect_hits(0, &self.sue_token, "q=hurriedsecret", 1).await?;
         visitor.client.act(*session, Act::Recall { seq: recalled.seq }).await?;
         // The recall takes effect at once, because the text that is shown is read from the session.
-        for at in 0..3 {
-            let found =
-                self.find(at, &self.sue_token, "q=hurriedsecret").await?.context("the search is unavailable")?;
+        for node_index in 0..3 {
+            let found = self
+                .find(node_index, &self.sue_token, "q=hurriedsecret")
+                .await?
+                .context("the search is unavailable")?;
             ensure!(found["hits"] == json!([]), "{found}");
         }
         visitor.client.act(*session, Act::Edit { seq: typo.seq, text: "rightword".into() }).await?;
@@ -187,8 +196,8 @@ impl Sites {
         let put =
             call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/refunds%20%26%20returns", Some(&view)).await?;
         ensure!(put.status == 200, "{}", put.text());
-        let wrong = json!({ "filters": { "agent": "nobody" } });
-        let refused = call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/wrong", Some(&wrong)).await?;
+        let invalid_view = json!({ "filters": { "agent": "nobody" } });
+        let refused = call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/wrong", Some(&invalid_view)).await?;
         ensure!(refused.status == 422, "{}", refused.text());
         for (token, count) in [(&self.sue_token, 1), (&self.eve_token, 0)] {
             let list = json_of(&call(&self.addrs[1], token, "GET", "/v1/views", None).await?)?;
@@ -211,7 +220,7 @@ impl Sites {
     }
 }
 
-/// Escapes the characters of a query that a URL cannot have.
+/// Percent-encodes the non-ASCII bytes of a query.
 fn escaped(query: &str) -> String {
     let byte = |byte: u8| if byte.is_ascii() { char::from(byte).to_string() } else { format!("%{byte:02X}") };
     query.bytes().map(byte).collect()
@@ -228,7 +237,7 @@ async fn search_works_on_every_node_and_catches_up_after_a_kill() -> anyhow::Res
 
     let leader = sites.leader().await?;
     sites.cluster.kill(leader);
-    let others: Vec<usize> = (0..3).filter(|at| *at as u64 + 1 != leader).collect();
+    let others: Vec<usize> = (0..3).filter(|node_index| *node_index as u64 + 1 != leader).collect();
     sites.check_all_found(&others, VISITORS).await?;
     // The dead node's indexes have to catch up with the messages that are sent meanwhile.
     let (session, visitor) = &sites.visitors[0];
@@ -237,12 +246,12 @@ async fn search_works_on_every_node_and_catches_up_after_a_kill() -> anyhow::Res
     sites.cluster.restart(&[leader]).await?;
     sites.check_all_found(&[0, 1, 2], VISITORS + 1).await?;
     // Drain the other nodes, so that the restarted node answers from its own indexes.
-    for at in &others {
-        sites.cluster.command(&["admin", "drain", &format!("n{}", at + 1)], "").await?;
+    for node_index in &others {
+        sites.cluster.command(&["admin", "drain", &format!("n{}", node_index + 1)], "").await?;
     }
-    let all = sites.cluster.overview().await?.data_shards().count();
-    let leads_all = wait::until("the restarted node leads everything", SEARCH_TIMEOUT, async || {
-        (sites.cluster.overview().await.ok()?.led_by(leader).len() >= all).then_some(())
+    let shard_count = sites.cluster.overview().await?.data_shards().count();
+    let leads_all = wait::until("the restarted node leads every data shard", SEARCH_TIMEOUT, async || {
+        (sites.cluster.overview().await.ok()?.led_by(leader).len() >= shard_count).then_some(())
     });
     leads_all.await?;
     sites.check_all_found(&[leader as usize - 1], VISITORS + 1).await?;

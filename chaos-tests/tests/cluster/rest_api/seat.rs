@@ -17,7 +17,7 @@ impl Desk {
         Ok(())
     }
 
-    /// Creates a visitor who writes. Returns the session, and the number of the offer that ann gets.
+    /// Creates a visitor who sends `text`. Returns the session, the number of ann's offer, and the visitor.
     async fn create_offer(&self, text: &str) -> anyhow::Result<(SessionId, u64, Person)> {
         let (new, visitor) = Person::visitor(&self.cluster, 2).await?;
         visitor.client.send(new.session, text).await?;
@@ -27,12 +27,13 @@ impl Desk {
     async fn wait_for_offer(&self, session: SessionId) -> anyhow::Result<u64> {
         let offer = wait::until("ann gets the offer", DEFAULT_TIMEOUT, async || {
             let seat = self.as_ann("GET", "/v1/me/seat", None).await.ok()?;
-            let all = seat["offers"].as_array()?;
-            all.iter().find(|offer| offer["session"] == json!(session.to_string()))?["offer"].as_u64()
+            let offers = seat["offers"].as_array()?;
+            offers.iter().find(|offer| offer["session"] == json!(session.to_string()))?["offer"].as_u64()
         });
         offer.await
     }
 
+    /// Returns each state whose conversation list contains the session.
     async fn states(&self, session: SessionId) -> anyhow::Result<Vec<&'static str>> {
         let mut found = Vec::new();
         for state in ["open", "waiting", "snoozed", "closed"] {
@@ -48,24 +49,24 @@ impl Desk {
 #[tokio::test]
 async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result<()> {
     let mut desk = Desk::start(&[]).await?;
-    let me = desk.as_ann("GET", "/v1/me/seat", None).await?["agent"].as_str().context("no agent")?.to_owned();
+    let ann_id = desk.as_ann("GET", "/v1/me/seat", None).await?["agent"].as_str().context("no agent")?.to_owned();
     let team = json!({ "name": "sales", "accept_s": 600, "shares": true });
     desk.call_ok(&desk.owner, "PUT", "/v1/teams/t1", Some(team)).await?;
     let seat = json!({ "capacity": 8, "teams": ["Sales"] });
     let seat = desk.call_ok(&desk.owner, "PUT", "/v1/seats/ann", Some(seat)).await?;
-    ensure!(seat["teams"] == json!(["t1"]), "{me}: {seat}");
+    ensure!(seat["teams"] == json!(["t1"]), "{ann_id}: {seat}");
     let key =
         create_key(&desk.cluster.node(1).client, &desk.owner, "system", &["conversations:write", "desk:write"]).await?;
     for (method, path, body) in [("GET", "/v1/me/seat", None), ("PUT", "/v1/me/seat", Some(json!({ "state": "away" })))]
     {
         let response = desk.call(&key, method, path, body).await?;
-        ensure!(response.status == 403, "a key has no seat: {}", response.text());
+        ensure!(response.status == 403, "an API key must not have a seat: {}", response.text());
     }
     let (session, offer, visitor) = desk.create_offer("hello").await?;
     let path = format!("/v1/conversations/{session}");
-    let wrong =
+    let wrong_offer =
         desk.call(&desk.ann_token, "POST", &format!("{path}/accept"), Some(json!({ "offer": offer + 1 }))).await?;
-    ensure!(wrong.status == 409, "{}", wrong.text());
+    ensure!(wrong_offer.status == 409, "{}", wrong_offer.text());
     desk.cluster.kill(2);
     let view = desk.as_ann("POST", &format!("{path}/accept"), Some(json!({ "offer": offer }))).await?;
     ensure!(view["session"] == json!(session.to_string()), "{view}");
@@ -75,8 +76,8 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
     let head = visitor.received.lock().events.iter().map(|event| event.seq).max().context("no events were received")?;
     let read = desk.as_ann("PUT", &format!("{path}/cursor"), Some(json!({ "received": head, "read": head }))).await?;
     ensure!(read == json!({ "received": head, "read": head }), "{read}");
-    let back = desk.as_ann("PUT", &format!("{path}/cursor"), Some(json!({ "read": 1 }))).await?;
-    ensure!(back == read, "{back}");
+    let after_rewind = desk.as_ann("PUT", &format!("{path}/cursor"), Some(json!({ "read": 1 }))).await?;
+    ensure!(after_rewind == read, "{after_rewind}");
     desk.as_ann("PUT", &format!("{path}/typing"), Some(json!({ "on": true }))).await?;
 
     // A snoozed conversation has a state of its own, and does not count as waiting.
@@ -89,10 +90,10 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
         .await?;
     ensure!(desk.states(session).await? == ["snoozed"], "{:?}", desk.states(session).await?);
     ensure!(desk.show(session).await?["state"] == "snoozed");
-    // A message from the visitor wakes it, and the agent who snoozed it gets the first offer.
+    // A message from the visitor ends the snooze, and the agent who snoozed it gets the first offer.
     visitor.client.send(session, "I have found it").await?;
-    let again = desk.wait_for_offer(session).await?;
-    desk.as_ann("POST", &format!("{path}/accept"), Some(json!({ "offer": again }))).await?;
+    let second_offer = desk.wait_for_offer(session).await?;
+    desk.as_ann("POST", &format!("{path}/accept"), Some(json!({ "offer": second_offer }))).await?;
     wait::until("the conversation is open again", DEFAULT_TIMEOUT, async || {
         (desk.states(session).await.ok()? == ["open"]).then_some(())
     })
@@ -103,9 +104,9 @@ async fn agent_can_work_over_http_alone_with_an_idle_console() -> anyhow::Result
 
 async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow::Result<()> {
     let seat = desk.as_ann("GET", "/v1/me/seat", None).await?;
-    let me: AgentId = seat["agent"].as_str().context("no agent")?.parse()?;
+    let ann_id: AgentId = seat["agent"].as_str().context("no agent")?.parse()?;
     ensure!(seat["open"] == json!([{ "session": session.to_string(), "conversation": 1 }]), "{seat}");
-    let note = json!({ "note": { "text": "look at this", "mentions": [me] } });
+    let note = json!({ "note": { "text": "look at this", "mentions": [ann_id] } });
     desk.call_ok(&desk.owner, "POST", &format!("/v1/conversations/{session}/events"), Some(note)).await?;
     let seq = wait::until("ann gets the mention", DEFAULT_TIMEOUT, async || {
         desk.as_ann("GET", "/v1/me/seat", None).await.ok()?["mentions"][0]["seq"].as_u64()
@@ -116,11 +117,11 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
     }
     ensure!(desk.as_ann("GET", "/v1/me/seat", None).await?["mentions"] == json!([]));
 
-    // An agent who is away gets no offers. A declined conversation waits for others.
+    // An agent who is away gets no offers. A declined conversation waits for another agent.
     let (declined, offer, _visitor) = desk.create_offer("and me?").await?;
     desk.set_state("away").await?;
-    let all = desk.as_ann("GET", "/v1/me/seat", None).await?;
-    ensure!(all["connected"] == true && all["state"] == "away", "{all}");
+    let away_seat = desk.as_ann("GET", "/v1/me/seat", None).await?;
+    ensure!(away_seat["connected"] == true && away_seat["state"] == "away", "{away_seat}");
     wait::until("the offer is withdrawn", DEFAULT_TIMEOUT, async || {
         let seat = desk.as_ann("GET", "/v1/me/seat", None).await.ok()?;
         (seat["offers"] == json!([])).then_some(())
@@ -138,7 +139,7 @@ async fn check_mentions_and_declines(desk: &Desk, session: SessionId) -> anyhow:
         desk.as_ann("POST", &format!("{path}/close"), Some(json!({}))).await?;
         desk.as_ann("POST", &format!("{path}/events"), Some(json!({ "reopen": { "conversation": 1 } }))).await?;
         let taken = desk.as_ann("POST", &format!("{path}/take"), Some(json!({ "conversation": 1 }))).await?;
-        ensure!(taken["state"] == "open" && taken["agent"] == json!(me), "{round}: {taken}");
+        ensure!(taken["state"] == "open" && taken["agent"] == json!(ann_id), "{round}: {taken}");
     }
     let is_note =
         |event: &&proto::client::Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Note { .. }, .. });

@@ -1,4 +1,4 @@
-//! Tests a site's event stream through its own API, both by long polling and as server-sent events. `desk/events.rs`
+//! Tests a site's event stream through the site's API, both by long polling and as server-sent events. `desk/events.rs`
 //! tests the operators' route.
 //! Invariant: both transports deliver every event once, in session order, whichever leader is killed.
 
@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// After this many events, a reader continues its stream at another node.
+/// After this many events, a reader continues its stream on another node.
 const HOP_AFTER: usize = 25;
 const READ_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -29,13 +29,14 @@ struct Reader {
 }
 
 impl Reader {
-    fn take(&mut self, one: &Value) -> anyhow::Result<()> {
-        let event = &one["event"];
+    /// Records an event, and checks that it directly follows the previous event of its session.
+    fn take(&mut self, entry: &Value) -> anyhow::Result<()> {
+        let event = &entry["event"];
         let session = event["session"].as_str().context("no session")?;
         let seq = event["seq"].as_u64().context("no seq")?;
         let last = self.seen.insert(session.to_owned(), seq).unwrap_or(0);
         ensure!(seq == last + 1, "{session}: {seq} after {last}");
-        ensure!(one["id"] == format!("{session}-{seq}") && one["visitor"].is_string(), "{one}");
+        ensure!(entry["id"] == format!("{session}-{seq}") && entry["visitor"].is_string(), "{entry}");
         self.kinds.push(event["kind"].as_str().context("no kind")?.to_owned());
         Ok(())
     }
@@ -48,7 +49,7 @@ fn has_read_all(reader: &Reader, final_heads: FinalHeads<'_>) -> bool {
     final_heads.lock().as_ref().is_some_and(|heads| *heads == reader.seen)
 }
 
-/// Reads page by page, each from the next node, and waits for new events.
+/// Reads the events by long polling, and switches to the next node for each page.
 async fn read_by_polling(addrs: &[String], token: &str, final_heads: FinalHeads<'_>) -> anyhow::Result<Reader> {
     let mut reader = Reader::default();
     for addr in addrs.iter().cycle() {
@@ -69,7 +70,7 @@ async fn read_by_polling(addrs: &[String], token: &str, final_heads: FinalHeads<
         let page = json_of(&response)?;
         let events = page["events"].as_array().context("no events")?;
         ensure!(events.len() <= 7, "the page exceeds the limit");
-        events.iter().try_for_each(|one| reader.take(one))?;
+        events.iter().try_for_each(|entry| reader.take(entry))?;
         reader.after = Some(page["next"].as_str().context("no cursor")?.to_owned());
     }
     Ok(reader)
@@ -97,28 +98,28 @@ fn chunked_body_is_decoded_up_to_the_last_complete_chunk() {
 /// Reads one stream until it ends, the node is killed, enough events have arrived, or everything has been read.
 async fn stream(addr: &str, token: &str, reader: &mut Reader, final_heads: FinalHeads<'_>) -> anyhow::Result<()> {
     let Ok(mut socket) = TcpStream::connect(addr).await else { return Ok(()) };
-    let last = reader.after.as_ref().map(|after| format!("Last-Event-ID: {after}\r\n")).unwrap_or_default();
+    let resume_header = reader.after.as_ref().map(|after| format!("Last-Event-ID: {after}\r\n")).unwrap_or_default();
     let request = format!(
-        "GET /v1/events?limit=7 HTTP/1.1\r\nHost: {addr}\r\nAuthorization: Bearer {token}\r\nAccept: text/event-stream\r\n{last}\r\n"
+        "GET /v1/events?limit=7 HTTP/1.1\r\nHost: {addr}\r\nAuthorization: Bearer {token}\r\nAccept: text/event-stream\r\n{resume_header}\r\n"
     );
     if socket.write_all(request.as_bytes()).await.is_err() {
         return Ok(());
     }
-    let (mut bytes, mut part, mut read_count) = (Vec::new(), [0; 4096], 0);
+    let (mut bytes, mut buffer, mut read_count) = (Vec::new(), [0; 4096], 0);
     loop {
-        // The wait is short, because the last event may already have come.
-        match tokio::time::timeout(Duration::from_millis(500), socket.read(&mut part)).await {
-            Ok(Ok(len)) if len > 0 => bytes.extend_from_slice(&part[..len]),
+        // Use a short timeout, because all events may already have arrived, and then no more data follows.
+        match tokio::time::timeout(Duration::from_millis(500), socket.read(&mut buffer)).await {
+            Ok(Ok(len)) if len > 0 => bytes.extend_from_slice(&buffer[..len]),
             Ok(_) => return Ok(()),
             Err(_) => {}
         }
-        let Some(head) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else { continue };
-        let status = String::from_utf8_lossy(&bytes[..head]).into_owned();
+        let Some(head_len) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else { continue };
+        let status = String::from_utf8_lossy(&bytes[..head_len]).into_owned();
         if status.starts_with("HTTP/1.1 503") {
             return Ok(());
         }
         ensure!(status.starts_with("HTTP/1.1 200") && status.contains("text/event-stream"), "{status}");
-        let text = decode_chunks(&bytes[head + 4..]);
+        let text = decode_chunks(&bytes[head_len + 4..]);
         let complete = text.rfind("\n\n").map_or("", |end| &text[..end]);
         let messages: Vec<&str> = complete.split("\n\n").filter(|message| message.starts_with("id: ")).collect();
         for message in messages.iter().skip(read_count) {
@@ -180,8 +181,8 @@ async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Resu
     let (_, sue_token) = add_account(&desk.cluster, SITE, "sue", "supervisor").await?;
     let api_key = create_key(&addrs[0], &desk.owner, "reader", &["events:read"]).await?;
     let mut visitors = Vec::new();
-    for at in 0..3 {
-        let (new, visitor) = Person::visitor(&desk.cluster, at).await?;
+    for node_index in 0..3 {
+        let (new, visitor) = Person::visitor(&desk.cluster, node_index).await?;
         visitors.push((new.session, visitor));
     }
     let final_heads = Mutex::new(None);
@@ -201,7 +202,7 @@ async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Resu
     let read = tokio::time::timeout(READ_TIMEOUT * 2, reading).await;
     let (polled, streamed) = read.with_context(|| format!("not all events were read: {:?}", final_heads.lock()))??;
 
-    let count = |reader: &Reader, kind: &str| reader.kinds.iter().filter(|one| *one == kind).count();
+    let count = |reader: &Reader, kind: &str| reader.kinds.iter().filter(|found| *found == kind).count();
     for reader in [&polled, &streamed] {
         // In each of three rounds, three visitors write eleven messages and ann writes one note. Each conversation was
         // assigned once and closed once.
@@ -214,15 +215,15 @@ async fn site_events_are_complete_and_ordered_across_failovers() -> anyhow::Resu
     ensure!(next["events"] == json!([]), "{next}");
     visitors[0].1.client.send(visitors[0].0, "one more").await?;
     let after = next["next"].as_str().context("no cursor")?;
-    let one = wait::until("the event arrives", DEFAULT_TIMEOUT, async || {
+    let entry = wait::until("the event arrives", DEFAULT_TIMEOUT, async || {
         let page = call_any(&desk.cluster, &sue_token, "GET", &format!("/v1/events?wait_s=5&after={after}"), None)
             .await
             .ok()?;
         let page = json_of(&page).ok()?;
         page["events"].as_array()?.first().cloned()
     });
-    let one = one.await?;
-    ensure!(one["event"]["text"] == "one more" && one["event"]["session"] == visitors[0].0.to_string(), "{one}");
+    let entry = entry.await?;
+    ensure!(entry["event"]["text"] == "one more" && entry["event"]["session"] == visitors[0].0.to_string(), "{entry}");
     // Agents may not read the stream.
     ensure!(call_any(&desk.cluster, &desk.ann_token, "GET", "/v1/events", None).await?.status == 403);
     Ok(())

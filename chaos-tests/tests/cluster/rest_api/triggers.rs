@@ -1,5 +1,4 @@
-//! Tests how a site writes to a visitor first, with triggers and with invitations from agents, while the session's
-//! leader is killed.
+//! Tests proactive messages to visitors (triggers and agent invitations) while the session's leader is killed.
 
 use super::desk::{Desk, code};
 use super::*;
@@ -23,7 +22,7 @@ fn prompts(events: &[Event<'_>]) -> Vec<(u64, String)> {
     events.iter().filter_map(prompt).collect()
 }
 
-/// Waits until the last list of triggers that the visitor's page received has these names.
+/// Waits until the latest trigger list sent to the visitor's page has exactly these names.
 async fn expect_triggers(visitor: &Person, names: &[&str]) -> anyhow::Result<()> {
     let is_match = |received: &chaos_tests::person::Received| {
         let newest = received.triggers.last()?;
@@ -63,7 +62,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
 
     // The page requests the trigger twice while the leader is killed. If necessary, the client retries on another node.
     let leader = desk.cluster.leader_of(session).await?;
-    let (one, other) = tokio::join!(
+    let (first_attempt, second_attempt) = tokio::join!(
         async {
             let attempt = visitor.client.trigger(session, "shoes");
             desk.cluster.kill(leader);
@@ -71,10 +70,13 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
         },
         visitor.client.trigger(session, "shoes"),
     );
-    one?;
-    other?;
-    let first = visitor.wait("the prompt arrives", |received| prompts(&received.events).pop()).await?;
-    ensure!(first == (1, hostile.replace("{{visitor.name|you}}", "you")), "the prompt must be plain text: {first:?}");
+    first_attempt?;
+    second_attempt?;
+    let first_prompt = visitor.wait("the prompt arrives", |received| prompts(&received.events).pop()).await?;
+    ensure!(
+        first_prompt == (1, hostile.replace("{{visitor.name|you}}", "you")),
+        "the prompt must be plain text: {first_prompt:?}"
+    );
     // Triggers fire at least half a minute apart.
     ensure!(code(visitor.client.trigger(session, "any").await)? == ErrorCode::Closed);
     visitor.client.hop().await?;
@@ -82,7 +84,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
     expect_triggers(&visitor, &["any"]).await?;
     desk.cluster.restart(&[leader]).await?;
 
-    // The prompt does not involve an agent. In the history it comes before the visitor's reply.
+    // A prompt alone does not open a conversation. In the history, it comes before the visitor's reply.
     let view = desk.show(session).await?;
     ensure!(view["state"] == "closed" && view["head"] == 1, "{view}");
     visitor.client.send(session, "43").await?;
@@ -98,7 +100,7 @@ async fn trigger_fires_once_despite_a_failover_and_a_reconnect() -> anyhow::Resu
     );
     let counted = wait::until("the trigger is counted", DEFAULT_TIMEOUT, async || {
         let list = desk.call_ok(&desk.ann_token, "GET", "/v1/triggers", None).await.ok()?;
-        let shoes = list["triggers"].as_array()?.iter().find(|one| one["name"] == "shoes")?.clone();
+        let shoes = list["triggers"].as_array()?.iter().find(|trigger_entry| trigger_entry["name"] == "shoes")?.clone();
         (shoes["spoken"] == 1 && shoes["answered"] == 1).then_some(())
     });
     counted.await?;
@@ -128,41 +130,46 @@ async fn one_of_two_concurrent_invitations_wins_and_gets_the_reply() -> anyhow::
         let session = new.session;
         visitor.client.visit(visit(session, "https://shop.example/", 1)).await?;
         let leader = desk.cluster.leader_of(session).await?;
-        let up: Vec<&String> =
+        let survivors: Vec<&String> =
             addrs.iter().enumerate().filter(|(at, _)| *at as u64 + 1 != leader).map(|(_, addr)| addr).collect();
         let both = async {
-            tokio::try_join!(invite(up[0], &desk.ann_token, session, "k-1"), invite(up[1], &bob_token, session, "k-1"))
+            tokio::try_join!(
+                invite(survivors[0], &desk.ann_token, session, "k-1"),
+                invite(survivors[1], &bob_token, session, "k-1")
+            )
         };
         let (ann_response, bob_response) = both.await?;
         let mut statuses = [ann_response.status, bob_response.status];
         let has_bob_won = bob_response.status == 200;
         statuses.sort_unstable();
         ensure!(statuses == [200, 409], "{} {}", ann_response.text(), bob_response.text());
-        let invited = |event: &Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Invite { .. }, .. });
-        visitor.wait("the visitor is invited", |received| received.events.iter().any(invited).then_some(())).await?;
+        let is_invitation = |event: &Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Invite { .. }, .. });
+        visitor
+            .wait("the visitor is invited", |received| received.events.iter().any(is_invitation).then_some(()))
+            .await?;
         // Under the next leader, the invitation still counts as sent once, and the other agent is still refused.
         desk.cluster.kill(leader);
         let (winner_token, loser_token) =
             if has_bob_won { (&bob_token, &desk.ann_token) } else { (&desk.ann_token, &bob_token) };
-        let again = invite(up[0], winner_token, session, "k-1").await?;
+        let retry = invite(survivors[0], winner_token, session, "k-1").await?;
         ensure!(
-            again.status == 200 && json_of(&again)?["seq"] == 1 && json_of(&again)?["dup"] == true,
+            retry.status == 200 && json_of(&retry)?["seq"] == 1 && json_of(&retry)?["dup"] == true,
             "{}",
-            again.text()
+            retry.text()
         );
-        ensure!(invite(up[1], loser_token, session, "k-2").await?.status == 409);
+        ensure!(invite(survivors[1], loser_token, session, "k-2").await?.status == 409);
         let winner = if has_bob_won { &bob_console } else { &desk.ann };
         wait_reachable(&desk, winner).await?;
         visitor.client.send(session, "yes, please").await?;
         let assignee = winner.wait("the inviter is assigned", |received| received.assignee(session)).await?;
         ensure!((assignee == bob) == has_bob_won);
-        let during_chat = invite(up[1], loser_token, session, "k-3").await?;
+        let during_chat = invite(survivors[1], loser_token, session, "k-3").await?;
         ensure!(
             during_chat.status == 409 && during_chat.text().contains("already in a conversation"),
             "{}",
             during_chat.text()
         );
-        ensure!(visitor.received.lock().events.iter().filter(|event| invited(event)).count() == 1);
+        ensure!(visitor.received.lock().events.iter().filter(|event| is_invitation(event)).count() == 1);
         visitor.check()?;
         desk.cluster.restart(&[leader]).await?;
     }
@@ -213,7 +220,7 @@ async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyho
     let desk = Desk::start(&["--geo-file", geo_file, "--trusted-proxy", "127.0.0.0/8"]).await?;
     let kia_ora = json!({ "text": "Kia ora", "when": { "country": ["NZ"] } });
     desk.call_ok(&desk.owner, "PUT", "/v1/triggers/kia-ora", Some(kia_ora)).await?;
-    for (from, country, city, triggers) in [
+    for (from, country, city, trigger_count) in [
         (Some("192.0.2.77"), json!("NZ"), json!("Wellington"), 1),
         (Some("203.0.113.9"), json!("PT"), json!("Porto"), 0),
         (Some("10.1.2.3"), Value::Null, Value::Null, 0),
@@ -241,15 +248,15 @@ async fn location_comes_from_the_forwarded_address_and_feeds_triggers() -> anyho
         });
         let online = online.await?;
         ensure!(online["country"] == country && online["city"] == city, "{from:?}: {online}");
-        if triggers > 0 {
+        if trigger_count > 0 {
             let Incoming::Frame(frame) = socket.next(DEFAULT_TIMEOUT).await? else {
                 anyhow::bail!("no list of triggers")
             };
             ensure!(frame["triggers"]["triggers"] == json!([{ "trigger": "kia-ora" }]), "{frame}");
         }
-        let wanted = json!({ "id": 3, "trigger": { "session": session, "trigger": "kia-ora" } });
-        let response = socket.ask(&wanted, DEFAULT_TIMEOUT, &mut pushes).await?;
-        ensure!(response["ok"].is_null() == (triggers == 0), "{from:?}: {response}");
+        let trigger_frame = json!({ "id": 3, "trigger": { "session": session, "trigger": "kia-ora" } });
+        let response = socket.ask(&trigger_frame, DEFAULT_TIMEOUT, &mut pushes).await?;
+        ensure!(response["ok"].is_null() == (trigger_count == 0), "{from:?}: {response}");
     }
     Ok(())
 }

@@ -13,7 +13,7 @@ use proto::model::action::Act;
 use ring::hmac;
 use std::time::Duration;
 
-/// The length of a day for retention, in seconds.
+/// The value of `--retention-day-s`: a day lasts this many seconds, so that data expires quickly.
 const DAY_S: u64 = 3;
 
 #[tokio::test]
@@ -31,7 +31,7 @@ async fn typed_attributes_ratings_and_blocks_work() -> anyhow::Result<()> {
         desk.call_ok(&desk.owner, "PUT", path, Some(body)).await?;
     }
     let path = format!("/v1/conversations/{session}/attributes");
-    for wrong in [
+    for invalid in [
         json!({ "visitor": { "plan": "gold" } }),
         json!({ "conversation": { "order": "17" } }),
         json!({ "visitor": { "shoe": 43 } }),
@@ -39,11 +39,11 @@ async fn typed_attributes_ratings_and_blocks_work() -> anyhow::Result<()> {
         json!({ "visitor": { "user": "root" } }),
         json!({}),
     ] {
-        let response = desk.call(&desk.ann_token, "PUT", &path, Some(wrong.clone())).await?;
-        ensure!(response.status == 422, "{wrong}: {} {}", response.status, response.text());
+        let response = desk.call(&desk.ann_token, "PUT", &path, Some(invalid.clone())).await?;
+        ensure!(response.status == 422, "{invalid}: {} {}", response.status, response.text());
     }
-    let set = json!({ "visitor": { "plan": "pro" }, "conversation": { "order": 17 } });
-    let view = desk.call_ok(&desk.ann_token, "PUT", &path, Some(set)).await?;
+    let attributes = json!({ "visitor": { "plan": "pro" }, "conversation": { "order": 17 } });
+    let view = desk.call_ok(&desk.ann_token, "PUT", &path, Some(attributes)).await?;
     ensure!(view["attributes"] == json!({ "visitor": { "plan": "pro" }, "conversation": { "order": "17" } }), "{view}");
     ensure!(view["rating"] == Value::Null && view["identified"] == false);
 
@@ -83,18 +83,18 @@ async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visit
     });
     ensure!(refused.await? == ErrorCode::Forbidden);
     visitor.client.send(session, "casinos are another word").await?;
-    // That node may learn of the word a moment later.
+    // The node that handles the upload may receive the updated blocklist slightly later.
     let name_refused = wait::until("file names are refused too", DEFAULT_TIMEOUT, async || {
         let status = super::attachments::upload_status(&desk.cluster, token, "the casino.txt").await.ok()?;
         (status == 403).then_some(())
     });
     name_refused.await?;
     ensure!(super::attachments::upload_status(&desk.cluster, token, "casinos.txt").await? == 200);
-    for wrong in
+    for invalid in
         [json!({ "network": "0.0.0.0/0" }), json!({ "word": "" }), json!({ "word": "a", "network": "::1/128" })]
     {
-        let response = desk.call(&desk.owner, "PUT", "/v1/blocklist/wrong", Some(wrong.clone())).await?;
-        ensure!((400..500).contains(&response.status), "{wrong}: {}", response.status);
+        let response = desk.call(&desk.owner, "PUT", "/v1/blocklist/wrong", Some(invalid.clone())).await?;
+        ensure!((400..500).contains(&response.status), "{invalid}: {}", response.status);
     }
     desk.call_ok(&desk.owner, "PUT", "/v1/blocklist/here", Some(json!({ "network": "127.0.0.0/8" }))).await?;
     let path = format!("/v1/sites/{SITE}/visitors");
@@ -103,10 +103,10 @@ async fn check_blocklist(desk: &Desk, (session, token): (SessionId, &str), visit
         (attempt.status == 403).then_some(())
     });
     blocked.await?;
-    let silent = wait::until("connected visitors from this network are refused", DEFAULT_TIMEOUT, async || {
+    let send_refused = wait::until("connected visitors from this network are refused", DEFAULT_TIMEOUT, async || {
         code(visitor.client.send(session, "hello?").await).ok()
     });
-    ensure!(silent.await? == ErrorCode::Forbidden);
+    ensure!(send_refused.await? == ErrorCode::Forbidden);
     desk.call_ok(&desk.owner, "DELETE", "/v1/blocklist/HERE", None).await?;
     let accepted = wait::until("messages are accepted again", DEFAULT_TIMEOUT, async || {
         visitor.client.send(session, "hello!").await.ok()
@@ -167,7 +167,8 @@ async fn verified_visitor_has_one_session_on_all_devices() -> anyhow::Result<()>
         .wait("the laptop sees it", |received| received.events.iter().any(|event| event.seq > 0).then_some(()))
         .await?;
 
-    // From here on, unverified visitors are refused. A refused send still uses up its `n`. Earlier messages are kept.
+    // From here on, unverified visitors are refused, but their earlier messages are kept.
+    // A refused send still consumes its client sequence number (`n`).
     desk.call_ok(&desk.owner, "PUT", "/v1/settings", Some(json!({ "identity": "required" }))).await?;
     let refused = wait::until("an unverified visitor is refused", DEFAULT_TIMEOUT, async || {
         code(stranger.client.send(anonymous, "still me").await).ok()
@@ -184,7 +185,7 @@ async fn verified_visitor_has_one_session_on_all_devices() -> anyhow::Result<()>
     check_logout_and_key_removal(&desk, &keys[0], &first, session, phone, &laptop).await
 }
 
-/// Like `identify`, for a page whose previous token was `was`.
+/// Like `identify`, but also sends the page's previous visitor token (`was`), so that its session can be merged.
 async fn identify_from(desk: &Desk, user: &str, key: &[u8], was: &str) -> anyhow::Result<Value> {
     let body = json!({ "identity": { "token": token(key, user, &format!("j {user}")) }, "was": was });
     desk.call_ok("", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await
@@ -207,21 +208,21 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         if number == 3 {
             desk.cluster.kill(2);
         }
-        let own = identify_from(&desk, &format!("u{number}"), &key, &new.token).await?;
-        ensure!(own["merged"] == true, "{own}");
-        let session: SessionId = own["session"].as_str().context("no session")?.parse()?;
+        let identified = identify_from(&desk, &format!("u{number}"), &key, &new.token).await?;
+        ensure!(identified["merged"] == true, "{identified}");
+        let session: SessionId = identified["session"].as_str().context("no session")?.parse()?;
         desk.ann.wait("ann is assigned to the verified session", |received| received.assignee(session)).await?;
-        verified.push((session, own));
+        verified.push((session, identified));
     }
-    for (number, ((new, _), (session, own))) in pages.iter().zip(&verified).enumerate() {
+    for (number, ((new, _), (session, identified))) in pages.iter().zip(&verified).enumerate() {
         let (before, view) = (desk.show(new.session).await?, desk.show(*session).await?);
         ensure!(view["merged"] == json!([new.session.to_string()]) && view["state"] == "open", "{view}");
         ensure!(before["merged_into"] == json!(session.to_string()) && before["state"] == "closed", "{before}");
         // The conversation continues. Agents find earlier messages in the earlier session.
-        let now = device(&desk, own)?;
-        now.client.send(*session, format!("it is me {number}")).await?;
+        let verified_device = device(&desk, identified)?;
+        verified_device.client.send(*session, format!("it is me {number}")).await?;
         desk.ann.client.send(*session, "I know").await?;
-        let seen = now.client.history(*session, HistoryFrom::After(0), None).await?;
+        let seen = verified_device.client.history(*session, HistoryFrom::After(0), None).await?;
         let is_merge = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Act { act: Act::Merge { session, .. }, .. } if *session == new.session);
         ensure!(seen.events.iter().filter(|event| is_merge(event)).count() == 1, "{number}: {seen:?}");
         let all = desk.all_texts(new.session, new.visitor).await?;
@@ -239,12 +240,12 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
     ensure!(export["events"].to_string().contains("secret2") && export["events"].to_string().contains("it is me 2"));
     // An invalid token, or that of an identified visitor, merges nothing but does not fail the request.
     for was in ["v1.nonsense", verified[1].1["token"].as_str().context("no token")?] {
-        let own = identify_from(&desk, "u9", &key, was).await?;
-        ensure!(own["merged"] == false, "{own}");
+        let identified = identify_from(&desk, "u9", &key, was).await?;
+        ensure!(identified["merged"] == false, "{identified}");
     }
     // Erasing the visitor erases both sessions.
-    let (session, own) = &verified[0];
-    let visitor = own["visitor"].as_str().context("no visitor")?;
+    let (session, identified) = &verified[0];
+    let visitor = identified["visitor"].as_str().context("no visitor")?;
     desk.call_ok(&desk.owner, "DELETE", &format!("/v1/visitors/{visitor}"), None).await?;
     for (session, visitor) in [(*session, visitor.parse()?), (pages[0].0.session, pages[0].0.visitor)] {
         let all = desk.all_texts(session, visitor).await?;
@@ -287,9 +288,9 @@ async fn check_logout_and_key_removal(
             .await?;
     ensure!(error == "unauthorized", "{error}");
     drop(phone);
-    let back = device(desk, first)?;
+    let reconnected = device(desk, first)?;
     let error =
-        wait::until("the device is disconnected", DEFAULT_TIMEOUT, async || back.received.lock().broken.clone())
+        wait::until("the device is disconnected", DEFAULT_TIMEOUT, async || reconnected.received.lock().broken.clone())
             .await?;
     ensure!(error == "unauthorized", "{error}");
     laptop.client.send(session, "still here").await?;
@@ -340,8 +341,8 @@ async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::
     for (number, (session, visitor)) in
         [(0, (chats[0].0, chats[0].1)), (1, (chats[1].0, chats[1].1)), (4, (*open, *open_visitor))]
     {
-        let all = desk.all_texts(session, visitor).await?;
-        ensure!(!all.contains(&format!("secret{number}")), "{all}");
+        let texts = desk.all_texts(session, visitor).await?;
+        ensure!(!texts.contains(&format!("secret{number}")), "{texts}");
     }
     // A visitor who was not erased is still there, and their data can be exported.
     let export = desk.call_ok(&desk.owner, "GET", &format!("/v1/visitors/{}/export", chats[2].1), None).await?;
@@ -357,19 +358,19 @@ async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::
     for number in [2, 3] {
         let (session, visitor, _) = &chats[number];
         let expired = wait::until("the conversation has expired", Duration::from_secs(60), async || {
-            let all = desk.all_texts(*session, *visitor).await.ok()?;
-            (!all.contains(&format!("secret{number}"))).then_some(())
+            let texts = desk.all_texts(*session, *visitor).await.ok()?;
+            (!texts.contains(&format!("secret{number}"))).then_some(())
         });
         expired.await?;
     }
     let (session, _, visitor) = &chats[5];
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
     ensure!(seen.events.iter().zip(1..).all(|(event, seq)| event.seq == seq), "the history has a gap");
-    let has = |text: &str| {
+    let has_message = |text: &str| {
         seen.events.iter().any(|event| matches!(&event.kind, EventKind::Message { text: stored, .. } if stored == text))
     };
-    ensure!(has("secret5"), "an open conversation must be kept: {seen:?}");
-    // Seqs do not change, so the visitor of a deleted conversation can continue to write.
+    ensure!(has_message("secret5"), "an open conversation must be kept: {seen:?}");
+    // Deletion keeps the sequence numbers, so the visitor can still send messages in the same session.
     let (session, _, visitor) = &chats[3];
     visitor.client.send(*session, "back again").await?;
     let seen = visitor.client.history(*session, HistoryFrom::After(0), None).await?;
@@ -391,18 +392,21 @@ async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow
     wait::until("a visitor is online", DEFAULT_TIMEOUT, async || online().await.ok().filter(is_online)).await?;
     visitor.client.visit(visit).await?;
     let check = |seen: &Value| -> anyhow::Result<()> {
-        let one = &seen["visitors"][0];
-        ensure!(one["session"] == new.session.to_string() && one["tabs"] == 1 && one["identified"] == false, "{one}");
+        let entry = &seen["visitors"][0];
         ensure!(
-            one["visit"]["trail"][1]["url"] == "https://shop.example/shoes" && one["visit"]["visits"] == 3,
-            "{one}"
+            entry["session"] == new.session.to_string() && entry["tabs"] == 1 && entry["identified"] == false,
+            "{entry}"
         );
-        ensure!(one["visit"]["trail"][0]["title"] == "<b>Shop</b>", "the title must be plain text: {one}");
-        let times = [&one["visit"]["trail"][0]["at_ms"], &one["visit"]["trail"][1]["at_ms"]];
-        ensure!(times == [1_000, 2_000] && one["visit"]["trail"].as_array().map(Vec::len) == Some(2), "{one}");
-        ensure!(one["visit"]["referrer"] == "https://search.example/", "{one}");
-        ensure!(one["since_ms"].as_u64().is_some_and(|since| since > 0), "{one}");
-        ensure!(one["campaign"] == json!({ "utm_source": "mail" }), "{one}");
+        ensure!(
+            entry["visit"]["trail"][1]["url"] == "https://shop.example/shoes" && entry["visit"]["visits"] == 3,
+            "{entry}"
+        );
+        ensure!(entry["visit"]["trail"][0]["title"] == "<b>Shop</b>", "the title must be plain text: {entry}");
+        let times = [&entry["visit"]["trail"][0]["at_ms"], &entry["visit"]["trail"][1]["at_ms"]];
+        ensure!(times == [1_000, 2_000] && entry["visit"]["trail"].as_array().map(Vec::len) == Some(2), "{entry}");
+        ensure!(entry["visit"]["referrer"] == "https://search.example/", "{entry}");
+        ensure!(entry["since_ms"].as_u64().is_some_and(|since| since > 0), "{entry}");
+        ensure!(entry["campaign"] == json!({ "utm_source": "mail" }), "{entry}");
         Ok(())
     };
     // The response is the same on every node.
@@ -414,18 +418,20 @@ async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow
     let (_, eve) = add_account(&desk.cluster, "shop", "eve", "owner").await?;
     let seen = desk.call_ok(&eve, "GET", "/v1/visitors/online", None).await?;
     ensure!(seen["visitors"] == json!([]) && seen["count"] == 0, "{seen}");
-    let wrong =
+    let invalid_visit =
         Visit { session: new.session, trail: vec![page("javascript:alert(1)", 3_000)], referrer: None, visits: None };
     let other = Person::visitor(&desk.cluster, 0).await?;
-    ensure!(code(other.1.client.visit(Visit { session: other.0.session, ..wrong }).await)? == ErrorCode::BadRequest);
+    ensure!(
+        code(other.1.client.visit(Visit { session: other.0.session, ..invalid_visit }).await)? == ErrorCode::BadRequest
+    );
     drop(other);
-    // The node that knew of the visit is killed, and the page reports it to another one.
+    // Kill the node that holds the visit. The client then reports it to another node.
     desk.cluster.kill(2);
-    let back = wait::until("the visit is listed again", DEFAULT_TIMEOUT, async || {
+    let relisted = wait::until("the visit is listed again", DEFAULT_TIMEOUT, async || {
         let seen = desk.call_ok(&desk.ann_token, "GET", "/v1/visitors/online", None).await.ok()?;
         (is_online(&seen) && seen["visitors"][0]["visit"].is_object()).then_some(seen)
     });
-    check(&back.await?)?;
+    check(&relisted.await?)?;
     drop(visitor);
     check_user_agents(&desk).await?;
     let offline = wait::until("the visitor is offline", DEFAULT_TIMEOUT, async || {
@@ -439,14 +445,14 @@ async fn agents_see_online_visitors_and_their_pages_after_a_failover() -> anyhow
 async fn check_user_agents(desk: &Desk) -> anyhow::Result<()> {
     let chrome = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/120.0.0.0 Safari/537.36";
     let phone = "Mozilla/5.0 (iPhone; CPU iPhone OS 17_1 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/17.1 Mobile/15E148 Safari/604.1";
-    for (agent, expected) in [
+    for (user_agent, expected) in [
         (Some(chrome), json!(["Chrome 120.0.0.0", "Windows 10 NT 10.0", "pc"])),
         (Some(phone), json!(["Safari 17.1", "iPhone 17.1", "smartphone"])),
         (None, json!([null, null, null])),
     ] {
         let addr = &desk.cluster.node(3).client;
         let new = http::create_visitor(addr, SITE).await?;
-        let headers: Vec<_> = agent.map(|agent| ("user-agent", agent)).into_iter().collect();
+        let headers: Vec<_> = user_agent.map(|user_agent| ("user-agent", user_agent)).into_iter().collect();
         let mut socket = Socket::open_with(addr, &headers).await?;
         let hello = json!({ "id": 1, "hello": { "token": new.token, "device": "d" } });
         ensure!(!socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?["welcome"].is_null());
@@ -457,7 +463,7 @@ async fn check_user_agents(desk: &Desk) -> anyhow::Result<()> {
         });
         let online = online.await?;
         let actual = json!([online["browser"], online["system"], online["device"]]);
-        ensure!(actual == expected && online["visit"].is_null(), "{agent:?}: {online}");
+        ensure!(actual == expected && online["visit"].is_null(), "{user_agent:?}: {online}");
     }
     Ok(())
 }

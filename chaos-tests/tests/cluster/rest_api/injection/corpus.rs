@@ -1,7 +1,7 @@
-//! Hostile texts, in one list for each kind of attack.
-//! Invariant: each text is valid in JSON, and none is the name or ID of anything.
+//! Injection payloads, grouped by the kind of attack.
+//! Invariant: each text is valid in JSON, and none matches an existing name or ID.
 
-/// Texts that try to run a script in a page.
+/// Cross-site scripting and template injection payloads.
 const PAGES: [&str; 22] = [
     "<script>alert(1)</script>",
     "<img src=x onerror=alert(1)>",
@@ -27,7 +27,7 @@ const PAGES: [&str; 22] = [
     "\u{0}<\u{0}script>alert(1)",
 ];
 
-/// Texts that try to reach other files.
+/// Path traversal payloads.
 const PATHS: [&str; 17] = [
     "..",
     "../",
@@ -81,7 +81,7 @@ const FORMULAS: [&str; 10] = [
     "＝1+1",
 ];
 
-/// Texts that try to pass for something else, or to break a parser.
+/// Texts that try to deceive a reader or to break a parser.
 const DECEPTIVE_TEXTS: [&str; 16] = [
     "\",\"role\":\"owner\",\"x\":\"",
     "\\\",\\u0022role\\u0022:1}",
@@ -101,7 +101,8 @@ const DECEPTIVE_TEXTS: [&str; 16] = [
     "%n%n%s%x",
 ];
 
-/// Internal addresses in disguise. `PORT` is replaced by the port of a local listener.
+/// Obfuscated internal addresses, as used in server-side request forgery.
+/// `PORT` is replaced by the port of a local listener.
 const ADDRESSES: [&str; 22] = [
     "http://127.0.0.1:PORT/hook",
     "http://127.1:PORT/hook",

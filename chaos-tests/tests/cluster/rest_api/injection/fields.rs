@@ -26,7 +26,7 @@ pub struct Field {
 }
 
 impl Field {
-    /// The name of the field in the tables of the tests, such as `canned_set body text`.
+    /// Returns the name that the test tables use for this field, such as `canned_set body text`.
     pub fn name(&self) -> String {
         let (kind, name) = match &self.location {
             Location::Path(name) => ("path", name),
@@ -40,7 +40,7 @@ impl Field {
 
 /// Returns every text field of every request.
 pub fn text_fields(document: &Value) -> Vec<Field> {
-    let mut all = Vec::new();
+    let mut fields = Vec::new();
     for (path, methods) in document["paths"].as_object().into_iter().flatten() {
         for (method, operation) in methods.as_object().into_iter().flatten() {
             let mut locations = Vec::new();
@@ -66,10 +66,10 @@ pub fn text_fields(document: &Value) -> Vec<Field> {
                 location,
                 is_restricted,
             };
-            all.extend(locations.into_iter().map(field));
+            fields.extend(locations.into_iter().map(field));
         }
     }
-    all
+    fields
 }
 
 /// Returns the locations of text fields in a schema, and whether the document restricts their texts.
@@ -90,28 +90,29 @@ fn walk(document: &Value, schema: &Value, at: &str, found: &mut BTreeMap<String,
         }
     }
     let types = &schema["type"];
-    let is_a = |name: &str| types == name || types.as_array().is_some_and(|types| types.iter().any(|one| one == name));
-    if is_a("string") {
+    let has_type =
+        |name: &str| types == name || types.as_array().is_some_and(|types| types.iter().any(|one| one == name));
+    if has_type("string") {
         let is_restricted = !schema["enum"].is_null() || !schema["pattern"].is_null() || !schema["const"].is_null();
         // If one of several alternatives is unrestricted, so is the field.
         *found.entry(at.to_owned()).or_insert(true) &= is_restricted;
     }
-    if is_a("array") {
+    if has_type("array") {
         walk(document, &schema["items"], &format!("{at}[]"), found);
     }
-    let named = schema["properties"].as_object();
-    for (name, property) in named.into_iter().flatten() {
+    let properties = schema["properties"].as_object();
+    for (name, property) in properties.into_iter().flatten() {
         let inner = if at.is_empty() { name.clone() } else { format!("{at}.{name}") };
         walk(document, property, &inner, found);
     }
-    if is_a("object") && named.is_none_or(serde_json::Map::is_empty) {
+    if has_type("object") && properties.is_none_or(serde_json::Map::is_empty) {
         // An object without properties may contain anything.
         found.insert(format!("{at}{{name}}"), false);
         found.insert(format!("{at}{{value}}"), false);
     }
 }
 
-/// Puts the text at that location in the body. Returns `None` if the body has no such location.
+/// Returns a copy of `body` with `text` at the path `at`, or `None` if the body has no such path.
 pub fn with_text(body: &Value, at: &str, text: &str) -> Option<Value> {
     if at.is_empty() {
         return body.is_string().then(|| text.into());
@@ -147,11 +148,11 @@ pub fn with_text(body: &Value, at: &str, text: &str) -> Option<Value> {
 }
 
 /// Returns whether a response contains the whole text, as a string or as a key.
-pub fn contains_text(read: &Value, text: &str) -> bool {
-    match read {
+pub fn contains_text(response: &Value, text: &str) -> bool {
+    match response {
         Value::String(found) => found == text,
-        Value::Array(all) => all.iter().any(|one| contains_text(one, text)),
-        Value::Object(all) => all.iter().any(|(name, value)| name == text || contains_text(value, text)),
+        Value::Array(items) => items.iter().any(|item| contains_text(item, text)),
+        Value::Object(items) => items.iter().any(|(name, value)| name == text || contains_text(value, text)),
         _ => false,
     }
 }

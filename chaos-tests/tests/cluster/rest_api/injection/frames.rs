@@ -1,5 +1,5 @@
-//! Defines how each text field of a client's frames is tested: a frame that has it, who sends the frame, and where the
-//! text is read back.
+//! Defines the test setup for each text field of a client frame: a sample frame, its sender, and where the text is read
+//! back.
 //! Invariant: a text field of docs/asyncapi.yaml that is in none of these lists fails the test.
 
 use super::fields::texts_of;
@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 /// A text field of a frame.
 #[derive(Debug, Clone)]
 pub struct Field {
+    /// The request type, such as `send` or `close`.
     pub verb: String,
-    /// The location within the verb.
+    /// The path of the field within the request body, such as `note.text`.
     pub at: String,
     /// Whether the document restricts the texts with an enum, a pattern or a constant.
     pub is_restricted: bool,
@@ -38,7 +39,7 @@ pub fn text_fields(document: &Value) -> Vec<Field> {
 pub enum ReadBack {
     /// In the events of the session.
     Events,
-    /// In the history that its author reads.
+    /// In the history, as the sender of the text sees it.
     OwnHistory,
     /// In the session as agents see it.
     Session,
@@ -86,9 +87,9 @@ pub fn is_sent_by_agent(field: &Field) -> bool {
         || field.at.starts_with("label")
 }
 
-/// Returns valid bodies of the verb, for this session and token. Each text field of the verb is in one of them.
+/// Returns valid sample bodies for a request type. Together they contain every text field of that type.
 pub fn bodies(verb: &str, session: &str, token: &str) -> Vec<Value> {
-    let mut all = match verb {
+    let mut samples = match verb {
         "hello" => return vec![json!({ "token": token, "device": "d", "resume": [{ "session": session, "seq": 0 }] })],
         "ping" => return vec![json!({ "heads": [{ "session": session, "seq": 0 }] })],
         "seat" => return vec![json!({ "state": "online" })],
@@ -117,8 +118,8 @@ pub fn bodies(verb: &str, session: &str, token: &str) -> Vec<Value> {
         "history" | "cursor" | "watch" => vec![json!({ "received": 0 })],
         _ => Vec::new(),
     };
-    for body in all.iter_mut().filter_map(Value::as_object_mut) {
+    for body in samples.iter_mut().filter_map(Value::as_object_mut) {
         body.insert("session".to_owned(), session.into());
     }
-    all
+    samples
 }

@@ -1,5 +1,5 @@
-//! Tests hostile texts in every field of the API and of the sockets. The fields are read from the API documents, so
-//! that no new field is missed.
+//! Sends hostile texts (injection payloads) in every field of the REST and WebSocket APIs. The fields come from the
+//! OpenAPI and AsyncAPI documents, so new fields are covered automatically.
 //! Invariant: an accepted text is stored unchanged, and every other one is refused. Output that contains a hostile text
 //! has the same structure as with a harmless one.
 
@@ -26,7 +26,7 @@ mod shape;
 
 use super::*;
 
-/// How many texts of a field were accepted and refused, and which results were wrong.
+/// The results for one field: the numbers of accepted and refused texts, and the failed checks.
 #[derive(Debug, Default)]
 struct Tally {
     accepted: usize,
@@ -34,7 +34,7 @@ struct Tally {
     failures: Vec<String>,
 }
 
-/// Prints the result of each field, and fails if any was wrong. `interface` names the API that has the fields.
+/// Prints the result of each field, and fails if any check failed. `interface` names the API under test.
 fn summarize(results: Vec<(String, anyhow::Result<Tally>)>, interface: &str) -> anyhow::Result<()> {
     let (mut failures, mut accepted, mut refused, count) = (Vec::new(), 0, 0, results.len());
     for (name, tally) in results {
@@ -49,6 +49,6 @@ fn summarize(results: Vec<(String, anyhow::Result<Tally>)>, interface: &str) -> 
         }
     }
     println!("{count} fields of {interface}, {} cases: {accepted} accepted, {refused} refused", accepted + refused);
-    ensure!(failures.is_empty(), "{} of {count}: {failures:#?}", failures.len());
+    ensure!(failures.is_empty(), "{} failures in {count} fields: {failures:#?}", failures.len());
     Ok(())
 }

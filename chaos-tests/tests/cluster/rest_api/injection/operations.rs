@@ -1,4 +1,4 @@
-//! Defines how each text field of the site's API is tested: a body that has it, and whether its format is
+//! Defines how each text field of the site's API is tested: a sample body that contains it, and whether its format is
 //! restricted.
 //! Invariant: a text field of the document that is in none of these lists fails the test.
 
@@ -145,7 +145,7 @@ const CLOSED: [&str; 68] = [
     "customers_set body email",
 ];
 
-/// Fields whose texts are never shown.
+/// Fields whose values the API never returns.
 const SECRET: [&str; 24] = [
     "conversations_email body subject",
     "conversations_email body text",
@@ -196,7 +196,7 @@ pub enum Form {
     Closed,
     /// Each text is accepted or refused, and never shown.
     Secret,
-    /// The name or id of an agent, a team or a connector. A text is accepted only if one has that name.
+    /// The name or id of an agent, a team or a connector. The text must match an existing one.
     Named,
 }
 
@@ -210,11 +210,11 @@ pub fn form(field: &Field) -> Option<Form> {
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Location::Path(part) | Location::Query(part) | Location::Body(part) if is_named(part) => Some(Form::Named),
         _ if has(&CLOSED) || is_sign_in_body(field) => Some(Form::Closed),
-        // The site has no key, so these are always refused.
+        // The site has no encryption key, so these are always refused.
         Location::Body(part) if part.starts_with("encrypted.") || name.starts_with("end_to_end") => Some(Form::Closed),
         Location::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
         Location::Path(_) => Some(Form::Closed),
-        // A key may be any visible text that a header can hold.
+        // An idempotency key may be any printable text that is valid in a header.
         Location::Header(_) => Some(Form::Open),
         Location::Query(_) if has(&QUERIES) => Some(Form::Open),
         Location::Query(_) | Location::Body(_) if field.is_restricted => Some(Form::Closed),
@@ -242,9 +242,9 @@ fn is_named(part: &str) -> bool {
 
 /// Whether the operation needs a site with bots, an LLM and a channel.
 pub fn needs_bots(operation: &str) -> bool {
-    let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
+    let (resource, action) = operation.split_once('_').unwrap_or((operation, ""));
     matches!(
-        what,
+        resource,
         "bots"
             | "channels"
             | "connectors"
@@ -274,7 +274,7 @@ pub struct Target {
     pub team: String,
     /// The seq of a message that the caller may edit.
     pub seq: u64,
-    /// The URL of the test's own server, for an LLM.
+    /// The URL of the test's mock server, which stands in for an LLM and other external services.
     pub llm_url: String,
 }
 
@@ -294,7 +294,7 @@ impl Target {
     }
 }
 
-/// Returns valid bodies. Each text field of the operation is in one of them.
+/// Returns valid sample bodies for an operation. Together they contain every text field of that operation.
 pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "agents_add" => vec![json!({ "name": at.name, "password": super::PASSWORD, "role": "agent" })],
@@ -382,7 +382,8 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
     }
 }
 
-/// The bots and entries are off, so that they change nothing for the other fields.
+/// Returns sample bodies for the remaining operations, such as those for bots and channels.
+/// Bots and knowledge entries are disabled, so that they do not affect the tests of other fields.
 fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "bots_set" => vec![
@@ -456,7 +457,7 @@ pub fn file(operation: &str) -> Option<Vec<u8>> {
     }
 }
 
-/// Returns rules that change nothing for the other tests.
+/// Returns routing rules that never match and opening hours that are always open, so other tests are unaffected.
 fn rules() -> Value {
     let never = |test: Value| {
         let mut condition = json!({ "fact": "what nobody says" });

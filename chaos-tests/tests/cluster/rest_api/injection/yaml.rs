@@ -4,8 +4,9 @@ use anyhow::{Context, bail};
 use serde_json::Value;
 use yaml_rust2::{Yaml, YamlLoader};
 
+/// Parses YAML into a JSON value.
 /// # Errors
-/// The text is not YAML, or has a value that JSON lacks.
+/// Fails if the text is not valid YAML, or contains a value that JSON cannot represent.
 pub fn read(text: &str) -> anyhow::Result<Value> {
     to_json(YamlLoader::load_from_str(text)?.pop().context("the document is empty")?)
 }
