@@ -1,1 +1,0 @@
-import{H as e,X as t,Y as n,d as r,z as i}from"./admin-DbmJgZo2.js";function a(){let a=i(),o=e(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return t(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[t(n,{path:r,size:14}),a(`help_center.open`)]})}export{a as t};

@@ -1,1 +1,0 @@
-import{tt as e}from"./admin-DbmJgZo2.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{it as e}from"./admin-BZMYexiy.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-B0tl-F7x.css"])))=>i.map(i=>d[i]);
-import{H as e,Q as t,V as n,ft as r,pt as i}from"./admin-DbmJgZo2.js";function a(){let a=e(),o=n(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=r();return i(()=>{s&&t(()=>import(`./keys-C8Qs-y0q.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

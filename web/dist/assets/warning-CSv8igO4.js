@@ -1,1 +1,0 @@
-import{R as e,X as t,Y as n}from"./admin-DbmJgZo2.js";function r({children:r}){return t(`p`,{class:`warning`,children:[t(n,{path:e,size:16}),t(`span`,{children:r})]})}export{r as t};
