@@ -155,7 +155,8 @@ impl Shared {
     /// Tries random nodes until one accepts the message or rejects it permanently.
     async fn deliver(&self, way: Way, (task, number): (u64, u64), rng: &mut Rng) {
         let (user, text) = (format!("u{task}x{}", number % USERS_PER_TASK), format!("{way:?}x{task}x{number}"));
-        let replies_to = (number / USERS_PER_TASK % EMAILS_PER_THREAD > 0).then(|| number - USERS_PER_TASK);
+        let replies_to =
+            (!(number / USERS_PER_TASK).is_multiple_of(EMAILS_PER_THREAD)).then(|| number - USERS_PER_TASK);
         let reply_header = replies_to.map(|earlier| format!("In-Reply-To: <{way:?}x{task}x{earlier}@example.org>\r\n"));
         self.sent.lock().entry(text.clone()).or_insert(Delivery::Unknown);
         let delivery = loop {
