@@ -1,4 +1,4 @@
-//! The requests that a console makes by itself. They follow `web/console/desk/` of the build that is measured.
+//! The requests that a console makes by itself. They imitate the measured version's `web/console/desk/`.
 
 use std::time::Duration;
 

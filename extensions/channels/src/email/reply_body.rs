@@ -203,6 +203,9 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
 
 /// Overwrites the digits of the credential that follows each `prefix`.
 fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
+    if prefix.is_empty() {
+        return;
+    }
     let (finder, mut at) = (memchr::memmem::Finder::new(prefix), 0);
     while let Some(found) = finder.find(&bytes[at..]) {
         at += found + prefix.len();

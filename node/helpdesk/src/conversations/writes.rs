@@ -217,7 +217,7 @@ pub async fn send(
     }
     let events = EventWriter::new(&app, &caller, &request)?;
     let session = known(&path.session)?;
-    // Without a key, a write with an unknown outcome cannot be retried safely, so the read also tests the leader.
+    // Without an idempotency key, a retry is unsafe, so the read also checks that the session's leader responds.
     let has_key = idempotency::key_of(request.headers())?.is_some();
     if !(has_key && is_known_assignee(&app, &caller, session)) {
         own(&app, caller.site, &path.session).await?;

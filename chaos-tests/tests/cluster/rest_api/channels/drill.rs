@@ -50,7 +50,7 @@ impl Outside {
         self.imap.receive(&[format!("{header}Message-ID: <{number}@example.org>\r\n\r\n{text}\r\n")])
     }
 
-    /// Waits for the email to Ada that has this text. It waits half a minute for further messages.
+    /// Waits for the email to Ada that has this text. The node delays it by 30 s to collect further messages.
     async fn sent_email(&self, text: &str) -> anyhow::Result<String> {
         let find = async || {
             let emails = self.smtp.accepted().into_iter().filter(|email| email.to == ["ada@example.org"]);
