@@ -28,7 +28,7 @@ pub(super) struct DesiredStates {
 impl DesiredStates {
     /// Sets the desired state of a node.
     pub fn set_desired(&mut self, node: NodeId, state: NodeState) {
-        // Once a node is told to leave, that state is final.
+        // The `Leaving` state is final.
         if self.desired.get(&node) != Some(&NodeState::Leaving) {
             self.desired.insert(node, state);
             self.is_pending = true;

@@ -274,7 +274,7 @@ pub struct Target {
     pub team: String,
     /// The seq of a message that the caller may edit.
     pub seq: u64,
-    /// The URL of the test's mock server, which stands in for an LLM and other external services.
+    /// The URL of the test's mock server for an LLM and other external services.
     pub llm_url: String,
 }
 
