@@ -340,7 +340,7 @@ impl<'a> Index<'a> {
         index
     }
 
-    /// Creates the index of a whole run. `plain` is the result of `plain::of` for the same records.
+    /// Creates the index of a whole run. `plain` is the result of `plain::without_acts` for the same records.
     pub(super) fn of_run(records: &'a [Record], plain: &'a [Record], limits: Limits) -> Index<'a> {
         let mut index = Index::of(plain, limits);
         index.records = records;

@@ -99,7 +99,7 @@ pub fn check_all(records: &[Record]) -> Verdict {
 
 /// Checks a history for every property.
 pub fn check_all_within(records: &[Record], limits: Limits) -> Verdict {
-    let plain = plain::of(records);
+    let plain = plain::without_acts(records);
     let index = Index::of_run(records, &plain, limits);
     let properties = PROPERTIES.iter().map(|check| check(&index)).chain(bots::check(&index)).collect();
     Verdict::of(&index, properties)

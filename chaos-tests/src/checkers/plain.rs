@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::history::{Act, Body, Event, EventKind, OpId, Record, Reply, Request, Seq, SessionId};
 
 /// Returns the same lines in the same order, without acts.
-pub fn of(records: &[Record]) -> Cow<'_, [Record]> {
+pub fn without_acts(records: &[Record]) -> Cow<'_, [Record]> {
     if !records.iter().any(has_acts) {
         return Cow::Borrowed(records);
     }

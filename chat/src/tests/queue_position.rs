@@ -1,6 +1,6 @@
 //! Tests of the queue list that agents see, and of the position and waiting time that visitors see.
 
-use super::routing::{Desk, SALES, of};
+use super::routing::{Desk, SALES, for_team};
 use super::world::*;
 use proto::ids::SessionId;
 use proto::model::desk::{RoutingRequest, SeatState, TeamRules};
@@ -49,7 +49,7 @@ fn positions_match_the_order_of_the_queue_list() {
 fn wait_estimate_follows_the_drain_rate_and_offers_have_position_0() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
-    (1..=10).for_each(|id| desk.want(id, of(SALES)));
+    (1..=10).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!(desk.places([1, 3]), [(1, 1, None), (3, 3, None)], "the drain rate is not known yet");
     desk.world.now_ms += 20_000;
     desk.seat(1, 1, &[SALES], &[]);

@@ -97,7 +97,7 @@ impl Desk {
     }
 }
 
-pub(super) fn of(team: TeamId) -> RoutingRequest {
+pub(super) fn for_team(team: TeamId) -> RoutingRequest {
     RoutingRequest { team: Some(team), ..RoutingRequest::default() }
 }
 
@@ -121,10 +121,10 @@ fn conversation_goes_to_the_least_loaded_agent_of_its_team() {
     desk.seat(1, 2, &[SALES], &[]);
     desk.seat(2, 8, &[SALES, CARE], &[]);
     desk.seat(3, 2, &[CARE], &[]);
-    (1..=6).for_each(|id| desk.want(id, of(SALES)));
+    (1..=6).for_each(|id| desk.want(id, for_team(SALES)));
     // The relative load counts, not the number: one of two conversations equals four of eight.
     assert_eq!(desk.assignments().iter().map(|entry| entry.1).collect::<Vec<_>>(), [2, 2, 1, 2, 2, 2]);
-    (7..=12).for_each(|id| desk.want(id, of(SALES)));
+    (7..=12).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!(desk.assignments().len(), 4, "agent 3 is in another team, which takes no overflow");
     assert_eq!(desk.queued(), 2);
     // After the team is removed, any agent can take its conversations, so the queued ones are assigned at once.
@@ -139,9 +139,9 @@ fn overflow_team_takes_conversations_of_a_full_team() {
     desk.team(CARE, TeamRules { helps: true, ..TeamRules::default() });
     desk.seat(1, 1, &[SALES], &[]);
     desk.seat(2, 1, &[CARE], &[]);
-    (1..=3).for_each(|id| desk.want(id, of(SALES)));
+    (1..=3).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!(desk.assignments(), [(1, 1, true), (2, 2, true)]);
-    desk.want(4, of(CARE));
+    desk.want(4, for_team(CARE));
     desk.done(2);
     assert_eq!(desk.assignments(), [(4, 2, true)], "the agent's own team comes first, however long others have waited");
     desk.done(4);
@@ -322,7 +322,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     desk.seat(1, 1, &[SALES], &[]);
     desk.seat(2, 1, &[SALES], &[]);
-    desk.want(1, of(SALES));
+    desk.want(1, for_team(SALES));
     assert_eq!(desk.assignments(), [(1, 1, false)]);
     assert_eq!(desk.answer(accept, 2, 1), Reply::Rejected(Rejection::OfferGone));
     assert_eq!(desk.answer(take, 2, 1), Reply::Rejected(Rejection::OfferGone));
@@ -331,7 +331,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     assert_eq!(desk.assignments(), [(1, 1, true)]);
     // A declined conversation goes to another agent. If there is none, it is set aside for a while, and those behind it
     // are served.
-    (2..=3).for_each(|id| desk.want(id, of(SALES)));
+    (2..=3).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!((desk.assignments(), desk.queued()), (vec![(2, 2, false)], 1));
     assert_eq!(desk.answer(decline, 2, 2), Reply::Done);
     assert_eq!((desk.assignments(), desk.queued()), (vec![(3, 2, false)], 1));
@@ -354,7 +354,7 @@ fn offer_goes_to_one_agent_at_a_time_and_the_first_answer_wins() {
     let late = |make_command: fn(AgentId, SessionId, u64) -> Command| make_command(AgentId(2), session(2), stale);
     assert_eq!(desk.world.reply(late(accept)), Reply::Rejected(Rejection::OfferGone), "the offer is outdated");
     assert_eq!((desk.world.reply(late(decline)), desk.assignments()), (Reply::Done, vec![]));
-    desk.want(4, of(SALES));
+    desk.want(4, for_team(SALES));
     assert_eq!((desk.assignments(), desk.queued()), (vec![], 1));
     desk.state(1, SeatState::Online);
     assert_eq!(desk.assignments(), [(4, 1, false)]);
@@ -371,7 +371,7 @@ fn agent_can_take_queued_conversations_up_to_capacity() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules::default());
     desk.seat(1, 1, &[CARE], &[]);
-    (1..=2).for_each(|id| desk.want(id, of(SALES)));
+    (1..=2).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!((desk.assignments(), desk.queued()), (vec![], 2));
     assert_eq!(desk.answer(take, 1, 2), Reply::Done);
     assert_eq!(desk.answer(take, 1, 2), Reply::Done, "a retry succeeds");
@@ -426,7 +426,7 @@ fn accepting_an_offer_immediately_brings_the_next_one() {
     let mut desk = Desk::new();
     desk.team(SALES, TeamRules { accept_ms: 30_000, ..TeamRules::default() });
     desk.seat(1, 100, &[SALES], &[]);
-    (1..=18).for_each(|id| desk.want(id, of(SALES)));
+    (1..=18).for_each(|id| desk.want(id, for_team(SALES)));
     assert_eq!((desk.assignments().len(), desk.queued()), (OFFERS_PER_SEAT_MAX, 2));
     assert_eq!(desk.answer(accept, 1, 5), Reply::Done);
     assert_eq!((desk.assignments(), desk.queued()), (vec![(5, 1, true), (17, 1, false)], 1));

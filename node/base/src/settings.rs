@@ -107,7 +107,7 @@ const LAST_SETTINGS: &[Setting] = &[Setting {
 }];
 
 /// All settings, including those of the rate limits.
-pub fn known() -> impl Iterator<Item = &'static Setting> {
+pub fn all_settings() -> impl Iterator<Item = &'static Setting> {
     SETTINGS.iter().chain(crate::shedding::SETTINGS).chain(crate::rate_limit_rules::SETTINGS).chain(LAST_SETTINGS)
 }
 
@@ -140,7 +140,7 @@ pub fn check(name: &str, value: &str) -> Result<(), Problem> {
 }
 
 pub fn find_setting(name: &str) -> Result<&'static Setting, Problem> {
-    known()
+    all_settings()
         .find(|setting| setting.name == name)
         .ok_or_else(|| Problem::not_found("no such setting: run `everdesk admin settings list` to list the settings"))
 }
@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn settings_accept_defaults_and_bounds_and_reject_other_values() {
-        for setting in known() {
+        for setting in all_settings() {
             assert!(setting.default.is_none_or(|value| setting.check(value).is_ok()), "{}", setting.name);
             if let Kind::Number { least, most } = setting.kind {
                 assert!(setting.check(&least.to_string()).is_ok() && setting.check(&most.to_string()).is_ok());

@@ -59,7 +59,7 @@ fn sections() -> Vec<(&'static str, String)> {
         ("admin", selected_flags(command("status"), &["admin", "data-dir", "api-token"])),
         ("health", selected_flags(command("health"), &["listen"])),
         ("chat", selected_flags(command("chat"), &["node"])),
-        ("settings", settings_table(node_base::settings::known().filter(|setting| !is_rate_limit(setting)))),
+        ("settings", settings_table(node_base::settings::all_settings().filter(|setting| !is_rate_limit(setting)))),
         ("rate-limits", settings_table(node_base::rate_limit_rules::SETTINGS.iter())),
     ]
 }

@@ -37,8 +37,8 @@ const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
 struct Team {
     size: usize,
-    /// The build is from before 0.4.0, whose console loads everything.
-    is_older: bool,
+    /// Whether the server is older than 0.4.0. The console of those releases loads all data, and so does this one.
+    is_legacy_server: bool,
     /// The seq of the last answered message of each session.
     answered: RefCell<HashMap<String, u64>>,
     outcomes: Rc<Outcomes>,
@@ -62,8 +62,8 @@ struct Console {
 pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<JoinSet<()>> {
     let addr = &cluster.node(1).client;
     let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
-    let is_older = counts["online_visitors"].is_null();
-    let team = Rc::new(Team { size, is_older, answered: RefCell::default(), outcomes });
+    let is_legacy_server = counts["online_visitors"].is_null();
+    let team = Rc::new(Team { size, is_legacy_server, answered: RefCell::default(), outcomes });
     let signing_in = stream::iter(0..size).map(|number| Box::pin(sign_in(addr, token, number)));
     let logins: Vec<(String, String)> = signing_in.buffered(SIGN_IN_CONCURRENCY).try_collect().await?;
     let mut consoles = JoinSet::new();
@@ -166,7 +166,7 @@ impl Console {
             return;
         }
         let (is_assigned, is_closed) = (event["kind"] == "assigned", event["kind"] == "closed");
-        if (is_assigned || is_closed) && !self.team.is_older {
+        if (is_assigned || is_closed) && !self.team.is_legacy_server {
             self.own_changed.notify_one();
         }
         if is_closed {

@@ -49,12 +49,12 @@ impl Console {
     }
 
     fn reload_secs(&self, secs: f64) -> f64 {
-        if self.team.is_older { secs } else { secs * (self.team.size as f64 / AGENTS_AT_FULL_RATE).max(1.0) }
+        if self.team.is_legacy_server { secs } else { secs * (self.team.size as f64 / AGENTS_AT_FULL_RATE).max(1.0) }
     }
 
     async fn load_desk(&self, is_poll: bool) -> anyhow::Result<()> {
         let seats = if self.team.size > PRELOADED_SEATS_MAX { "mine" } else { "all" };
-        let path = match (self.team.is_older, is_poll) {
+        let path = match (self.team.is_legacy_server, is_poll) {
             (true, _) => "/v1/desk".to_owned(),
             (false, true) => format!("/v1/desk?seats={seats}&max_age_ms=1000"),
             (false, false) => format!("/v1/desk?seats={seats}"),
@@ -63,7 +63,7 @@ impl Console {
     }
 
     async fn load_counts(&self) -> anyhow::Result<()> {
-        if !self.team.is_older {
+        if !self.team.is_legacy_server {
             // This is the smallest `max_age_ms` that the console sends.
             return self.api.get("/v1/inbox/counts?summary=true&max_age_ms=300").await.map(drop);
         }
@@ -75,7 +75,7 @@ impl Console {
         self.load_list(&format!("state=open&agent={}", self.agent)).await?;
         if self.shows_queue {
             self.load_list("state=waiting&sort=wait").await?;
-        } else if self.team.is_older {
+        } else if self.team.is_legacy_server {
             self.load_list(&format!("state=closed&agent={}", self.agent)).await?;
         }
         Ok(())

@@ -13,7 +13,7 @@ pub fn node_routes() -> Vec<Route> {
         .answers::<nodes::ClusterView>(200),
         Route::get("/admin/v1/nodes", Monitor, "nodes list", "List nodes", || web::get().to(nodes::list))
             .answers::<nodes::Nodes>(200),
-        Route::get("/admin/v1/nodes/{node}", Monitor, "nodes show", "Get a node", || web::get().to(nodes::one))
+        Route::get("/admin/v1/nodes/{node}", Monitor, "nodes show", "Get a node", || web::get().to(nodes::get_node))
             .answers::<nodes::NodeView>(200),
         Route::get(
             "/admin/v1/nodes/{node}/figures",
@@ -52,8 +52,10 @@ pub fn shard_routes() -> Vec<Route> {
             web::get().to(shards::list)
         })
         .answers::<shards::Shards>(200),
-        Route::get("/admin/v1/shards/{shard}", Monitor, "shards show", "Get a shard", || web::get().to(shards::one))
-            .answers::<shards::ShardView>(200),
+        Route::get("/admin/v1/shards/{shard}", Monitor, "shards show", "Get a shard", || {
+            web::get().to(shards::get_shard)
+        })
+        .answers::<shards::ShardView>(200),
         Route::post(
             "/admin/v1/shards/{shard}/leader",
             Operator,

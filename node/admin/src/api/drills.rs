@@ -2,7 +2,7 @@
 //! Invariant: drills require `--allow-drills`. A node runs one drill at a time, and every fault expires.
 
 use super::Shared;
-use super::nodes::known;
+use super::nodes::parse_node_id;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;
@@ -156,7 +156,7 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
     }
     let node = |id: Option<NodeId>, field: &str| {
         let id = id.ok_or_else(|| Problem::refused(format!("this kind of drill requires `{field}`")))?;
-        known(app, &id.to_string()).map_err(|_| Problem::refused(format!("`{field}`: no such node")))
+        parse_node_id(app, &id.to_string()).map_err(|_| Problem::refused(format!("`{field}`: no such node")))
     };
     let all = (1..=app.cluster.shards).map(ShardId).collect();
     match body.kind {

@@ -14,7 +14,7 @@ use node_services::http::extractors::Answer;
 use node_services::resources::remove_all as remove_resources;
 use node_sockets::calls::meta::{propose, read_meta};
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
-use node_sockets::calls::sessions::of;
+use node_sockets::calls::sessions::read_session;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
 use proto::model::desk::SiteRules;
@@ -61,7 +61,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
     let (app, erased) = (&*app, found.sessions.len());
-    let forget = |session: SessionId| async move { erase_visitor(app, &of(app, session).await?).await };
+    let forget = |session: SessionId| async move { erase_visitor(app, &read_session(app, session).await?).await };
     let sessions = stream::iter(found.sessions).map(|line| forget(line.session));
     sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {

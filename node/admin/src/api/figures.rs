@@ -1,6 +1,6 @@
 //! Returns a node's metrics for the last ten minutes.
 
-use super::nodes::known;
+use super::nodes::parse_node_id;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
 use node_services::activity::recent_metrics::MetricsSample;
@@ -21,7 +21,7 @@ pub struct NodeMetrics {
 }
 
 pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeMetrics> {
-    let node = known(&app, &node)?;
+    let node = parse_node_id(&app, &node)?;
     Ok(Json(NodeMetrics { node, figures: ask(&app, node, &MetricsRequest).await? }))
 }
 

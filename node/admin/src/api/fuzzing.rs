@@ -20,7 +20,7 @@ use node_base::http::problem::Problem;
 use node_base::settings::check;
 use node_sockets::calls::agents::Seat;
 use node_sockets::calls::session_list::SessionsResponse;
-use node_sockets::calls::sessions::{SessionView, known};
+use node_sockets::calls::sessions::{SessionView, parse_session_id};
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};
 use serde::de::DeserializeOwned;
 
@@ -32,7 +32,7 @@ pub fn text(text: &str) {
     let _ = Query::<SocketsQuery>::from_query(text);
     let _ = Query::<CpuQuery>::from_query(text);
     let _ = Query::<HeapQuery>::from_query(text);
-    let _ = known(text);
+    let _ = parse_session_id(text);
     ids(text);
     let _ = super::guard::password_of(text);
     if let Some((name, value)) = text.split_once('=') {

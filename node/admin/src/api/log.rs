@@ -1,7 +1,7 @@
 //! The routes for a node's log filter.
 //! Invariant: a filter applies until it is set again, the `log_filter` setting changes, or the node stops.
 
-use super::nodes::known;
+use super::nodes::parse_node_id;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::FILTER_BYTES_MAX;
@@ -29,12 +29,12 @@ pub struct LogBody {
 }
 
 pub async fn get(app: Data<App>, node: Path<String>) -> Answer<LogView> {
-    let node = known(&app, &node)?;
+    let node = parse_node_id(&app, &node)?;
     Ok(Json(LogView { node, filter: ask(&app, node, &LogFilterRequest).await? }))
 }
 
 pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Answer<LogView> {
-    let node = known(&app, &node)?;
+    let node = parse_node_id(&app, &node)?;
     let filter = body.into_inner().filter;
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {
         return Err(node_base::http::problem::Problem::refused("a log filter must be at most 256 bytes"));

@@ -9,7 +9,7 @@ use node_base::telemetry::message_trace::{Step, party_text};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::ask_all;
-use node_sockets::calls::sessions::{CursorView, known, of};
+use node_sockets::calls::sessions::{CursorView, parse_session_id, read_session};
 use node_sockets::calls::shards::call_shard;
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, ShardId};
@@ -98,9 +98,9 @@ pub fn steps(hub: &Hub, node: NodeId, session: SessionId, seq: u64) -> Vec<StepV
 }
 
 pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<MessageTrace> {
-    let session = known(&path.0)?;
+    let session = parse_session_id(&path.0)?;
     let seq: u64 = path.1.parse().ok().filter(|seq| *seq > 0).ok_or_else(|| Problem::not_found("no such message"))?;
-    let view = of(&app, session).await?;
+    let view = read_session(&app, session).await?;
     let call = ShardCall::History { session, page: Page::After(seq - 1), limit: 1, site: None };
     let event = match call_shard(&app, view.shard, call).await {
         ShardReply::History { events, .. } => events.into_iter().find(|event| event.seq == seq),

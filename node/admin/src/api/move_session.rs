@@ -9,7 +9,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{SessionState, SessionView, closed, known, of};
+use node_sockets::calls::sessions::{SessionState, SessionView, closed, parse_session_id, read_session};
 use node_sockets::calls::shards::done;
 use proto::peer::ShardReply;
 use serde::Deserialize;
@@ -25,8 +25,8 @@ pub struct MoveSession {
 
 /// Also succeeds if the agent already has the conversation.
 pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
-    let session = known(&session)?;
-    let view = of(&app, session).await?;
+    let session = parse_session_id(&session)?;
+    let view = read_session(&app, session).await?;
     let agent = agent_of(&app, Some(view.site), &body.agent)?;
     let site = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.site))?;
     let site = site.ok_or_else(|| Problem::not_found("no such agent"))?;

@@ -206,8 +206,8 @@ pub async fn list(app: Data<App>) -> Answer<Nodes> {
     Ok(Json(Nodes { nodes: all(&app).await? }))
 }
 
-pub async fn one(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
-    let id = known(&app, &node)?;
+pub async fn get_node(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
+    let id = parse_node_id(&app, &node)?;
     let found = all(&app).await?.into_iter().find(|view| view.node == id);
     found.map(Json).ok_or_else(|| Problem::not_found("this node was removed"))
 }
@@ -215,7 +215,7 @@ pub async fn one(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
 /// Parses the ID of a current or former node of the cluster.
 /// # Errors
 /// 404: there is no such node.
-pub fn known(app: &App, node: &str) -> Result<NodeId, Problem> {
+pub fn parse_node_id(app: &App, node: &str) -> Result<NodeId, Problem> {
     let known = node.parse::<NodeId>().ok().filter(|node| app.cluster.desired_state_of(*node).is_some());
     known.ok_or_else(|| Problem::not_found("no such node: run `everdesk status` to list the nodes"))
 }
@@ -278,7 +278,7 @@ async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
 }
 
 pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
-    let node = known(&app, &node)?;
+    let node = parse_node_id(&app, &node)?;
     let state = match body.state {
         TargetState::Active => NodeState::Active,
         TargetState::Draining => NodeState::Draining,

@@ -152,7 +152,7 @@ fn session_routes() -> Vec<Route> {
             .answers::<Sessions>(200)
             .also(&[404]),
         Route::get("/admin/v1/sessions/{session}", Viewer, "sessions show", "Get a session", || {
-            web::get().to(sessions::one)
+            web::get().to(sessions::get_session)
         })
         .answers::<SessionView>(200),
         Route::post(
@@ -387,7 +387,7 @@ fn setting_and_drill_routes() -> Vec<Route> {
         )
         .sends(&["text/event-stream"]),
         Route::get("/admin/v1/settings/{name}", Monitor, "settings show", "Get a setting", || {
-            web::get().to(settings::one)
+            web::get().to(settings::get_setting)
         })
         .answers::<settings::SettingView>(200),
         Route::put("/admin/v1/settings/{name}", Operator, "settings set", "Update a setting on all nodes", || {

@@ -10,7 +10,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_sessions};
-use node_sockets::calls::sessions::{SessionState, SessionView, known, of};
+use node_sockets::calls::sessions::{SessionState, SessionView, parse_session_id, read_session};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Party, Target};
@@ -58,14 +58,14 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
     Ok(Json(find_sessions(&app, request).await))
 }
 
-pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
-    Ok(Json(of(&app, known(&session)?).await?))
+pub async fn get_session(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
+    Ok(Json(read_session(&app, parse_session_id(&session)?).await?))
 }
 
 /// Closes the open conversation as the system. Also succeeds if no conversation is open.
 pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
-    let session = known(&session)?;
-    let view = of(&app, session).await?;
+    let session = parse_session_id(&session)?;
+    let view = read_session(&app, session).await?;
     change(
         &app,
         session,
@@ -80,5 +80,5 @@ pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView>
 pub async fn change(app: &App, session: SessionId, command: Command) -> Answer<SessionView> {
     let shard = app.cluster.router.shard_of(Target::Session(session));
     done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
-    Ok(Json(of(app, session).await?))
+    Ok(Json(read_session(app, session).await?))
 }

@@ -4,7 +4,7 @@
 use actix_web::web::{Bytes, Data, Json, Path};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use node_base::http::problem::Problem;
-use node_base::settings::{Kind, LOG_FILTER, Setting, find_setting, known};
+use node_base::settings::{Kind, LOG_FILTER, Setting, all_settings, find_setting};
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
 use node_services::http::extractors::Answer;
@@ -61,7 +61,7 @@ fn view(setting: &Setting, value: Option<String>) -> SettingView {
 fn all(app: &App) -> Result<Settings, Problem> {
     read_meta(app, |state| {
         let value = |setting: &Setting| state.setting(setting.name).map(str::to_owned);
-        Settings { settings: known().map(|setting| view(setting, value(setting))).collect() }
+        Settings { settings: all_settings().map(|setting| view(setting, value(setting))).collect() }
     })
 }
 
@@ -69,7 +69,7 @@ pub async fn list(app: Data<App>) -> Answer<Settings> {
     all(&app).map(Json)
 }
 
-pub async fn one(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
+pub async fn get_setting(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
     let setting = find_setting(&name)?;
     let value = read_meta(&app, |state| state.setting(setting.name).map(str::to_owned))?;
     Ok(Json(view(setting, value)))

@@ -79,13 +79,13 @@ pub async fn list(app: Data<App>) -> Answer<Shards> {
     Ok(Json(Shards { shards: all(&app).await? }))
 }
 
-pub async fn one(app: Data<App>, shard: Path<String>) -> Answer<ShardView> {
-    let id = known(&app, &shard)?;
+pub async fn get_shard(app: Data<App>, shard: Path<String>) -> Answer<ShardView> {
+    let id = parse_shard_id(&app, &shard)?;
     let found = all(&app).await?.into_iter().find(|view| view.shard == id);
     found.map(Json).ok_or_else(|| Problem::not_found("no such shard"))
 }
 
-fn known(app: &App, shard: &str) -> Result<ShardId, Problem> {
+fn parse_shard_id(app: &App, shard: &str) -> Result<ShardId, Problem> {
     let known = shard.parse::<ShardId>().ok().filter(|shard| shard.0 <= app.cluster.shards);
     known.ok_or_else(|| Problem::not_found("no such shard"))
 }
@@ -109,7 +109,7 @@ pub struct LeaderView {
 /// Responds once the new leader is known. The cluster balances leaders automatically, so leadership may move again a
 /// few seconds later.
 pub async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBody>) -> Answer<LeaderView> {
-    let shard = known(&app, &shard)?;
+    let shard = parse_shard_id(&app, &shard)?;
     let to = body.to;
     if !read_meta(&app, |state| state.nodes.contains_key(&to))? {
         return Err(Problem::refused("no such node: run `everdesk status` to list the nodes"));

@@ -1,7 +1,7 @@
 //! Lists the client sockets of a node.
 //! Invariant: a page has a limited size.
 
-use super::nodes::known;
+use super::nodes::parse_node_id;
 use actix_web::web::{Data, Json, Path, Query};
 use node_base::http::paging::{LIMIT_MAX, limit};
 use node_base::http::problem::Problem;
@@ -93,7 +93,7 @@ fn view(socket: &Socket) -> SocketView {
 }
 
 pub async fn list(app: Data<App>, node: Path<String>, query: Query<SocketsQuery>) -> Answer<Sockets> {
-    let node = known(&app, &node)?;
+    let node = parse_node_id(&app, &node)?;
     let limit = limit(query.limit)?;
     let after = query.after.unwrap_or(0);
     if after > i64::MAX as u64 {

@@ -51,7 +51,7 @@ fn values(state: &MetaState, site: SiteId) -> Values {
     if site == CLUSTER_SETTINGS {
         let value =
             |definition: &Setting| state.setting(definition.name).or(definition.default).unwrap_or_default().to_owned();
-        return node_base::settings::known().map(|setting| (setting.name.to_owned(), value(setting))).collect();
+        return node_base::settings::all_settings().map(|setting| (setting.name.to_owned(), value(setting))).collect();
     }
     let text = |value: &Value| match value {
         // Identity keys have routes of their own.

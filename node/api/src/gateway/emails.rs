@@ -22,7 +22,7 @@ use node_services::http::route::{Open, Route};
 use node_services::transcript::{
     Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
 };
-use node_sockets::calls::sessions::{SessionView, of};
+use node_sockets::calls::sessions::{SessionView, read_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::compression::compressed;
 use proto::ids::SessionId;
@@ -128,7 +128,7 @@ async fn transcript(
     let Ok(_slot) = RENDER_SLOTS.try_acquire() else {
         return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
     };
-    let view = of(&app, session).await?;
+    let view = read_session(&app, session).await?;
     check_open(&app, view.site)?;
     let (events, cut) = newest(&app, &view).await?;
     let (name, rules) = site_email_settings(&app, view.site)?;
@@ -148,7 +148,7 @@ struct TranscriptStatus {
 
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
-    let view = of(&app, authenticate(&app, &request).await?).await?;
+    let view = read_session(&app, authenticate(&app, &request).await?).await?;
     let can_send = app.mailer.is_some() && site_email_settings(&app, view.site)?.1.on;
     Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
 }
@@ -176,7 +176,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
             "to: visitors cannot choose the recipient; the transcript is sent to their email address on file",
         ));
     }
-    let view = of(&app, session).await?;
+    let view = read_session(&app, session).await?;
     check_open(&app, view.site)?;
     if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
@@ -345,8 +345,9 @@ async fn confirmed(
     let to = address(&to).ok_or_else(invalid_link)?.to_string();
     let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
-    let view =
-        of(&app, session).await.map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
+    let view = read_session(&app, session)
+        .await
+        .map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
     check_open(&app, view.site)?;
     // The link becomes invalid when it expires, when the session is merged, or when the visitor's address changes.
     let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());

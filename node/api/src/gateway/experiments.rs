@@ -88,7 +88,7 @@ fn step(session: SessionId, step: ExperimentStep) -> ShardCall {
 async fn admit(app: &Data<App>, request: &HttpRequest) -> Result<(SessionView, Vec<Experiment>), Problem> {
     let session = visitor_login::authenticate(app, request).await?;
     app.hub.rate_limits.take(Limit::VisitorSends, Key::from(session), 1)?;
-    let view = sessions::of(app, session).await?;
+    let view = sessions::read_session(app, session).await?;
     visitor_login::check_open(app, view.site)?;
     let experiments = node_bots::experiments::of_site(&app.cluster, view.site);
     Ok((view, experiments))

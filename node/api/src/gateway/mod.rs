@@ -18,7 +18,7 @@ mod widget;
 pub use chat::session_of;
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
-pub use pictures::kept as stored_picture;
+pub use pictures::stored_picture;
 pub use visitors::new_visitor;
 
 use actix_web::body::{BoxBody, MessageBody};

@@ -12,7 +12,7 @@ use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::shards::{led, read_as_leader};
+use node_sockets::calls::shards::{local_shard, read_as_leader};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::Target;
 use proto::model::resources::ItemKind;
@@ -79,8 +79,8 @@ async fn read(app: &App, site: SiteId, (agent, number): (AgentId, u64)) -> Resul
 /// An agent's picture as Base64 text, read at the leader of the site's desk.
 /// # Errors
 /// This node does not lead the shard of the desk.
-pub async fn kept(node: &ClusterNode, site: SiteId, agent: AgentId) -> Result<Option<String>, Problem> {
-    let shard = led(node, Target::Desk(site), "site")?;
+pub async fn stored_picture(node: &ClusterNode, site: SiteId, agent: AgentId) -> Result<Option<String>, Problem> {
+    let shard = local_shard(node, Target::Desk(site), "site")?;
     let name = agent.to_string();
     let item =
         read_as_leader(&shard, "site", |state, rows| state.item_of(rows, site, ItemKind::Picture, &name)).await?;

@@ -16,7 +16,7 @@ use node_base::util::secrets::{self, Bearer, IdentityKey, Secret};
 use node_services::app::App;
 use node_services::auth::restore_record::sign_out;
 use node_sockets::calls::meta::find_site;
-use node_sockets::calls::sessions::of;
+use node_sockets::calls::sessions::read_session;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::connection::error_of;
 use node_sockets::identity::tokens::{self, Given, VerifiedIdentity};
@@ -166,7 +166,7 @@ async fn verified_visitor(
         }
         refused => return Err(error_of(&refused)),
     }
-    let view = of(app, session).await.ok();
+    let view = read_session(app, session).await.ok();
     let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
     if !is_stored && app.cluster.version() >= IDENTITY_SINCE {
         let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };
@@ -206,7 +206,7 @@ async fn verified_visitor(
 /// The cluster is unavailable.
 async fn merge(app: &Data<App>, site: SiteId, was: &str, into: SessionId) -> Result<bool, ErrorInfo<'static>> {
     let Some((Bearer::Visitor { session, .. }, token)) = secrets::parse_token(was) else { return Ok(false) };
-    match of(app, session).await {
+    match read_session(app, session).await {
         Ok(view) if view.site == site => {}
         Err(problem) if problem.status != 404 => return Err(error_of(&ShardReply::Unknown)),
         _ => return Ok(false),

@@ -20,7 +20,7 @@ use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, remove_where};
 use node_sockets::calls::meta::{catch_up, read_meta};
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SiteId;
@@ -271,7 +271,7 @@ pub async fn resend(
     path: Path<SessionPath>,
     Json(ResendBody { seq }): Json<ResendBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let link = view.link.as_ref().ok_or_else(|| Problem::refused("the visitor does not write through a channel"))?;
     let (session, account, change) = (view.session, link.account.clone(), Box::new(ChannelChange::Resend { seq }));
     call_session(&app, session, ShardCall::Propose(Command::Channel { session, site, account, change })).await?;

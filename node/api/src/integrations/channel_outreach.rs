@@ -19,7 +19,7 @@ use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{self, SessionPath, own};
+use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::model::thread::THREADS_SINCE;
@@ -100,7 +100,7 @@ pub async fn new_email(
     let session = chat::session_of(site, id);
     let filtered = host.filter(Visitor { site, session, id, is_on_platform: true }, &typed, false).await?;
     let subject = email::subject_line(filtered.as_deref().unwrap_or(&typed));
-    let known = match sessions::of(&app, session).await {
+    let known = match sessions::read_session(&app, session).await {
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
@@ -144,7 +144,7 @@ pub async fn send_template(
     Tenant(site): Tenant,
     path: Path<SessionPath>,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     catch_up(&app).await;
     let account = view.link.as_ref().and_then(|link| accounts::find(&app, site, &link.account));
     let message = account.and_then(|account| outbound::template_message(&account, view.session, now_ms()));

@@ -15,7 +15,7 @@ use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{self, SessionPath, own};
+use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::ShardCall;
@@ -108,7 +108,7 @@ pub async fn open(
     let digits =
         digits.ok_or_else(|| Problem::refused("enter the number with its country code, such as +15550100199"))?;
     let session = chat::session_of(site, inbound::derive_visitor_id(&account, &digits));
-    let link = match sessions::of(&app, session).await {
+    let link = match sessions::read_session(&app, session).await {
         Err(problem) if problem.status == 404 => None,
         view => view?.link.as_ref().map(|link| link.account.clone()),
     };
@@ -128,7 +128,7 @@ pub async fn send(
     request: HttpRequest,
     Json(body): Json<WhatsappTemplateBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let (session, name) = (view.session, view.link.as_ref().map(|link| link.account.clone()).unwrap_or_default());
     let account = sender(&app, site, &name).await;
     let account = account.ok_or_else(|| Problem::refused("templates need a WhatsApp channel that has a waba_id"))?;

@@ -18,7 +18,7 @@ use node_services::auth::access::Caller;
 use node_services::email::{self, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose};
-use node_sockets::calls::sessions::{SessionPath, known, own};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
 use node_sockets::calls::shards::{call_session, call_shard};
 use proto::codec;
 use proto::ids::{SessionId, SiteId};
@@ -261,7 +261,7 @@ pub async fn transcript(
     path: Path<SessionPath>,
     body: Json<TranscriptBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.site, &path.session).await?;
     let TranscriptBody { to, conversation, whole } = body.into_inner();
     let known = crate::gateway::emails::address_of(&view);
     let given = to
@@ -397,8 +397,8 @@ async fn change_email(
     path: &EmailPath,
     change: impl Fn(SessionId, u64) -> EmailChange,
 ) -> Result<HttpResponse, Problem> {
-    own(app, site, &path.session).await?;
-    let session = known(&path.session)?;
+    read_site_session(app, site, &path.session).await?;
+    let session = parse_session_id(&path.session)?;
     let change = change(session, path.number);
     call_session(app, session, ShardCall::Propose(Command::Email { change })).await?;
     Ok(HttpResponse::NoContent().finish())

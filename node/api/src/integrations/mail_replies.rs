@@ -19,7 +19,7 @@ use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_em
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
-use node_sockets::calls::sessions::{SessionView, own};
+use node_sockets::calls::sessions::{SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -144,7 +144,7 @@ async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result
         404 => Problem::not_found("this site has no conversation for the reply address"),
         _ => problem,
     };
-    let view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
+    let view = read_site_session(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
     let (session, merged_into, address) = (view.session, view.merged_into, crate::gateway::emails::address_of(&view));
     Ok((Conversation { site, session, visitor: view.visitor, merged_into, address }, view))
 }

@@ -71,7 +71,7 @@ async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> A
     profile_view(app, agent)
 }
 
-pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
+pub async fn get_own_profile(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
     profile_view(&app, own_agent(&caller)?)
 }
 

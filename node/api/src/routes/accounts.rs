@@ -103,8 +103,10 @@ fn email_routes() -> Vec<Route<Access>> {
             web::get().to(addresses::list)
         })
         .answers::<addresses::AgentEmails>(200),
-        Route::get("/v1/me/email", own, "me email", "Get your email address", || web::get().to(addresses::mine))
-            .answers::<addresses::AgentEmail>(200),
+        Route::get("/v1/me/email", own, "me email", "Get your email address", || {
+            web::get().to(addresses::get_own_address)
+        })
+        .answers::<addresses::AgentEmail>(200),
         Route::put("/v1/me/email", own, "me set-email", "Set your email address", || {
             web::put().to(addresses::set_mine)
         })

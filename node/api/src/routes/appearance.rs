@@ -62,7 +62,7 @@ fn agent_routes() -> Vec<Route<Access>> {
     let write = Access::new(Admin, Scope::WritePeople);
     vec![
         Route::get("/v1/me/profile", own, "me profile", "Get your display name and picture", || {
-            web::get().to(profile::mine)
+            web::get().to(profile::get_own_profile)
         })
         .answers::<ProfileView>(200),
         Route::put("/v1/me/profile", own, "me set-profile", "Set your display name", || {

@@ -79,7 +79,7 @@ pub(crate) fn knowledge_routes() -> Vec<Route<Access>> {
             .audited()
             .takes::<bulk::EntryChanges>()
             .answers::<bulk::ChangedEntries>(200),
-        Route::get(one, read, "knowledge get", "Get an entry", || web::get().to(entries::one))
+        Route::get(one, read, "knowledge get", "Get an entry", || web::get().to(entries::get_entry))
             .answers::<entries::EntryView>(200),
         Route::put(one, write, "knowledge set", "Create or replace an entry", || web::put().to(entries::set))
             .audited()

@@ -111,7 +111,7 @@ fn conversation_routes() -> Vec<Route<Access>> {
             read,
             "conversations show",
             "Get a session and its conversation",
-            || web::get().to(reads::one),
+            || web::get().to(reads::get_conversation),
         )
         .answers::<node_sockets::calls::sessions::Conversation>(200),
         Route::get(

@@ -306,7 +306,7 @@ pub async fn create_identity_key(
     getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let name = path.name.clone();
     let key = SecretBytes(key.to_vec());
-    let secret = tokens::shown(&key);
+    let secret = tokens::encode_key(&key);
     let change = SiteChange::IdentityKey { name: name.clone(), secret: Some(key) };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     catch_up(&app).await;

@@ -70,7 +70,7 @@ pub async fn receive(
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
-        match sessions::of(app, session).await.map_err(Error::from) {
+        match sessions::read_session(app, session).await.map_err(Error::from) {
             Ok(view) => {
                 at = accounts
                     .iter()

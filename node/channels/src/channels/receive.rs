@@ -117,7 +117,7 @@ async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: Session
     }
     let hours = host.call(Target::Desk(site), ShardCall::Hours { site }).await?;
     let ShardReply::Hours { closed: Some(opens_ms) } = hours else { return Ok(()) };
-    let view = sessions::of(app, session).await?;
+    let view = sessions::read_session(app, session).await?;
     // The sender of an unverified email may be forged.
     // A rating opens no conversation, so nobody is waiting.
     if view.conversation.is_none() || view.bot.is_some() || view.agent.is_some() || !view.identified {

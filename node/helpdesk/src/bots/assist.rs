@@ -18,7 +18,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::transcript;
 use node_sockets::calls::meta::unexpected;
-use node_sockets::calls::sessions::{SessionPath, SessionView, own};
+use node_sockets::calls::sessions::{SessionPath, SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Event;
@@ -106,7 +106,7 @@ pub async fn suggestions(
     path: Path<SessionPath>,
     Json(SuggestionsBody { text }): Json<SuggestionsBody>,
 ) -> Answer<Suggestions> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
     let text = match text {
         Some(text) => text,
@@ -195,7 +195,7 @@ pub async fn assist(
     path: Path<SessionPath>,
     Json(body): Json<AssistBody>,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
     shedding::admit(Work::Llm)?;
     let llm = assist_llm(&bots, site)

@@ -8,7 +8,7 @@ use node_base::http::problem::Problem;
 use node_bots::bots::Bots;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::TeamId;
 use proto::log::command::Command;
@@ -28,7 +28,7 @@ pub async fn take_over(
     path: Path<SessionPath>,
 ) -> Result<HttpResponse, Problem> {
     let Who::Agent { agent, .. } = caller.who else { return Err(Problem::refused("only agents can take over")) };
-    let view = own(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.site, &path.session).await?;
     if view.agent != Some(agent) {
         view.bot.as_ref().ok_or_else(no_bot)?;
         let (session, seen) = (view.session, view.head);
@@ -67,7 +67,7 @@ pub async fn answer(
     Named(body): Named<BotAnswerBody>,
 ) -> Result<HttpResponse, Problem> {
     let BotAnswerBody { question_seq, text, choices, handoff, team } = body;
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let (session, bot) = (view.session, view.bot.as_ref().ok_or_else(no_bot)?.id);
     if !bots.bots_of(&bots.site(site)).iter().any(|known| known.id == bot && known.settings().webhook) {
         return Err(Problem::conflict("this conversation's bot is not a custom bot"));

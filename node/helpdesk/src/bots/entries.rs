@@ -148,7 +148,12 @@ pub(super) fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Pr
     Ok(chat::text::find_name(base.entries.keys().map(String::as_str), name).unwrap_or(name).to_owned())
 }
 
-pub async fn one(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<EntryView> {
+pub async fn get_entry(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+) -> Answer<EntryView> {
     let base = current_base(&app, &bots, site).await?;
     let found = stored_name(&base, &path.name).ok().and_then(|name| base.entries.get_key_value(&name));
     let (name, entry) = found.ok_or_else(|| Problem::not_found("no such entry"))?;

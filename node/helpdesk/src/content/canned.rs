@@ -12,7 +12,7 @@ use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_services::resources;
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{SessionView, own};
+use node_sockets::calls::sessions::{SessionView, read_site_session};
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
@@ -220,7 +220,7 @@ pub async fn filled(
     query: Query<TeamQuery>,
 ) -> Answer<RenderedReply> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
-    let view = own(&app, caller.site, &path.session).await?;
+    let view = read_site_session(&app, caller.site, &path.session).await?;
     let all =
         visible_replies(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
     let all: Vec<StoredReply> = all.map(|(_, reply)| reply).collect();

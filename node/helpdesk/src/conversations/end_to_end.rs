@@ -112,7 +112,7 @@ async fn close_encrypted(app: &App, site: SiteId, state: SessionState) -> Result
             return Err(Problem::unavailable("some conversations cannot be closed now, so the keys remain: try again"));
         }
         for session in found.sessions.into_iter().map(|line| line.session) {
-            let view = sessions::of(app, session).await?;
+            let view = sessions::read_session(app, session).await?;
             if view.encrypted {
                 let reason = KEYS_DELETED_REASON.to_owned();
                 let close = Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason };

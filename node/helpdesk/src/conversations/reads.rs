@@ -10,7 +10,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
-use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, own};
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, read_site_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::compression::{compressed, has_secrets};
 use node_sockets::connection::{client_event, with_names};
@@ -89,8 +89,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
     }))
 }
 
-pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
-    Ok(Json(own(&app, site, &path.session).await?.shown))
+pub async fn get_conversation(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
+    Ok(Json(read_site_session(&app, site, &path.session).await?.shown))
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -133,7 +133,7 @@ pub async fn events(
         (None, None) => Page::Latest,
         (Some(_), Some(_)) => return Err(Problem::bad_request("specify either after or before, not both")),
     };
-    let Conversation { session, visitor, .. } = own(&app, site, &path.session).await?.shown;
+    let Conversation { session, visitor, .. } = read_site_session(&app, site, &path.session).await?.shown;
     let call = ShardCall::History { session, page, limit: limit as u32, site: Some(site) };
     match call_session(&app, session, call).await? {
         ShardReply::History { events, head } => {

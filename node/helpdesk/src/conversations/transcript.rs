@@ -9,7 +9,7 @@ use node_services::email::site_email_settings;
 use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
 use node_services::transcript::{Format, Transcript, answer, lines, newest};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::compression::compressed;
 use proto::log::command::Party;
 use serde::Deserialize;
@@ -39,7 +39,7 @@ pub async fn transcript(
     query: Query<TranscriptQuery>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let view = own(&app, site, &path.session).await?;
+    let view = read_site_session(&app, site, &path.session).await?;
     let (events, cut) = newest(&app, &view).await?;
     let (clock, names) = clock_and_names(&app, site, &events).await;
     let (site, rules) = site_email_settings(&app, site)?;

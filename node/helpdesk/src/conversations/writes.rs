@@ -16,7 +16,9 @@ use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, closed, known, of, own};
+use node_sockets::calls::sessions::{
+    Conversation, SessionPath, SessionView, closed, parse_session_id, read_session, read_site_session,
+};
 use node_sockets::calls::shards::{call_session, done};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party, Target};
@@ -59,7 +61,7 @@ impl<'a> SessionWriter<'a> {
         request: &HttpRequest,
     ) -> Result<SessionWriter<'a>, Problem> {
         let events = EventWriter::new(app, caller, request)?;
-        let view = own(app, caller.site, session).await?;
+        let view = read_site_session(app, caller.site, session).await?;
         Ok(SessionWriter {
             app,
             caller,
@@ -77,7 +79,7 @@ impl<'a> SessionWriter<'a> {
         let session = self.view.session;
         let current = match self.expected_assignee {
             Some(expected_assignee) => wait_for_assignment(self.app, session, expected_assignee).await,
-            None => of(self.app, session).await,
+            None => read_session(self.app, session).await,
         };
         current.unwrap_or(self.view).shown
     }
@@ -187,7 +189,7 @@ pub async fn wait_for_assignment(
 ) -> Result<SessionView, Problem> {
     let until = Instant::now() + ASSIGNMENT_TIMEOUT;
     loop {
-        let view = of(app, session).await?;
+        let view = read_session(app, session).await?;
         let is_expected = match expected_assignee {
             ExpectedAssignee::Is(agent) => view.agent == Some(agent),
             ExpectedAssignee::IsNot(agent) => view.agent != agent,
@@ -216,11 +218,11 @@ pub async fn send(
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let events = EventWriter::new(&app, &caller, &request)?;
-    let session = known(&path.session)?;
+    let session = parse_session_id(&path.session)?;
     // Without an idempotency key, a retry is unsafe, so the read also checks that the session's leader responds.
     let has_key = idempotency::key_of(request.headers())?.is_some();
     if !(has_key && is_known_assignee(&app, &caller, session)) {
-        own(&app, caller.site, &path.session).await?;
+        read_site_session(&app, caller.site, &path.session).await?;
     }
     // A different text with the same key is a different message.
     let part = format!("say {}", kind.name());

@@ -16,7 +16,7 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{customer_for, is_placeholder};
-use node_sockets::calls::sessions::{SessionPath, SessionState, known, of};
+use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id, read_session};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::storage_quota;
@@ -180,7 +180,7 @@ pub async fn update(
     body: Json<CustomerBody>,
 ) -> Answer<Customer> {
     let CustomerBody { name, email, phone, attributes } = body.into_inner();
-    let root = view::root(&app, caller.site, known(&path.session)?).await?.0.session;
+    let root = view::root(&app, caller.site, parse_session_id(&path.session)?).await?.0.session;
     let definitions = Definitions::of(&app, caller.site).await?;
     let values = checked(&caller, [("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
     change_customer(&app, &caller, root, &values).await?;
@@ -204,7 +204,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
     values.retain(|(_, value)| value.is_some());
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
         // The session ID identifies the customer, so `user` is ignored.
-        let session = known(session.trim())?;
+        let session = parse_session_id(session.trim())?;
         values.retain(|(name, _)| name != "user");
         return change_customer(app, caller, session, &values).await.map(|()| Upserted {
             session,
@@ -220,7 +220,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
         .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
     let session = session_of(caller.site, visitor);
     // A user has a session of their own, which the directory then links to the others.
-    let known = if has_user { None } else { lookup::known(app, caller.site, &values).await? };
+    let known = if has_user { None } else { lookup::find_by_contact_details(app, caller.site, &values).await? };
     if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
         // The address may be that of another member, and must not replace the root's.
         let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
@@ -319,10 +319,10 @@ pub async fn merge(
     path: Path<SessionPath>,
     body: Json<MergeBody>,
 ) -> Answer<Customer> {
-    let session = known(&path.session)?;
+    let session = parse_session_id(&path.session)?;
     let (source, target) = (find(&app, caller.site, session).await?, find(&app, caller.site, body.into).await?);
     let into = target.session;
-    if session != into && of(&app, session).await?.link.is_some() {
+    if session != into && read_session(&app, session).await?.link.is_some() {
         // A channel's session must stay, because it receives the next messages.
         return links::join(&app, &caller, session, into).await;
     }
@@ -337,7 +337,9 @@ pub async fn merge(
         () if source.state != SessionState::Closed => {
             Some("the customer has an open conversation: resolve it first, or merge the other way")
         }
-        () if of(&app, into).await?.merged.len() >= MERGED_MAX => Some("too many customers were merged into this one"),
+        () if read_session(&app, into).await?.merged.len() >= MERGED_MAX => {
+            Some("too many customers were merged into this one")
+        }
         () => None,
     };
     if let Some(refusal) = refusal {
@@ -350,7 +352,7 @@ pub async fn merge(
     }
     done(propose(&app, &caller, session, CustomerChange::Merge { into }).await?)?;
     for _ in 0..MERGE_CHECKS.0 {
-        if of(&app, into).await?.merged.contains(&session) {
+        if read_session(&app, into).await?.merged.contains(&session) {
             break;
         }
         tokio::time::sleep(MERGE_CHECKS.1).await;

@@ -25,7 +25,7 @@ use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
-use node_sockets::calls::sessions::{SessionPath, known};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::{Customer, CustomerRequest};
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, PartialInboxPage, Place, Sort};
 use proto::ids::{SessionId, SiteId};
@@ -89,7 +89,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Customer> {
-    Ok(Json(directory::view::customer(&app, site, known(&path.session)?).await?))
+    Ok(Json(directory::view::customer(&app, site, parse_session_id(&path.session)?).await?))
 }
 
 /// The details of one session, and the session that it was merged into.

@@ -240,20 +240,20 @@ fn visitor_from_socket(socket: &Socket) -> Option<OnlineVisitor> {
         visit,
         browser: client.as_ref().and_then(|client| name_with_version(client.name, client.version)),
         system: client.as_ref().and_then(|client| name_with_version(client.os, &client.os_version)),
-        device: client.as_ref().and_then(|client| known(client.category)).map(str::to_owned),
+        device: client.as_ref().and_then(|client| if_known(client.category)).map(str::to_owned),
         country: socket.place.country.as_deref().map(str::to_owned),
         city: socket.place.city.as_deref().map(str::to_owned),
     })
 }
 
 /// Returns a name or version, unless the parser did not recognize it.
-fn known(text: &str) -> Option<&str> {
+fn if_known(text: &str) -> Option<&str> {
     (!text.is_empty() && text != "UNKNOWN").then_some(text)
 }
 
 fn name_with_version(name: &str, version: &str) -> Option<String> {
-    let name = known(name)?;
-    Some(known(version).map_or_else(|| name.to_owned(), |version| format!("{name} {version}")))
+    let name = if_known(name)?;
+    Some(if_known(version).map_or_else(|| name.to_owned(), |version| format!("{name} {version}")))
 }
 
 impl PeerRequest for OnlineRequest {

@@ -20,7 +20,7 @@ use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
 use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::meta::propose;
-use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, of, own};
+use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, read_session, read_site_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::connection::client_event;
 use proto::client;
@@ -71,9 +71,9 @@ pub(super) async fn block_session(app: &App, session: SessionId, until_ms: Optio
 }
 
 async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
-    let view = own(app, caller.site, session).await?;
+    let view = read_site_session(app, caller.site, session).await?;
     block_session(app, view.session, until_ms).await?;
-    Ok(Json(conversation_for(caller, of(app, view.session).await?.shown)))
+    Ok(Json(conversation_for(caller, read_session(app, view.session).await?.shown)))
 }
 
 /// Refuses everything that the visitor sends from now on.
@@ -104,7 +104,7 @@ fn visitor_session(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
 }
 
 async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
-    let view = of(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
+    let view = read_session(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
         404 => Problem::not_found("no such visitor"),
         _ => problem,
     })?;
@@ -118,7 +118,7 @@ pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Ve
     while let Some(session) = pending.pop() {
         // After a restore, a merged session can be missing, because its shard was backed up first.
         if seen.insert(session)
-            && let Some(earlier) = if_exists(of(app, session).await)?
+            && let Some(earlier) = if_exists(read_session(app, session).await)?
         {
             pending.extend(&earlier.merged);
             found.push(earlier);
@@ -356,7 +356,7 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
-                let (by, view) = (Party::System, of(app, session).await?);
+                let (by, view) = (Party::System, read_session(app, session).await?);
                 let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
                 } else {
@@ -364,7 +364,7 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
                 };
                 call_session(app, session, ShardCall::Propose(close)).await?;
                 // This includes the event that closed the conversation.
-                upto = of(app, session).await?.head;
+                upto = read_session(app, session).await?.head;
             }
             ShardReply::Done if seal.is_some() => return Ok(()),
             ShardReply::Sent { seq, .. } if seal.is_none() && seq >= upto => return Ok(()),

@@ -10,7 +10,7 @@ use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
-use node_sockets::calls::shards::{led, read_as_leader};
+use node_sockets::calls::shards::{local_shard, read_as_leader};
 use node_sockets::site::desk::ChannelName;
 use node_sockets::triggers::address::normalize_host;
 use proto::ids::{AgentId, SiteId, TeamId};
@@ -77,7 +77,7 @@ impl DryRunBody {
 /// # Errors
 /// This node does not lead that shard.
 pub async fn local_dry_run(node: &ClusterNode, site: SiteId, body: DryRunBody) -> Result<DryRunView, Problem> {
-    let (shard, request) = (led(node, Target::Desk(site), "site")?, body.into_request()?);
+    let (shard, request) = (local_shard(node, Target::Desk(site), "site")?, body.into_request()?);
     let found = read_as_leader(&shard, "site", |state, rows| state.dry_run(rows, site, &request)).await?;
     let view =
         |one: chat::TeamDryRun| TeamDryRunView { team: one.team, agent: one.agent, is_possible: one.is_possible };

@@ -14,8 +14,8 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::conversation_actions;
 use node_sockets::calls::meta::unexpected;
-use node_sockets::calls::sessions::{Conversation, SessionPath, of, own};
-use node_sockets::calls::shards::{call_session, call_shard, done, led, read_as_leader};
+use node_sockets::calls::sessions::{Conversation, SessionPath, read_session, read_site_session};
+use node_sockets::calls::shards::{call_session, call_shard, done, local_shard, read_as_leader};
 use node_sockets::site::desk::State;
 use proto::ids::{AgentId, SessionId};
 use proto::log::command::{Command, Target};
@@ -74,7 +74,7 @@ pub struct OwnSeat {
 /// # Errors
 /// This node does not lead that shard, or there is no such agent.
 pub async fn local_seat(node: &ClusterNode, agent: AgentId) -> Result<OwnSeat, Problem> {
-    let shard = led(node, Target::Agent(agent), "agent")?;
+    let shard = local_shard(node, Target::Agent(agent), "agent")?;
     let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     let view = view.ok_or_else(|| Problem::not_found("no such agent"))?;
     let open = |(session, conversation)| OwnConversation { session, conversation };
@@ -153,7 +153,7 @@ pub async fn dismiss(
     path: Path<MentionPath>,
 ) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
-    let session = own(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.site, &path.session).await?.session;
     call_agent(&app, agent, Command::DismissMention { agent, session, seq: path.seq }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -185,7 +185,7 @@ pub async fn decline(
 ) -> Answer<Conversation> {
     let offer = body.offer;
     let command = |site, agent, session| Command::Decline { site, agent, session, offer };
-    Ok(Json(of(&app, call_desk(&app, &caller, &path, command).await?).await?.shown))
+    Ok(Json(read_session(&app, call_desk(&app, &caller, &path, command).await?).await?.shown))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -202,7 +202,7 @@ pub async fn take(
     body: Json<TakeBody>,
 ) -> Answer<Conversation> {
     let (agent, site) = (me(&caller)?, caller.site);
-    let session = own(&app, site, &path.session).await?.session;
+    let session = read_site_session(&app, site, &path.session).await?.session;
     let (node, conversation) = (app.cluster.clone(), body.conversation);
     let taken = app.on_cluster_runtime(async move {
         conversation_actions::take(&node, (site, agent), (session, conversation)).await
@@ -211,7 +211,7 @@ pub async fn take(
         done(reply)?;
         return Err(unexpected());
     }
-    Ok(Json(of(&app, session).await?.shown))
+    Ok(Json(read_session(&app, session).await?.shown))
 }
 
 /// Waits until the caller has the conversation, and returns it.
@@ -232,7 +232,7 @@ async fn call_desk(
     command: impl FnOnce(proto::ids::SiteId, AgentId, SessionId) -> Command,
 ) -> Result<SessionId, Problem> {
     let (agent, site) = (me(caller)?, caller.site);
-    let session = own(app, site, &path.session).await?.session;
+    let session = read_site_session(app, site, &path.session).await?.session;
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     let command = command(site, agent, session);
     done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
@@ -259,7 +259,7 @@ pub async fn cursor(
     body: Json<CursorBody>,
 ) -> Answer<CursorBody> {
     me(&caller)?;
-    let session = own(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.site, &path.session).await?.session;
     let CursorBody { received, read } = body.into_inner();
     let command = Command::Cursor { session, party: caller.party(), received, read };
     match call_session(&app, session, ShardCall::Propose(command)).await? {
@@ -282,7 +282,7 @@ pub async fn typing(
     body: Json<TypingBody>,
 ) -> Result<HttpResponse, Problem> {
     me(&caller)?;
-    let session = own(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.site, &path.session).await?.session;
     let call = ShardCall::Typing { session, party: caller.party(), on: body.on, draft: String::new() };
     call_session(&app, session, call).await?;
     Ok(HttpResponse::NoContent().finish())

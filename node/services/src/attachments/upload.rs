@@ -19,7 +19,7 @@ use node_base::shedding::{self, Work};
 use node_base::util::client_address;
 use node_media::name;
 use node_sockets::attachment_urls;
-use node_sockets::calls::sessions::{SessionPath, of, own};
+use node_sockets::calls::sessions::{SessionPath, read_session, read_site_session};
 use node_sockets::connection::WayIn;
 use node_sockets::site::{disk_guard, storage_quota};
 use proto::client;
@@ -145,7 +145,7 @@ async fn check_visitor(
 ) -> Result<SiteId, Problem> {
     let started = Instant::now();
     let view = loop {
-        match of(app, session).await {
+        match read_session(app, session).await {
             Err(problem) if problem.status == 503 && started.elapsed() < STORE_TIMEOUT => {
                 tokio::time::sleep(PAUSE).await;
             }
@@ -189,7 +189,7 @@ pub async fn from_agent(
     query: Query<UploadQuery>,
     body: web::Payload,
 ) -> Answer<Uploaded> {
-    let session = own(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.site, &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
     let known = find_attachment(&app, session, id, None).await?;
     let body = Body::new(&app, &request, body, file_bytes_max(&app, caller.site, caller.party()))?;

@@ -47,8 +47,11 @@ impl Host for NodeHost {
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
-            let head =
-                if is_email { Box::pin(sessions::of(app, session)).await.ok().map(|view| view.head) } else { None };
+            let head = if is_email {
+                Box::pin(sessions::read_session(app, session)).await.ok().map(|view| view.head)
+            } else {
+                None
+            };
             app.hub.deliver_up_to(session, head.unwrap_or(*seq));
         }
         Ok(reply)
@@ -66,7 +69,7 @@ impl Host for NodeHost {
     }
 
     async fn visitor_attributes(&self, session: SessionId) -> Result<Vec<(String, String)>, Error> {
-        match Box::pin(sessions::of(&self.0, session)).await {
+        match Box::pin(sessions::read_session(&self.0, session)).await {
             Err(problem) if problem.status == 404 => Ok(Vec::new()),
             view => Ok(view?.shown.attributes.visitor.into_iter().collect()),
         }

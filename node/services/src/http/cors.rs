@@ -17,7 +17,7 @@ use futures_util::future::BoxFuture;
 use node_base::http::problem::Problem;
 use node_base::util::secrets::{self, Bearer};
 use node_sockets::calls::meta::find_site_by_name;
-use node_sockets::calls::sessions::of;
+use node_sockets::calls::sessions::read_session;
 use node_sockets::connection::OriginCheck;
 use proto::ids::{SessionId, SiteId};
 use std::sync::Arc;
@@ -216,7 +216,7 @@ async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<Sit
         _ => None,
     };
     let Some(session) = named.or_else(resolve_token) else { return Ok(None) };
-    match of(app, session).await {
+    match read_session(app, session).await {
         Ok(view) => Ok(Some(view.site)),
         Err(problem) if problem.status == 404 => Ok(None),
         Err(problem) => Err(problem),

@@ -152,7 +152,7 @@ struct StoredViewId {
 async fn refresh_view(app: &Data<App>, view: View, caller: Option<Caller>, stored: Option<String>) -> Option<String> {
     let stored = stored?;
     let Ok(StoredViewId { session }) = serde_json::from_str(&stored) else { return Some(stored) };
-    let Ok(current) = node_sockets::calls::sessions::of(app, session).await else { return Some(stored) };
+    let Ok(current) = node_sockets::calls::sessions::read_session(app, session).await else { return Some(stored) };
     let text = match (view, caller) {
         (View::Operator, _) => serde_json::to_string(&current),
         (View::Site, Some(caller)) => serde_json::to_string(&conversation_for(&caller, current.shown)),

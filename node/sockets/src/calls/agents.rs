@@ -1,6 +1,6 @@
 //! Reads an agent's state and logins at the leader of the agent's shard.
 
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -23,7 +23,7 @@ pub struct Seat {
 /// # Errors
 /// This node does not lead that shard.
 pub async fn seat(node: &ClusterNode, agent: AgentId) -> Result<Seat, Problem> {
-    let shard = led(node, Target::Agent(agent), "agent")?;
+    let shard = local_shard(node, Target::Agent(agent), "agent")?;
     let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     Ok(view.map_or(Seat { online: false, open: 0 }, |view| Seat { online: view.online, open: view.open.len() }))
 }
@@ -59,7 +59,7 @@ pub fn name_of(token: &TokenHash) -> String {
 /// # Errors
 /// This node does not lead that shard.
 pub async fn local_logins(node: &ClusterNode, agent: AgentId) -> Result<Logins, Problem> {
-    let shard = led(node, Target::Agent(agent), "agent")?;
+    let shard = local_shard(node, Target::Agent(agent), "agent")?;
     let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     let Some(view) = view else { return Ok(Logins { logins: Vec::new() }) };
     let login = |token: &TokenHash| {

@@ -4,7 +4,7 @@
 use super::ask::{UNSUPPORTED_TEXT, ask, leader_of};
 use super::client::ClusterClient;
 use super::sessions;
-use super::shards::{led, read_as_leader};
+use super::shards::{local_shard, read_as_leader};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -49,7 +49,7 @@ pub async fn find(client: &ClusterClient, request: &InboundRequest) -> Result<In
 /// # Errors
 /// This node does not lead the session's shard.
 pub async fn inspect(node: &ClusterNode, request: InboundRequest) -> Result<InboundState, Problem> {
-    let shard = led(node, Target::Session(request.session), "session")?;
+    let shard = local_shard(node, Target::Session(request.session), "session")?;
     read_as_leader(&shard, "session", |state, rows| state.inbound_state(rows, request.session, &request.cid)).await
 }
 
@@ -61,7 +61,7 @@ async fn find_once(client: &ClusterClient, request: &InboundRequest) -> Result<I
     }
     // During an upgrade, an older leader does not support this request, so read only the sender's state. That leader
     // still drops a duplicate message when it is proposed.
-    match sessions::of(client, request.session).await {
+    match sessions::read_session(client, request.session).await {
         Ok(view) => Ok(InboundState {
             is_linked: view.link.is_some(),
             is_identified: view.identified,

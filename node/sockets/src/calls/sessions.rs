@@ -3,7 +3,7 @@
 
 use super::client::ClusterClient;
 use crate::calls::ask::{ask, leader_of};
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader};
 use crate::push::Subscribers;
 use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
@@ -276,7 +276,7 @@ pub async fn inspect(
     subscribers: &Subscribers,
     is_active: impl FnOnce() -> bool,
 ) -> Result<SessionView, Problem> {
-    let shard = led(node, Target::Session(session), "session")?;
+    let shard = local_shard(node, Target::Session(session), "session")?;
     let view =
         read_as_leader(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
     Ok(SessionView {
@@ -348,14 +348,14 @@ pub fn closed() -> Problem {
 /// Parses a session ID from a path segment.
 /// # Errors
 /// 404: this is not the id of a session.
-pub fn known(session: &str) -> Result<SessionId, Problem> {
+pub fn parse_session_id(session: &str) -> Result<SessionId, Problem> {
     session.parse().map_err(|_| no_session())
 }
 
 /// Reads a session at the leader of its shard, wherever that is.
 /// # Errors
 /// There is no such session, or the shard has no leader.
-pub async fn of(client: &ClusterClient, session: SessionId) -> Result<SessionView, Problem> {
+pub async fn read_session(client: &ClusterClient, session: SessionId) -> Result<SessionView, Problem> {
     let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(session)))?;
     ask(client, leader, &SessionRequest { session }).await
 }
@@ -369,8 +369,8 @@ pub struct SessionPath {
 /// The session that a path names, if it belongs to the site.
 /// # Errors
 /// It does not belong to the site, or cannot be read.
-pub async fn own(client: &ClusterClient, site: SiteId, session: &str) -> Result<SessionView, Problem> {
-    let view = of(client, known(session)?).await?;
+pub async fn read_site_session(client: &ClusterClient, site: SiteId, session: &str) -> Result<SessionView, Problem> {
+    let view = read_session(client, parse_session_id(session)?).await?;
     if view.site == site { Ok(view) } else { Err(Problem::not_found("no such session")) }
 }
 

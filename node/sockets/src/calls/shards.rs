@@ -30,7 +30,7 @@ pub fn resources_call(node: &ClusterNode, site: SiteId, kind: ItemKind, agent: O
 /// The shard of a session, agent or desk, if this node leads it. `kind` names it in the refusal.
 /// # Errors
 /// This node does not lead it.
-pub fn led(node: &ClusterNode, target: Target, kind: &str) -> Result<Arc<Shard>, Problem> {
+pub fn local_shard(node: &ClusterNode, target: Target, kind: &str) -> Result<Arc<Shard>, Problem> {
     let shard = node.router.local(node.router.shard_of(target));
     shard.ok_or_else(|| Problem::unavailable(format!("that node no longer leads the shard of this {kind}: try again")))
 }

@@ -67,7 +67,7 @@ struct Header {
 }
 
 /// Encodes a key as the text that is shown to its creator.
-pub fn shown(secret: &SecretBytes) -> String {
+pub fn encode_key(secret: &SecretBytes) -> String {
     Base64UrlUnpadded::encode_string(&secret.0)
 }
 
@@ -92,7 +92,7 @@ pub fn verify(
 /// Accepts a signature made with the secret's bytes or with its text, because most libraries use the text as is.
 fn is_signed(secret: &SecretBytes, message: &[u8], signature: &[u8]) -> bool {
     let is_signed_with = |key: &[u8]| hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), message, signature).is_ok();
-    is_signed_with(&secret.0) || is_signed_with(shown(secret).as_bytes())
+    is_signed_with(&secret.0) || is_signed_with(encode_key(secret).as_bytes())
 }
 
 /// Whether the text can be an attribute of the visitor.
@@ -285,9 +285,9 @@ mod tests {
     #[test]
     fn secret_works_as_displayed_text_and_as_decoded_bytes() {
         let secret = SecretBytes(vec![2; 32]);
-        let as_shown = token(shown(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
+        let as_shown = token(encode_key(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
         assert_eq!(check(as_shown).unwrap().signed_by, secret);
-        let hash = hex::encode(sign(shown(&secret).as_bytes(), "u17"));
+        let hash = hex::encode(sign(encode_key(&secret).as_bytes(), "u17"));
         let given = Given::Hmac { user: "u17".into(), hash };
         assert_eq!(verify(&keys(), "shop", &given, NOW_MS).unwrap().signed_by, secret);
     }

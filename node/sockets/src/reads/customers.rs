@@ -2,7 +2,7 @@
 
 use super::inbox::peek;
 use crate::calls::sessions::SessionState;
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader};
 use crate::site::desk::ChannelName;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
@@ -74,7 +74,7 @@ pub async fn inspect(
     site: SiteId,
     session: SessionId,
 ) -> Result<(Customer, Option<SessionId>), Problem> {
-    let shard = led(node, Target::Session(session), "session")?;
+    let shard = local_shard(node, Target::Session(session), "session")?;
     let customer = read_as_leader(&shard, "session", |state, rows| state.customer(rows, site, session)).await?;
     let customer = customer.ok_or_else(|| Problem::not_found("no such session"))?;
     let merged_into = customer.merged_into;

@@ -1,7 +1,7 @@
 //! Answers questions about a site's blocklist and labels at the leader of its desk, without sending the whole list.
 //! Invariant: a response reflects every write that was acknowledged before. Without one, callers read the list.
 
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -46,7 +46,7 @@ impl PeerRequest for ListDigestRequest {
 /// # Errors
 /// This node does not lead the shard of the site's desk.
 pub async fn digest(node: &ClusterNode, request: ListDigestRequest) -> Result<u64, Problem> {
-    let shard = led(node, Target::Desk(request.site), "site")?;
+    let shard = local_shard(node, Target::Desk(request.site), "site")?;
     read_as_leader(&shard, "site", |state, rows| state.list_digest(rows, request.site, request.list.item_kind())).await
 }
 
@@ -65,6 +65,6 @@ impl PeerRequest for BlockedNameRequest {
 /// # Errors
 /// This node does not lead the shard of the site's desk.
 pub async fn blocked_name(node: &ClusterNode, request: BlockedNameRequest) -> Result<Option<String>, Problem> {
-    let shard = led(node, Target::Desk(request.site), "site")?;
+    let shard = local_shard(node, Target::Desk(request.site), "site")?;
     read_as_leader(&shard, "site", |state, rows| state.blocked_name(rows, request.site, &request.name)).await
 }

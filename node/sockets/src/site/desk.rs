@@ -1,6 +1,6 @@
 //! A site's teams and seats, as the API and other nodes see them.
 
-use crate::calls::shards::{led, read_as_leader};
+use crate::calls::shards::{local_shard, read_as_leader};
 use crate::site::routing::Rules;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
@@ -202,7 +202,7 @@ pub fn sorted<T: Ord>(mut list: Vec<T>) -> Vec<T> {
 /// # Errors
 /// This node does not lead that shard.
 pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
-    let shard = led(node, Target::Desk(site), "site")?;
+    let shard = local_shard(node, Target::Desk(site), "site")?;
     let view = read_as_leader(&shard, "site", |state, rows| state.desk_with_seat(rows, site, only_seat)).await?;
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,

@@ -3,7 +3,7 @@
 use super::FILE_ARG;
 use crate::startup::config::Config;
 use clap::{Arg, ArgAction, Args, Command};
-use node_base::settings::known;
+use node_base::settings::all_settings;
 use node_base::util::secrets::Secret;
 use std::any::TypeId;
 use std::error::Error;
@@ -130,7 +130,7 @@ pub fn suggestion(unknown: &str, keys: &[Key]) -> String {
     let name = name.trim_start_matches('-').trim_start_matches("everdesk-");
     let visible = keys.iter().filter(|key| !key.arg.is_hide_set());
     let nearest = visible.map(|key| (strsim::jaro(name, &key.name), &key.name)).max_by(|a, b| a.0.total_cmp(&b.0));
-    let is_setting = known().any(|setting| setting.name.replace('_', "-") == name);
+    let is_setting = all_settings().any(|setting| setting.name.replace('_', "-") == name);
     match nearest {
         Some((similarity, key)) if key == name || (similarity >= SIMILARITY_MIN && !is_setting) => {
             format!("did you mean `{key}`?")

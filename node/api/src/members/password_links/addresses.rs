@@ -215,7 +215,7 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails
     Ok(Json(AgentEmails { can_send: book.base_url.is_some(), emails }))
 }
 
-pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {
+pub async fn get_own_address(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {
     show(&app, caller.site, me(&caller)?).await
 }
 

@@ -8,7 +8,7 @@ use node_base::http::problem::Problem;
 use node_channels::channels::email::filtered::{self, change_thread, email_state};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::sessions::{SessionPath, known, own};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, of_shard};
 use proto::ids::SessionId;
 use proto::model::thread::{FilteredLine, THREADS_SINCE, ThreadChange};
@@ -108,13 +108,13 @@ pub async fn release(
     path: Path<SessionPath>,
     body: Json<ReleaseEmailBody>,
 ) -> Answer<ReleasedEmail> {
-    let session = Box::pin(filtered::release(&app, site, known(&path.session)?, body.always_allow)).await?;
+    let session = Box::pin(filtered::release(&app, site, parse_session_id(&path.session)?, body.always_allow)).await?;
     Ok(Json(ReleasedEmail { session }))
 }
 
 /// Succeeds even if the sender was not allowed.
 pub async fn disallow(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Result<HttpResponse, Problem> {
-    let session = own(&app, site, &path.session).await?.session;
+    let session = read_site_session(&app, site, &path.session).await?.session;
     let thread = email_state(&app, site, session).await?.and_then(|state| state.thread);
     let sender = thread.and_then(|thread| thread.parent).unwrap_or(session);
     if email_state(&app, site, sender).await?.is_some_and(|state| state.is_always_allowed) {

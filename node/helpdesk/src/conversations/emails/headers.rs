@@ -10,7 +10,7 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::attachment_urls;
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -106,7 +106,7 @@ pub async fn list(
     query: Query<EmailsQuery>,
 ) -> Answer<ConversationEmails> {
     let site = caller.site;
-    let session = own(&app, site, &path.session).await?.session;
+    let session = read_site_session(&app, site, &path.session).await?.session;
     let (page, limit) = (query.before.map_or(Page::Latest, Page::Before), HISTORY_LIMIT_MAX as u32);
     let call = ShardCall::History { session, page, limit, site: Some(site) };
     let ShardReply::History { events, .. } = call_session(&app, session, call).await? else {

@@ -15,7 +15,7 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{SessionPath, own};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use proto::ids::AttachmentId;
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, THREADS_SINCE};
 use serde::Deserialize;
@@ -59,7 +59,7 @@ pub async fn send(
     request: HttpRequest,
     Json(body): Json<SendEmailBody>,
 ) -> Answer<SentView> {
-    let session = own(&app, caller.site, &path.session).await?.session;
+    let session = read_site_session(&app, caller.site, &path.session).await?.session;
     if app.cluster.version() < THREADS_SINCE {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }

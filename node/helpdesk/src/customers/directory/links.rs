@@ -10,7 +10,7 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::customer_for;
-use node_sockets::calls::sessions::{SessionPath, known};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use proto::ids::SessionId;
 use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange};
@@ -41,7 +41,7 @@ pub async fn link(
     path: Path<SessionPath>,
     body: Json<ParentBody>,
 ) -> Answer<Customer> {
-    let session = find(&app, caller.site, known(&path.session)?).await?.session;
+    let session = find(&app, caller.site, parse_session_id(&path.session)?).await?.session;
     let parent = find(&app, caller.site, body.parent).await?.session;
     if session == parent {
         return Err(Problem::conflict("a customer cannot be linked to itself"));
@@ -50,13 +50,13 @@ pub async fn link(
 }
 
 pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
-    let session = read(&app, caller.site, known(&path.session)?).await?.0.session;
+    let session = read(&app, caller.site, parse_session_id(&path.session)?).await?.0.session;
     change(&app, caller.site, DirectoryChange::Unlink { session }).await?;
     answer(&app, &caller, session).await
 }
 
 async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Customer> {
-    let session = find(app, caller.site, known(session)?).await?.session;
+    let session = find(app, caller.site, parse_session_id(session)?).await?.session;
     if app.cluster.version() >= DIRECTORY_SINCE {
         change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
     }

@@ -37,7 +37,11 @@ pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>,
 }
 
 /// The one user or added customer who has the address or number among these details, and the name of that detail.
-pub async fn known(app: &App, site: SiteId, values: &[Detail]) -> Result<Option<(SessionId, &'static str)>, Problem> {
+pub async fn find_by_contact_details(
+    app: &App,
+    site: SiteId,
+    values: &[Detail],
+) -> Result<Option<(SessionId, &'static str)>, Problem> {
     let email = hash_of(site, values, Email);
     for (name, hash) in [("email", email), ("phone", hash_of(site, values, Phone))] {
         let Some(hash) = hash else { continue };

@@ -15,7 +15,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, known, of};
+use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, parse_session_id, read_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Command;
@@ -78,7 +78,7 @@ async fn list_sessions(
                 break;
             }
         }
-        if let Some(view) = if_exists(of(app, member).await)? {
+        if let Some(view) = if_exists(read_session(app, member).await)? {
             let earlier = earlier_sessions(app, &view).await?.into_iter().map(|view| view.session);
             all.retain(|session| *session != member);
             let new: Vec<SessionId> = earlier.filter(|session| !all.contains(session)).collect();
@@ -108,7 +108,7 @@ async fn visitor_members(app: &App, view: &SessionView) -> Result<Vec<SessionId>
 async fn views_of(app: &App, members: &[SessionId], last: SessionView) -> Result<Vec<SessionView>, Problem> {
     let mut others = sessions_of(app, last.site, members).await?;
     others.retain(|session| *session != last.session);
-    let reads = stream::iter(others).map(|session| async move { if_exists(of(app, session).await) });
+    let reads = stream::iter(others).map(|session| async move { if_exists(read_session(app, session).await) });
     let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
     Ok(found.into_iter().flatten().chain([last]).collect())
 }
@@ -144,14 +144,14 @@ pub async fn export(
     query: Query<ExportQuery>,
 ) -> Answer<Export> {
     wait_for_links(&app).await?;
-    let (root, tree) = view::root(&app, site, known(&path.session)?).await?;
-    let views = views_of(&app, &members_of(&tree), of(&app, root.session).await?).await?;
+    let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
+    let views = views_of(&app, &members_of(&tree), read_session(&app, root.session).await?).await?;
     export_sessions(&app, site, views, &query).await
 }
 
 pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
     wait_for_links(&app).await?;
-    let (_, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let (_, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
     let listed = list_sessions(&app, site, &members_of(&tree), usize::MAX).await?;
     let found = view::read_all(&app, site, listed).await?;
     let all = || found.iter().map(|(one, _)| one);
@@ -165,7 +165,7 @@ pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPat
 
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
     wait_for_links(&app).await?;
-    let root = view::root(&app, site, known(&path.session)?).await?.1.root();
+    let root = view::root(&app, site, parse_session_id(&path.session)?).await?.1.root();
     if app.cluster.version() < DIRECTORY_SINCE {
         return Ok(Json(Erased {
             erased: erase_member(&app, root, None).await?.into_iter().collect(),
@@ -234,7 +234,7 @@ async fn erase_thread(app: &App, site: SiteId, session: SessionId, seal: Option<
 }
 
 async fn erase_member(app: &App, session: SessionId, seal: Option<Seal>) -> Result<Option<VisitorId>, Problem> {
-    let Some(view) = if_exists(of(app, session).await)? else { return Ok(None) };
+    let Some(view) = if_exists(read_session(app, session).await)? else { return Ok(None) };
     Box::pin(erase_sessions_under(app, &view, seal)).await?;
     Ok(Some(view.visitor))
 }

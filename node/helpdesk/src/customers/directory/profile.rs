@@ -10,7 +10,7 @@ use node_channels::channels::accounts;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{SessionPath, SessionView, known, of};
+use node_sockets::calls::sessions::{SessionPath, SessionView, parse_session_id, read_session};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SessionId;
@@ -101,13 +101,13 @@ fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerRea
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<CustomerProfile> {
-    let (root, tree) = view::root(&app, site, known(&path.session)?).await?;
+    let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
     let customer = view::completed(&app, site, root, &tree).await?;
     catch_up(&app).await;
     let (mut identities, mut reach) = (Vec::new(), Vec::new());
     for (details, merged_into) in view::read_all(&app, site, members_of(&tree)).await? {
         let Some(member) = tree.members.iter().find(|member| member.session == details.session) else { continue };
-        let view = if_exists(of(&app, member.session).await)?;
+        let view = if_exists(read_session(&app, member.session).await)?;
         reach.extend(view.and_then(|view| reach_of(&app, &view, member.identifiers.source)));
         identities.push(identity(member, details, merged_into.is_some()));
     }

@@ -1,7 +1,7 @@
 //! Adds sessions that were created before an upgrade or a restore to their sites' customer directories.
 //! Invariant: a shard's scan is complete only after the directories have applied all of its reports.
 
-use super::tasks::{IDLE_PAUSE, led, read};
+use super::tasks::{IDLE_PAUSE, read, serving_shards};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::calls::ask::ask_responsive;
@@ -60,7 +60,7 @@ pub(super) async fn scan_sessions(app: &App) {
     let mut endings: BTreeMap<ShardId, Ending> = BTreeMap::new();
     loop {
         let mut pause = IDLE_PAUSE;
-        for (shard, epoch) in led(app) {
+        for (shard, epoch) in serving_shards(app) {
             if complete.get(&shard.id) == Some(&epoch) || shard.version() < DIRECTORY_SINCE {
                 continue;
             }

@@ -46,7 +46,7 @@ async fn resume_erasures(app: &App) {
     let mut checks: BTreeMap<ShardId, SealCheck> = BTreeMap::new();
     loop {
         tokio::time::sleep(IDLE_PAUSE).await;
-        for (shard, epoch) in led(app) {
+        for (shard, epoch) in serving_shards(app) {
             let last = checks.get(&shard.id).filter(|last| last.epoch == epoch);
             if last.is_some_and(|last| last.at.elapsed() < SEAL_CHECK_INTERVAL) {
                 continue;
@@ -66,6 +66,6 @@ async fn resume_erasures(app: &App) {
     }
 }
 
-pub(super) fn led(app: &App) -> Vec<(Arc<Shard>, Epoch)> {
+pub(super) fn serving_shards(app: &App) -> Vec<(Arc<Shard>, Epoch)> {
     app.cluster.router.led().filter_map(|shard| shard.serving().map(|epoch| (shard, epoch))).collect()
 }

@@ -10,7 +10,7 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
-use node_sockets::calls::sessions::{SessionPath, SessionState, known};
+use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use parking_lot::Mutex;
@@ -71,7 +71,7 @@ pub async fn list(
     let (after, began_ms) =
         query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?.unzip();
     let began_ms = began_ms.unwrap_or_else(now_ms);
-    let members = members_of(&view::root(&app, site, known(&path.session)?).await?.1);
+    let members = members_of(&view::root(&app, site, parse_session_id(&path.session)?).await?.1);
     let listing = Listing { site, began_ms, members: members.clone() };
     let (page, last) = ORDERS.page(listing, after, limit, Box::pin(positions(&app, site, &members))).await?;
     let entry = |Customer { session, channel, state, conversations, at_ms, .. }: Customer| TimelineEntry {
