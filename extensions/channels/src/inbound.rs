@@ -420,7 +420,7 @@ pub async fn store_file(
         return Ok(false);
     }
     let stored = match downloaded {
-        Ok(bytes) => host.store_file(site, session, &file.cid, bytes).await,
+        Ok(bytes) => host.store_file(site, session, Party::Visitor, &file.cid, bytes).await,
         Err(why) => Err(Error::new(422, why)),
     };
     let (text, attachments) = match stored {

@@ -3,7 +3,7 @@
 use crate::{Error, FetchError, File, Host, Request, Response, Visitor};
 use parking_lot::{Mutex, MutexGuard};
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::{Command, Target};
+use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, InboundState, ReplyAddress};
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::VecDeque;
@@ -40,7 +40,7 @@ pub struct FakeState {
     pub links: Vec<(SessionId, ReplyAddress)>,
     /// The results of the next outbound requests.
     pub responses: VecDeque<Result<Response, FetchError>>,
-    /// The appended `Send`, `Act` and `Notice` commands, in order.
+    /// The appended `Send`, `Act`, `NoteWithFiles` and `Notice` commands, in order.
     pub events: Vec<Command>,
     /// The stored files, with their keys.
     pub files: Vec<(String, File)>,
@@ -112,7 +112,14 @@ impl Host for FakeHost {
         self.state().filter.map(|filter| filter(text)).transpose()
     }
 
-    async fn store_file(&self, _: SiteId, _: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
+    async fn store_file(
+        &self,
+        _: SiteId,
+        _: SessionId,
+        _: Party,
+        key: &str,
+        file: File,
+    ) -> Result<AttachmentId, Error> {
         let mut state = self.state();
         state.storage_error.clone().map_or(Ok(()), Err)?;
         let known = state.files.iter().position(|(known, _)| known == key);
@@ -147,6 +154,7 @@ fn dedup_key(command: &Command) -> Option<(SessionId, &str)> {
     match command {
         Command::Send { session, cid, .. }
         | Command::Act { session, cid, .. }
+        | Command::NoteWithFiles { session, cid, .. }
         | Command::Notice { session, cid, .. } => Some((*session, cid)),
         _ => None,
     }

@@ -12,7 +12,7 @@ pub use notes::add_note;
 pub use takeover::Takeover;
 
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
-use proto::log::command::Target;
+use proto::log::command::{Party, Target};
 use proto::model::channel::InboundState;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
@@ -107,13 +107,15 @@ pub trait Host: Send + Sync {
         is_edit: bool,
     ) -> impl Future<Output = Result<Option<String>, Error>> + Send;
 
-    /// Stores a visitor's file. The same session and `key` always give the same attachment.
+    /// Stores a visitor's file, which only `by` can then send. The same session and `key` always give the same
+    /// attachment.
     /// # Errors
     /// The file exceeds a limit or a quota, or cannot be stored now.
     fn store_file(
         &self,
         site: SiteId,
         session: SessionId,
+        by: Party,
         key: &str,
         file: File,
     ) -> impl Future<Output = Result<AttachmentId, Error>> + Send;

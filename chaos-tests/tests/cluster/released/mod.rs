@@ -9,6 +9,8 @@ mod fill;
 /// Fills a release with the features of format version 4.
 mod fill_v4;
 
+/// Tests that a conversation by email continues.
+mod email;
 /// Tests that stored secrets, modules and keys still work.
 mod secrets;
 /// Records and tests an agent who is linked to single sign-on, and end-to-end encryption with the SM suite.

@@ -39,7 +39,7 @@ mod history;
 /// A mock IMAP server.
 mod imap;
 /// Shared setup for tests that receive email.
-mod inbound_mail;
+pub mod inbound_mail;
 /// Lists of conversations.
 mod inbox;
 /// Injection payloads in every text field.

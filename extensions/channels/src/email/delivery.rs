@@ -16,6 +16,7 @@ use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Event, Party, Target};
+use proto::model::action::Act;
 use proto::model::channel::{DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::model::thread::{EmailPart, EmailSend};
@@ -31,6 +32,8 @@ pub(super) const NO_TEXT: &str = "[This email has no new text]";
 const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
+/// The first format version with `Command::NoteWithFiles`.
+const NOTE_FILES_SINCE: u16 = 4;
 
 /// The session that a reply address names.
 #[derive(Debug, Clone)]
@@ -112,7 +115,8 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
             return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
         }
         if identity.verdict == Some(Verdict::Unsure) {
-            Box::pin(note_possible_duplicate(host, sender, id, content)).await?;
+            let heading = format!("An email reply was left out: {UNSURE_TEXT}.");
+            Box::pin(note_possible_duplicate(host, sender, id, &heading, content)).await?;
             let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
             return Ok(Stored { seq: first.map(|(_, seq)| seq).or(candidate.duplicate_of).unwrap_or(0), dup: true });
         }
@@ -124,12 +128,51 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
     }
 }
 
-async fn note_possible_duplicate(host: &impl Host, from: Visitor, id: &str, mut content: Content) -> Result<(), Error> {
+/// Stores the text and files of an email as private notes, which open no conversation and reach no bot. Returns the
+/// seq of the first note.
+pub(super) async fn note_possible_duplicate(
+    host: &impl Host,
+    from: Visitor,
+    id: &str,
+    heading: &str,
+    mut content: Content,
+) -> Result<u64, Error> {
+    if host.version() < NOTE_FILES_SINCE && (content.original.is_some() || !content.files.is_empty()) {
+        return Err(Error::new(503, "the email's files can be stored once the upgrade is finalized: try again"));
+    }
     mask(host, from, &mut content).await?;
-    let files: String =
-        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
-    let text = format!("An email reply was left out: {UNSURE_TEXT}.\n{files}\n{}", content.text);
-    add_note_or(Notice::EmailReplyRefused, host, (from.site, from.session), &format!("{id}\nunsure"), text).await
+    let (site, session, id) = (from.site, from.session, format!("{id}\nunsure"));
+    let (files, has_original) = Box::pin(store_files(host, (site, session, Party::System), &id, &mut content)).await?;
+    let rest = if has_original { "" } else { content.overflow.as_str() };
+    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
+    let text = format!("{heading}\n\n{}{rest}{omissions}", content.text);
+    let mut first: Option<u64> = None;
+    for (number, part) in parts(&text).into_iter().enumerate() {
+        let note = Command::Act {
+            session,
+            site: Some(site),
+            from: Party::System,
+            device: DEVICE.into(),
+            n: 0,
+            cid: derive_cid(&format!("{id} text {number}")).into(),
+            act: Act::Note { text: part.to_owned(), mentions: Vec::new() },
+        };
+        first = first.or(Some(append(host, session, note).await?.seq));
+    }
+    for (number, group) in files.chunks(ATTACHMENTS_PER_MESSAGE_MAX).enumerate() {
+        let note = Command::NoteWithFiles {
+            session,
+            site,
+            from: Party::System,
+            device: DEVICE.into(),
+            cid: derive_cid(&format!("{id} files {number}")).into(),
+            text: String::new(),
+            mentions: Vec::new(),
+            attachments: group.to_vec(),
+        };
+        append(host, session, note).await?;
+    }
+    Ok(first.unwrap_or(0))
 }
 
 /// Tells agents that an automatic email to a genuine reply address was ignored, once a day.
@@ -247,7 +290,8 @@ pub(super) async fn store(
     mut content: Content,
     whole: Option<Box<EmailSend>>,
 ) -> Result<Stored, Error> {
-    let (attachments, has_original) = Box::pin(store_files(host, (site, session), id, &mut content)).await?;
+    let (attachments, has_original) =
+        Box::pin(store_files(host, (site, session, Party::Visitor), id, &mut content)).await?;
     if content.text.is_empty() && attachments.is_empty() {
         return Err(Error::new(422, "the email has no text, and its files exceed a storage limit"));
     }
@@ -283,7 +327,7 @@ pub(super) async fn store(
 /// Returns the attachments, and whether the last one is the original.
 async fn store_files(
     host: &impl Host,
-    (site, session): (SiteId, SessionId),
+    (site, session, by): (SiteId, SessionId, Party),
     id: &str,
     content: &mut Content,
 ) -> Result<(Vec<AttachmentId>, bool), Error> {
@@ -293,7 +337,7 @@ async fn store_files(
     let (mut attachments, mut has_original) = (Vec::new(), false);
     for (at, file) in original.into_iter().chain(files) {
         let (name, key) = (file.name.clone(), at.map_or_else(|| "original".to_owned(), |at| at.to_string()));
-        match host.store_file(site, session, &format!("{id}\n{key}"), file).await {
+        match host.store_file(site, session, by, &format!("{id}\n{key}"), file).await {
             Ok(attachment) => {
                 attachments.push(attachment);
                 has_original |= at.is_none();
@@ -322,7 +366,7 @@ async fn store_html(
     let Some(html) = html else { return Ok(None) };
     // The comment keeps the content from being taken for another type of file.
     let file = File { name: HTML_NAME.into(), bytes: format!("<!-- -->{html}").into_bytes() };
-    match host.store_file(site, session, &format!("{id}\nhtml"), file).await {
+    match host.store_file(site, session, Party::Visitor, &format!("{id}\nhtml"), file).await {
         Err(error) if error.is_outage() => Err(error),
         stored => Ok(stored.ok()),
     }

@@ -5,7 +5,6 @@ use crate::email::{Received, Wrapping, read};
 use futures_util::FutureExt;
 use host::FakeHost;
 use proto::log::command::{EventBody, Party};
-use proto::model::action::Act;
 use proto::peer::Refused;
 
 const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nBlue, please.\r\n\
@@ -17,7 +16,7 @@ fn deliver_from(host: &FakeHost, sender: &str) -> Result<Stored, Error> {
 
 fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
     // The fake host has no directory.
-    host.state().version = Some(4);
+    host.state().version.get_or_insert(4);
     let zero = "a".repeat(26);
     let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
@@ -34,6 +33,7 @@ fn events(host: &FakeHost) -> Vec<String> {
     let text = |event: &Command| match event {
         Command::Send { text, attachments, .. } => format!("message: {} ({} files)", &**text, attachments.len()),
         Command::Act { act: Act::Note { text, .. }, .. } => format!("note: {text}"),
+        Command::NoteWithFiles { attachments, .. } => format!("note ({} files)", attachments.len()),
         other => panic!("{other:?}"),
     };
     host.state().events.iter().map(text).collect()
@@ -48,21 +48,47 @@ fn an_email_that_is_delivered_twice_is_stored_once() {
     assert_eq!(host.state().files.len(), 1);
 }
 
-#[test]
-fn a_reply_that_may_be_a_duplicate_becomes_one_note() {
+/// A host that has stored another reply with the same Message-ID.
+fn host_with_first_reply() -> FakeHost {
     let host = FakeHost::default();
-    deliver_body(&host, "ada@example.org", "\r\nCard ****").unwrap();
+    deliver_body(&host, "ada@example.org", "\r\nRed.").unwrap();
     host.state().responder = Some(Box::new(|call| {
-        let (from, device, cid, text) = (Party::Visitor, DEVICE.into(), "first".into(), "Card ****".into());
+        let (from, device, cid, text) = (Party::Visitor, DEVICE.into(), "first".into(), "Red.".into());
         let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: vec![] };
         let events = vec![Event { seq: 1, ts_ms: 0, body }];
         matches!(call, ShardCall::History { .. }).then_some(Ok(ShardReply::History { events, head: 1 }))
     }));
+    host
+}
+
+#[test]
+fn a_reply_that_may_be_a_duplicate_is_noted_once_with_its_files() {
+    let host = host_with_first_reply();
     for _ in 0..2 {
-        assert_eq!(deliver_body(&host, "ada@example.org", "\r\nCard 4111"), Ok(Stored { seq: 1, dup: true }));
+        assert_eq!(deliver_from(&host, "ada@example.org"), Ok(Stored { seq: 1, dup: true }));
     }
-    let note = format!("note: An email reply was left out: {UNSURE_TEXT}.\n\nCard 4111");
-    assert_eq!(events(&host), ["message: Card **** (0 files)", note.as_str()]);
+    let note = format!("note: An email reply was left out: {UNSURE_TEXT}.\n\nBlue, please.");
+    assert_eq!(events(&host), ["message: Red. (0 files)", note.as_str(), "note (1 files)"]);
+    assert_eq!(host.state().files.len(), 1);
+}
+
+#[test]
+fn a_possible_duplicate_with_files_waits_until_notes_can_have_files() {
+    let host = host_with_first_reply();
+    host.state().version = Some(3);
+    assert!(deliver_from(&host, "ada@example.org").unwrap_err().is_temporary());
+    assert_eq!(events(&host).len(), 1);
+    deliver_body(&host, "ada@example.org", "\r\nGreen.").unwrap();
+    assert!(events(&host)[1].ends_with("Green."));
+}
+
+#[test]
+fn a_long_possible_duplicate_keeps_its_text_when_the_original_is_over_the_quota() {
+    let host = host_with_first_reply();
+    host.state().storage_error = Some(Error::new(507, "the quota is full"));
+    deliver_body(&host, "ada@example.org", &format!("\r\n{}", "好".repeat(12_000))).unwrap();
+    let all = events(&host).concat();
+    assert!(all.matches('好').count() == 12_000 && all.contains("the quota is full"));
 }
 
 #[test]

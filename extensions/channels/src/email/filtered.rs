@@ -15,7 +15,7 @@ use crate::{Account, LeftOut, Reason, wire};
 use host::{Error, File, Host, Visitor};
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::AttachmentId;
-use proto::log::command::Command;
+use proto::log::command::{Command, Party};
 use proto::model::directory::Pin;
 use proto::model::thread::{EmailHeaders, FilteredEmail, ThreadChange};
 use sha2::{Digest, Sha256};
@@ -117,7 +117,7 @@ async fn store_original(host: &impl Host, to: Visitor, key: &str, raw: &[u8]) ->
     for (number, bytes) in raw.chunks(ATTACHMENT_BYTES_MAX).enumerate() {
         let name = if number == 0 { "original.eml".to_owned() } else { format!("original.eml.{}", number + 1) };
         let (key, file) = (format!("{key} {number}"), File { name, bytes: bytes.to_vec() });
-        let Some(id) = unless_final(host.store_file(to.site, to.session, &key, file).await)? else {
+        let Some(id) = unless_final(host.store_file(to.site, to.session, Party::Visitor, &key, file).await)? else {
             return Ok(Vec::new());
         };
         parts.push(id);

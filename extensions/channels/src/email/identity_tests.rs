@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::email::placement::{read_pins, relink};
+use proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
 
 const RELAYED: &str = "Received: from relay.example\r\nDelivered-To: help@shop.example\r\n";
 const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
@@ -38,6 +39,13 @@ impl Desk {
         assert!(desk.stores("", body));
         desk.host.set_version(THREADS_SINCE);
         desk
+    }
+
+    /// The number of files in each of the sender's notes that has any.
+    fn noted_files(&self) -> Vec<usize> {
+        let events = self.host.events(self.sender(MIA));
+        let notes = events.iter().filter(|event| event.body.note().is_some() && event.body.is_internal());
+        notes.map(|event| event.body.attachments().len()).filter(|count| *count > 0).collect()
     }
 
     fn erase(&self, session: SessionId) {
@@ -98,6 +106,41 @@ fn possible_duplicate_becomes_one_note_before_finalization() {
             assert_eq!(note(), note());
             assert_eq!((desk.receive(first), desk.texts(session).len()), (session, 1), "{second:?}");
         }
+    }
+}
+
+#[test]
+fn possible_duplicate_keeps_its_files_once_wherever_its_first_delivery_dies() {
+    let files = "--b\r\nContent-Type: application/pdf\r\n\r\n1\r\n".repeat(ATTACHMENTS_PER_MESSAGE_MAX + 1);
+    let second = email(MIA, 1, MIXED, &format!("--b\r\n\r\nScan\r\n{files}--b--"));
+    for commands in 0.. {
+        let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+        assert!(desk.stores("", "One"));
+        *desk.host.commands_left.lock() = Some(commands);
+        let is_complete = desk.try_accept(second.clone()).is_ok();
+        *desk.host.commands_left.lock() = None;
+        assert!(matches!(desk.try_accept(second.clone()).unwrap(), Arrival::Ignored(_)));
+        assert_eq!(desk.noted_files(), [ATTACHMENTS_PER_MESSAGE_MAX, 1], "{commands}");
+        assert_eq!(desk.texts(desk.sender(MIA)), ["One"]);
+        if is_complete {
+            break;
+        }
+        assert!(commands < 100, "the delivery never completes");
+    }
+}
+
+#[test]
+fn possible_duplicate_has_its_files_in_a_note_if_filtered_keeps_no_original() {
+    for is_masked in [false, true] {
+        let desk = Desk::upgraded("One");
+        if is_masked {
+            desk.host.fake.state().filter = Some(|text| Ok(text.replace("Scan", "****")));
+        }
+        assert!(!desk.stores(MIXED, &scan("1")));
+        assert_eq!(desk.filtered()[0].filtered.original_bytes == 0, is_masked);
+        assert_eq!(desk.noted_files().len(), usize::from(is_masked));
+        let events = desk.host.events(desk.sender(MIA));
+        assert!(events.iter().filter_map(|event| event.body.note()).all(|(_, text, _)| !text.contains("Scan")));
     }
 }
 

@@ -8,14 +8,16 @@ use super::contact::{Contact, forwarded_sender};
 use super::context::{
     HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
 };
-use super::delivery::{Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, store};
+use super::delivery::{
+    Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, note_possible_duplicate, passes_filters, store,
+};
 use super::filtered;
 use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, pin_of, relink};
-use super::reply_body::Content;
+use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
 use crate::admission::{leave_out, remember_left_out, visitor_of};
 use crate::inbound::{self, Outcome};
@@ -196,12 +198,8 @@ impl<H: Host> Intake<'_, H> {
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
-            _ if self.is_unsure && !is_exempt && !self.has_headers => LeftOut::new(&cid, Reason::Other, UNSURE_TEXT),
             _ if self.is_unsure && !is_exempt => {
-                let left_out = LeftOut::new(&cid, Reason::Other, UNSURE_TEXT);
-                return Ok(Err(Arrival::Ignored(
-                    remember_left_out(host, (account, sender), &own.state, left_out).await?,
-                )));
+                return Box::pin(self.leave_out_unsure(&email, sender, own, content)).await.map(Err);
             }
             (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             // Without threads, the conversation gets a placeholder, and the Filtered list has the original.
@@ -372,6 +370,27 @@ impl<H: Host> Intake<'_, H> {
             return remember_left_out(self.host, (self.account, from), state, left_out).await;
         }
         Box::pin(leave_out(self.host, (self.account, from), state, left_out, text)).await
+    }
+
+    /// Leaves out a possible duplicate. Agents get it as private notes, unless the Filtered list keeps its original.
+    async fn leave_out_unsure(
+        &self,
+        email: &Incoming,
+        sender: &Sender,
+        own: &Place,
+        content: Content,
+    ) -> Result<Arrival, Error> {
+        let (host, raw) = (self.host, email.raw.clone());
+        let left_out = LeftOut::new(&message_cid(&email.id, 0), Reason::Other, UNSURE_TEXT);
+        let mut left_out = remember_left_out(host, (self.account, sender), &own.state, left_out).await?;
+        let text = host.parse(move || readable_text(&raw)).await?;
+        let keeps_original = self.has_headers && passes_filters(host, own.visitor, text.as_deref()).await?;
+        if left_out.session.is_some() && !keeps_original {
+            let heading = format!("A message was left out: {UNSURE_TEXT}.\n\nSubject: {}", email.thread.subject);
+            let noted = note_possible_duplicate(host, own.visitor, &email.id, &heading, content);
+            left_out.seq = Some(Box::pin(noted).await?);
+        }
+        Ok(Arrival::Ignored(left_out))
     }
 
     /// Keeps a forward with the customer whom it quotes, so that it is erased with them.

@@ -130,9 +130,16 @@ impl Host for ShardHost {
         self.fake.filter(from, text, is_edit).await
     }
 
-    async fn store_file(&self, _: SiteId, session: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
+    async fn store_file(
+        &self,
+        _: SiteId,
+        session: SessionId,
+        by: Party,
+        key: &str,
+        file: File,
+    ) -> Result<AttachmentId, Error> {
         let hash: [u8; 32] = Sha256::digest(key).into();
-        let (id, by) = (AttachmentId(u128::from_be_bytes(hash[..16].try_into().unwrap())), Party::Visitor);
+        let id = AttachmentId(u128::from_be_bytes(hash[..16].try_into().unwrap()));
         for (number, chunk) in (0..).zip(file.bytes.chunks(CHUNK_BYTES_MAX)) {
             let (variant, bytes) = (Variant::Whole, SecretBytes(chunk.to_vec()));
             self.propose(Command::AttachmentChunk { session, attachment: id, by, variant, number, bytes })?;

@@ -209,6 +209,7 @@ pub async fn from_channel(
     app: &Data<App>,
     site: SiteId,
     session: SessionId,
+    by: Party,
     key: &str,
     name: &str,
     bytes: Vec<u8>,
@@ -227,7 +228,7 @@ pub async fn from_channel(
     let mut permit = app.uploads.begin(site, sender)?;
     permit.reserve_bytes(bytes.len() as u32)?;
     let (source, bytes) = source_hash(&permit, bytes).await?;
-    let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
+    let upload = Upload { app, site, session, by, sender, id, name: Some(name::clean(name)) };
     upload.process_and_store(&mut permit, bytes, source).await?;
     Ok(id)
 }

@@ -18,7 +18,7 @@ use node_sockets::calls::sessions;
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::{Command, Target};
+use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, HELD_SINCE, InboundState};
 use proto::model::notice::NOTICES_SINCE;
 use proto::peer::{ShardCall, ShardReply};
@@ -98,8 +98,15 @@ impl Host for NodeHost {
         Ok(ask(app, app.cluster.me, &request).await?)
     }
 
-    async fn store_file(&self, site: SiteId, session: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
-        Ok(Box::pin(from_channel(&self.0, site, session, key, &file.name, file.bytes)).await?)
+    async fn store_file(
+        &self,
+        site: SiteId,
+        session: SessionId,
+        by: Party,
+        key: &str,
+        file: File,
+    ) -> Result<AttachmentId, Error> {
+        Ok(Box::pin(from_channel(&self.0, site, session, by, key, &file.name, file.bytes)).await?)
     }
 
     async fn parse<T: Send + 'static>(&self, parser: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
