@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn the_bridge_sees_both_halves_and_they_do_not_see_each_other() {
+    fn bridge_node_reaches_both_halves_which_cannot_reach_each_other() {
         assert_eq!(cut_links(&bridge(&THREE)), [(2, 3), (3, 2)]);
         let five = bridge(&FIVE);
         assert_eq!(reachable_from(&five, 1, &FIVE), BTreeSet::from(FIVE));

@@ -198,7 +198,7 @@ fn a_repeated_send_is_one_message() {
 }
 
 #[test]
-fn a_silence_lasts_from_ack_to_ack_while_sends_wait() {
+fn silence_spans_the_time_between_acks_while_sends_are_pending() {
     let mut builder = HistoryBuilder::default();
     builder.acked("a", 1_000 * MS, 1_005 * MS);
     // One send waits from 2.0 s on. A second one waits too, and is answered after the first.

@@ -65,7 +65,7 @@ async fn demoted_supervisor_stops_watching() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn page_trail_of_a_blocked_visitor_is_hidden_from_agents() -> anyhow::Result<()> {
+async fn page_views_of_a_blocked_visitor_are_hidden_from_agents() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
     let addr = &cluster.node(1).client;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;

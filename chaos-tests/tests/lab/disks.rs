@@ -140,7 +140,7 @@ fn failed_sync_or_write_exits_the_node_with_75() -> anyhow::Result<()> {
 }
 
 #[test]
-fn slow_disks_slow_a_cluster_and_it_keeps_serving() -> anyhow::Result<()> {
+fn cluster_with_slow_disks_is_slower_but_keeps_serving() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&[Network::available(), DiskFaults::available(), binary().map(drop)]) {
         return Ok(());

@@ -47,7 +47,7 @@ fn has_exited(pid: &str) -> bool {
 
 /// Creates lab resources and blocks. The next test runs this function in a child process, and then kills it.
 #[test]
-fn leave_everything() -> anyhow::Result<()> {
+fn create_resources_and_wait_to_be_killed() -> anyhow::Result<()> {
     if std::env::var_os(CHILD).is_none() {
         chaos_tests::lab::skipped("this is the process that another test starts and kills");
         return Ok(());
@@ -73,7 +73,7 @@ fn sweep_removes_a_killed_lab_and_spares_a_running_one() -> anyhow::Result<()> {
     let own_network = Network::new(1)?;
     let before = devices()?;
     let mut child = Command::new(std::env::current_exe()?)
-        .args(["--exact", "leftovers::leave_everything", "--nocapture"])
+        .args(["--exact", "leftovers::create_resources_and_wait_to_be_killed", "--nocapture"])
         .env(CHILD, "1")
         .stdout(Stdio::piped())
         .spawn()?;

@@ -18,7 +18,7 @@ fn needs() -> [Result<(), String>; 2] {
 }
 
 #[test]
-fn two_networks_have_separate_subnets_and_leave_nothing() -> anyhow::Result<()> {
+fn two_networks_have_separate_subnets_and_are_cleaned_up() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&[Network::available()]) {
         return Ok(());
@@ -243,7 +243,7 @@ fn high_latency_cluster_serves_with_default_timeouts() -> anyhow::Result<()> {
 }
 
 #[test]
-fn a_dead_delayer_lets_packets_pass() -> anyhow::Result<()> {
+fn packets_pass_when_the_delay_process_dies() -> anyhow::Result<()> {
     let _guard = exclusive();
     if is_skipped(&[Network::can_delay()]) {
         return Ok(());

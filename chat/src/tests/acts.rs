@@ -204,7 +204,7 @@ fn a_recall_during_a_checkpoint_is_written_by_the_next() {
 }
 
 #[test]
-fn recalls_expire_and_replies_and_reactions_need_a_message() {
+fn recall_has_a_time_limit_and_replies_and_reactions_need_a_message() {
     let mut world = with_conversation();
     world.now_ms += RECALL_WINDOW_MS;
     assert_eq!(world.refusal(Party::Visitor, Act::Recall { seq: 1 }), Rejection::TooLate);
@@ -258,7 +258,7 @@ fn snooze(world: &mut World, ms: u64) -> Reply {
 }
 
 #[test]
-fn snooze_frees_the_seat_and_wakes_on_time() {
+fn snooze_frees_the_agents_capacity_and_ends_on_time() {
     let mut world = with_conversation();
     assert!(matches!(snooze(&mut world, 60_000), Reply::Sent { seq: 3, .. }));
     let seat = |world: &World| world.shard.desk(&world.rows, SITE).unwrap().seats[0].open;

@@ -417,7 +417,7 @@ fn file_of_a_note_stays_hidden_from_the_visitor_when_archived() {
 }
 
 #[test]
-fn restore_repeats_deletions_from_while_the_backup_ran() {
+fn restore_reapplies_deletions_made_during_the_backup() {
     let mut world = with_conversation(100);
     upload_small(&mut world, 1, 8, Party::System);
     world.apply(send(1, Party::System, "m", "", &[8]));

@@ -87,7 +87,7 @@ fn resolve() -> Vec<RuleAction> {
 }
 
 #[test]
-fn a_rule_runs_once_per_anchor_after_a_restart() {
+fn rule_runs_once_per_triggering_event_across_a_restart() {
     let mut world = answered();
     let command =
         rule(&world, None, vec![RuleAction::Say("Still there?".into()), RuleAction::Priority(Priority::High)]);
@@ -102,7 +102,7 @@ fn a_rule_runs_once_per_anchor_after_a_restart() {
 }
 
 #[test]
-fn the_events_of_a_rule_start_no_rule() {
+fn events_created_by_a_rule_do_not_trigger_rules() {
     let mut world = answered();
     let before = view(&world).head;
     let label = RuleAction::Label { label: "vip".into(), on: true };
@@ -137,7 +137,7 @@ fn a_reply_that_races_a_resolve_keeps_the_conversation_open() {
 }
 
 #[test]
-fn a_refused_rule_can_run_again_but_hides_no_reply() {
+fn retried_rule_does_not_close_a_conversation_with_a_new_reply() {
     let mut world = answered();
     let command = rule(&world, Some(1), resolve());
     run(&mut world, say(1, Party::Visitor, 2, "Order 7"));
@@ -256,7 +256,7 @@ fn transfer_that_races_an_assignment_reaches_the_team() {
 }
 
 #[test]
-fn impossible_actions_are_skipped_and_named() {
+fn inapplicable_actions_are_skipped_and_recorded() {
     let mut world = queued(About { channel: Channel::EMAIL, ..About::default() });
     // The email is unverified, and a conversation without an agent cannot be snoozed.
     let label = RuleAction::Label { label: "new".into(), on: true };
@@ -290,7 +290,7 @@ fn a_new_rule_finds_the_events_since_it_was_saved() {
 }
 
 #[test]
-fn replies_labels_and_ratings_start_their_own_triggers() {
+fn replies_labels_and_ratings_fire_the_matching_triggers() {
     let mut world = answered();
     let act = |from: Party, cid: &str, act: Act| {
         let (device, cid) = ("d".into(), cid.into());
@@ -312,7 +312,7 @@ fn replies_labels_and_ratings_start_their_own_triggers() {
 }
 
 #[test]
-fn a_breach_is_due_after_the_target_until_an_agent_replies() {
+fn sla_breach_trigger_is_due_from_the_deadline_until_an_agent_replies() {
     let mut world = queued(About::default());
     let targets = SlaTargets { first_response_s: Some(120), next_response_s: None };
     let schedule = SlaSchedule { targets, teams: Vec::new(), warning_percent: 50, open: None };

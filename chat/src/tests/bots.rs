@@ -225,7 +225,7 @@ fn invited_visitor_gets_the_agent() {
 }
 
 #[test]
-fn version_4_reviews_a_miss_only_after_an_agents_reply() {
+fn version_4_lists_a_question_for_review_only_after_an_agents_reply() {
     for has_reply in [false, true] {
         let mut world = with_question();
         world.apply(answer_with(1, 1, Step::Suggestions, |answer| answer.choices = vec!["Talk to a person".into()]));
@@ -278,7 +278,7 @@ fn feedback_is_counted_and_rejected_answers_are_reviewed() {
 }
 
 #[test]
-fn bot_figures_list_their_conversations() {
+fn bot_report_counts_can_be_drilled_down_to_conversations() {
     let dialog = |step, missed_seq| DialogRecord { step, choices: Vec::new(), missed_seq };
     let helped = turn(4, None, dialog(DialogStep::Helped { is_first: true }, None));
     let not_helped = turn(4, Some(Step::Suggestions), dialog(DialogStep::NotHelped, Some(1)));
@@ -306,7 +306,7 @@ fn bot_figures_list_their_conversations() {
 }
 
 #[test]
-fn full_review_queue_drops_its_oldest() {
+fn full_review_queue_drops_its_oldest_entry() {
     let mut world = with_question();
     for seq in 1..=RESOURCE_ITEMS_MAX + 1 {
         let message = Mail::Review { site: SITE, session: SessionId(9), question_seq: seq, closed_seq: seq };
@@ -384,7 +384,7 @@ fn token_count_resets_daily() {
 }
 
 #[test]
-fn attribute_of_a_bot_never_acts_as_a_mark() {
+fn bot_cannot_set_a_reserved_ticket_attribute() {
     let names = ["$imported", "$priority", "$rule", "$status", "$undelivered", "$unread"];
     let attribute = |name: &str| {
         let value = Some(if name == "$priority" { "urgent" } else { "spam" }.to_owned());

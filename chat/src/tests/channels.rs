@@ -72,7 +72,7 @@ fn states(world: &World) -> Vec<(u64, DeliveryState)> {
 }
 
 #[test]
-fn queue_survives_a_restart_and_counts_each_part_once() {
+fn send_queue_survives_a_restart_and_duplicates_use_no_quota() {
     let mut world = world();
     world.checkpoint();
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
@@ -91,7 +91,7 @@ fn queue_survives_a_restart_and_counts_each_part_once() {
 }
 
 #[test]
-fn notes_and_echoes_are_not_sent() {
+fn notes_and_replies_written_on_the_platform_are_not_queued() {
     let mut world = world();
     let (act, from) = (Act::Note { text: "secret".into(), mentions: Vec::new() }, Party::System);
     world.apply(Command::Act {
@@ -108,7 +108,7 @@ fn notes_and_echoes_are_not_sent() {
 }
 
 #[test]
-fn late_failure_is_recorded_once_and_does_not_fail_a_resend() {
+fn repeated_failure_report_counts_once_and_does_not_affect_a_resend() {
     use DeliveryState::{Failed, Queued, Sent};
     let mut world = world();
     let resend = change(1, ChannelChange::Resend { seq: 2 });
@@ -123,7 +123,7 @@ fn late_failure_is_recorded_once_and_does_not_fail_a_resend() {
 }
 
 #[test]
-fn platform_can_edit_after_the_time_limit() {
+fn edit_from_a_platform_is_accepted_after_the_edit_window() {
     let mut world = world();
     world.now_ms += 2 * EDIT_WINDOW_MS;
     let edit = |target: &str| {
@@ -135,7 +135,7 @@ fn platform_can_edit_after_the_time_limit() {
 }
 
 #[test]
-fn a_number_selects_a_choice_only_right_after_the_question() {
+fn numeric_reply_selects_a_choice_only_right_after_the_question() {
     let mut world = world();
     world.apply(accept(&world, 1, &["Refund", "Shipping"]));
     for cid in ["m2", "m3"] {
@@ -146,7 +146,7 @@ fn a_number_selects_a_choice_only_right_after_the_question() {
 }
 
 #[test]
-fn an_account_can_access_only_its_own_sessions() {
+fn channel_account_can_access_only_its_own_sessions() {
     let mut world = world();
     world.apply(open(2));
     assert_eq!(world.reply(link(2)), Reply::Rejected(Rejection::NotYours));
@@ -158,7 +158,7 @@ fn an_account_can_access_only_its_own_sessions() {
 }
 
 #[test]
-fn a_full_queue_fails_new_messages() {
+fn new_message_is_marked_as_failed_when_the_send_queue_is_full() {
     let mut world = world();
     for number in 0..CHANNEL_QUEUE_MAX {
         world.apply(send_with_cid(1, Party::System, &number.to_string(), "more"));
@@ -168,7 +168,7 @@ fn a_full_queue_fails_new_messages() {
 }
 
 #[test]
-fn erasure_removes_the_address_and_the_waiting_work() {
+fn erasure_removes_the_channel_link_and_pending_sends_and_downloads() {
     let mut world = world();
     world.apply(change(1, ChannelChange::QueueDownload(download())));
     assert_eq!(world.shard.channel_tasks().len(), 2);
@@ -180,7 +180,7 @@ fn erasure_removes_the_address_and_the_waiting_work() {
 }
 
 #[test]
-fn erased_and_left_out_messages_are_recognized_after_erasure() {
+fn ids_of_stored_and_rejected_messages_are_recognized_after_erasure() {
     let mut world = world();
     let (device, cid) = (DEVICE_LEFT_OUT.into(), "m2".into());
     world.apply(Command::RejectSend { session: session(1), from: Party::Visitor, device, n: 0, cid });
@@ -194,7 +194,7 @@ fn erased_and_left_out_messages_are_recognized_after_erasure() {
 }
 
 #[test]
-fn a_file_or_held_message_that_was_queued_at_erasure_stays_erased() {
+fn pending_download_or_delayed_message_counts_as_erased_after_erasure() {
     for queued in [download(), Download { cid: Download::held_cid("c"), ..download() }] {
         let mut world = world();
         let held = usize::from(queued.is_held());
@@ -212,7 +212,7 @@ fn a_file_or_held_message_that_was_queued_at_erasure_stays_erased() {
 }
 
 #[test]
-fn a_download_that_ends_after_erasure_is_refused() {
+fn download_that_finishes_after_erasure_is_refused_from_version_5() {
     for version in [4, 5] {
         let mut world = world();
         world.apply(Command::SetShardVersion { version });
@@ -234,7 +234,7 @@ fn a_download_that_ends_after_erasure_is_refused() {
 }
 
 #[test]
-fn a_platforms_edit_is_a_message_that_filters_can_replace() {
+fn message_filters_can_rewrite_or_reject_an_edit_from_a_platform() {
     let edit = |text: Option<&str>| {
         change(1, ChannelChange::Amend { target: "m1".into(), cid: "e1".into(), text: text.map(str::to_owned) })
     };
@@ -306,7 +306,7 @@ pub(super) fn thread_line() -> (&'static str, Vec<u8>) {
 }
 
 #[test]
-fn late_message_backdates_the_reply_window_unless_another_arrived() {
+fn reply_window_is_backdated_only_if_no_other_message_has_arrived() {
     let mut world = world();
     world.reply(Command::SetShardVersion { version: 5 });
     let started_ms = link_of(&world).unwrap().inbound_ms;
@@ -319,7 +319,7 @@ fn late_message_backdates_the_reply_window_unless_another_arrived() {
 }
 
 #[test]
-fn a_platforms_message_is_stored_without_an_invalid_quote() {
+fn invalid_quote_is_removed_from_an_inbound_message() {
     let mut world = world();
     world.reply(Command::SetShardVersion { version: 5 });
     for (cid, quoted, expected) in [("m2", 2, Some(2)), ("m3", 900, None)] {
@@ -363,7 +363,7 @@ fn answers(mut world: World, texts: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn only_the_answer_to_a_rating_request_becomes_a_rating() {
+fn message_counts_as_a_rating_only_after_a_rating_request() {
     let asked = || closed_world(5, &RATING_CHOICES);
     assert_eq!(answers(asked(), &["4", "★★☆☆☆", "5", "★★★★★"]), ["rated 4", "rated 2", "5", "★★★★★"]);
     assert_eq!(answers(asked(), &["6", "1"]), ["6", "1"]);

@@ -194,7 +194,7 @@ fn reopened_shard_keeps_only_unacknowledged_outbox_mails() {
 }
 
 #[test]
-fn reassignment_frees_the_previous_queue_entry_or_seat() {
+fn reassignment_frees_the_queue_entry_or_the_previous_agents_capacity() {
     let mut world = World::single_shard();
     let moved = |id, conversation, agent| Mail::Reassigned {
         site: SITE,

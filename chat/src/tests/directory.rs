@@ -131,7 +131,7 @@ fn holders(world: &World, email: &str) -> DirectoryAnswer {
 }
 
 #[test]
-fn trusted_identifiers_link_and_typed_ones_only_suggest() {
+fn trusted_identifiers_link_sessions_and_typed_ones_only_suggest_links() {
     let mut world = world(5);
     run(&mut world, [on_channel(1, "email", MIA), on_channel(2, "whatsapp", ("phone", "+12025550147"))]);
     run(&mut world, [add(3, &[("email", "Mia@Home.example"), PHONE]), open(4), typed(4, MIA)]);
@@ -144,7 +144,7 @@ fn trusted_identifiers_link_and_typed_ones_only_suggest() {
 }
 
 #[test]
-fn two_users_or_a_shared_phone_stay_apart() {
+fn sessions_with_different_users_or_a_shared_phone_are_not_linked() {
     let mut world = world(5);
     run(&mut world, [add(1, &[("user", "a"), MIA]), add(2, &[("user", "b"), MIA])]);
     run(&mut world, [add(3, &[("email", "c@home.example"), PHONE]), add(4, &[("email", "d@home.example"), PHONE])]);
@@ -176,7 +176,7 @@ fn unlinking_prevents_a_rematch_and_a_correction_removes_matches() {
 }
 
 #[test]
-fn a_merged_root_hands_its_members_to_the_remaining_session() {
+fn merging_a_root_session_moves_its_links_to_the_merge_target() {
     let mut world = world(5);
     run(&mut world, [add(1, &[MIA]), on_channel(2, "email", MIA), on_channel(3, "email", MIA)]);
     run(&mut world, [customer(1, CustomerChange::Merge { into: session(2) })]);
@@ -185,7 +185,7 @@ fn a_merged_root_hands_its_members_to_the_remaining_session() {
 }
 
 #[test]
-fn a_link_changes_no_session_so_no_visitor_reads_more() {
+fn linking_sessions_does_not_change_what_visitors_can_read() {
     let mut world = world(5);
     run(&mut world, [add(1, &[("user", "a"), MIA]), on_channel(2, "email", ("email", "old@home.example"))]);
     run(&mut world, [open(3), say(3, Party::Visitor, 1, "secret")]);
@@ -197,7 +197,7 @@ fn a_link_changes_no_session_so_no_visitor_reads_more() {
 }
 
 #[test]
-fn the_first_pin_wins_and_counts_once() {
+fn email_stays_in_its_first_thread_and_counts_once_toward_the_limits() {
     let mut world = world(5);
     assert_eq!(run(&mut world, [pin(1, 11, 1), pin(1, 12, 1), pin(2, 11, 1)]), Reply::Done);
     assert_eq!(run(&mut world, [pin(3, 13, 1)]), Reply::Rejected(Rejection::TooOften));
@@ -210,7 +210,7 @@ fn the_first_pin_wins_and_counts_once() {
 }
 
 #[test]
-fn a_block_reaches_members_that_join_later() {
+fn customer_block_applies_to_sessions_that_are_linked_later() {
     let mut world = world(5);
     let block = |until_ms| change(DirectoryChange::Block { session: session(1), until_ms });
     let blocks = |world: &World| {
@@ -249,7 +249,7 @@ fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
 }
 
 #[test]
-fn a_late_copy_of_an_erasure_keeps_the_messages_that_followed_it() {
+fn delayed_duplicate_of_an_erasure_keeps_newer_messages() {
     let mut world = world(5);
     let upto = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
     run(&mut world, [open(1), say(1, Party::Visitor, 1, "old"), close(1, Party::System)]);
@@ -263,7 +263,7 @@ fn a_late_copy_of_an_erasure_keeps_the_messages_that_followed_it() {
 }
 
 #[test]
-fn late_commands_of_a_seal_touch_neither_a_returning_visitor_nor_the_next_seal() {
+fn stale_erasure_commands_affect_neither_new_data_nor_a_later_erasure() {
     let (mut world, root) = (world(5), session(1));
     let seal = |world: &mut World| {
         run(world, [change(DirectoryChange::Seal { root })]);
@@ -303,7 +303,7 @@ fn scan(world: &mut World) -> usize {
 }
 
 #[test]
-fn sessions_of_version_4_are_entered_after_the_upgrade() {
+fn version_4_sessions_are_added_to_the_directory_after_the_upgrade() {
     let mut world = world(4);
     run(&mut world, [add(1, &[MIA]), on_channel(300, "email", MIA)].into_iter().chain((2..250).map(open)));
     world.checkpoint_and_evict();

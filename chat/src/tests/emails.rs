@@ -50,7 +50,7 @@ fn sealed() -> EmailOutcome {
 }
 
 #[test]
-fn messages_are_batched_into_one_email_until_it_is_sealed() {
+fn messages_are_batched_into_one_email_until_its_content_is_final() {
     let mut world = with_messages();
     assert_eq!(world.shard.email_progress(&world.rows).unwrap().position, None);
     assert_eq!(

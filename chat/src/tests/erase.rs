@@ -129,7 +129,7 @@ fn blocked_visitor_is_rejected_until_the_block_expires() {
 }
 
 #[test]
-fn blocked_send_uses_its_number_and_stays_rejected() {
+fn blocked_send_consumes_its_number_and_stays_rejected() {
     let mut world = with_conversation();
     let reject_send = |n: u64| {
         let (device, cid) = ("d".into(), format!("c{n}").into());

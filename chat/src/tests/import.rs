@@ -168,7 +168,7 @@ fn imported_files_have_no_daily_limit() {
 }
 
 #[test]
-fn imported_events_hide_no_live_event_from_a_new_rule() {
+fn new_rule_still_finds_live_events_after_an_import() {
     let mut world = world();
     world.apply(open(2));
     world.apply(say(2, Party::Visitor, 1, "before the rule"));

@@ -118,7 +118,7 @@ fn copied_details_are_removed_after_their_sources_have_changed() {
 }
 
 #[test]
-fn unrecorded_merge_loses_equal_details_of_unknown_origin() {
+fn erasure_after_an_unrecorded_merge_removes_details_with_equal_values() {
     let mut world = merged_at(4);
     let expire = Command::Erase { session: session(2), upto: 1, forget: false };
     let (facts, plan) = (report(2, &[("page", "/"), ("topic", "secret topic")]), set(2, &[("plan", Some("pro"))]));
@@ -147,7 +147,7 @@ fn unrecorded_copy_is_removed_after_its_source_has_changed() {
 }
 
 #[test]
-fn details_of_unknown_origin_are_kept_and_named_for_review() {
+fn details_of_unknown_origin_are_kept_and_reported_for_review() {
     let expire = || Command::Erase { session: session(2), upto: 1, forget: false };
     for (commands, is_named) in [
         (vec![expire(), erase(1), version(5)], true),
@@ -178,7 +178,7 @@ fn details_of_unknown_origin_are_kept_and_named_for_review() {
 }
 
 #[test]
-fn details_of_unknown_origin_are_named_once_if_their_sources_are_missing() {
+fn details_of_unknown_origin_are_reported_once_if_their_sources_are_missing() {
     let mut world = merged_at(4);
     let expire = Command::Erase { session: session(2), upto: 1, forget: false };
     run(&mut world, [set(3, &[("city", Some("Oslo"))]), merge(3, 2), expire, open(2)]);

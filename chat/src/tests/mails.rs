@@ -355,7 +355,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_visitor_never_has_two_agents_and_no_seat_is_lost(steps in steps_without_operator()) {
+    fn visitor_never_has_two_agents_and_no_agent_capacity_leaks(steps in steps_without_operator()) {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);
@@ -367,7 +367,7 @@ proptest! {
     }
 
     #[test]
-    fn offers_teams_and_breaks_serve_everyone_within_capacity(steps in steps_with_rules()) {
+    fn all_visitors_are_served_within_capacity_with_offers_teams_and_breaks(steps in steps_with_rules()) {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);
@@ -380,7 +380,7 @@ proptest! {
     // While the mails of a transfer are in flight, the old agent may still list a conversation in which they can no
     // longer write.
     #[test]
-    fn reassignment_keeps_one_agent_at_a_time_and_loses_no_seat(steps in steps()) {
+    fn reassignment_keeps_one_agent_at_a_time_and_leaks_no_capacity(steps in steps()) {
         let mut cluster = Cluster::new();
         for step in steps {
             cluster.step(step);

@@ -239,7 +239,7 @@ fn list_digest_follows_changes_and_otherwise_reads_nothing() {
 }
 
 #[test]
-fn blocked_names_are_found_in_any_case_with_one_scan() {
+fn blocked_names_are_found_case_insensitively_with_one_scan() {
     let mut world = World::single_shard();
     world.apply(put_resource(SITE, ItemKind::Blocked, "Spam", Some("1")));
     world.checkpoint_and_evict();

@@ -123,7 +123,7 @@ fn conversations_open_at_the_upgrade_are_numbered_in_place() {
 }
 
 #[test]
-fn restore_skips_numbers_and_recovers_undelivered_mail() {
+fn restore_skips_ticket_numbers_and_recovers_undelivered_shard_mail() {
     let mut world = site(5, &[Channel::WEB]);
     world.apply(open(2));
     world.apply(say(2, Party::Visitor, 1, "hello"));
@@ -175,7 +175,7 @@ fn live_visitor_is_served_before_older_emails() {
 }
 
 #[test]
-fn waiting_frees_the_seat_until_the_customer_writes() {
+fn waiting_status_frees_the_agents_capacity_until_the_customer_writes() {
     let mut world = site(5, &[Channel::WEB; 2]);
     run(&mut world, presence(4, true));
     let wait = TicketChange::Wait { seen: 2 };
@@ -207,7 +207,7 @@ fn spam_is_closed_until_it_is_reopened() {
 }
 
 #[test]
-fn spam_is_listed_until_it_is_cleared_or_erased_and_stays_among_the_closed() {
+fn spam_stays_closed_and_is_listed_until_it_is_cleared_or_erased() {
     let mut world = site(5, &[Channel::WEB; 2]);
     let spam = |world: &World| world.shard.spam_lines(&world.rows, SITE, None, 10).unwrap();
     for id in [1, 2] {
@@ -227,7 +227,7 @@ fn spam_is_listed_until_it_is_cleared_or_erased_and_stays_among_the_closed() {
 }
 
 #[test]
-fn unread_mark_shows_in_the_inbox_row() {
+fn unread_flag_appears_in_the_inbox_row() {
     let mut world = site(5, &[Channel::WEB]);
     run(&mut world, presence(4, true));
     run(&mut world, say(1, ANN, 1, "let me check"));
@@ -238,7 +238,7 @@ fn unread_mark_shows_in_the_inbox_row() {
 }
 
 #[test]
-fn channel_target_replaces_the_target_of_the_site() {
+fn channel_sla_target_overrides_the_sites_target() {
     let mut world = site(5, &[Channel::WEB, Channel::EMAIL]);
     run(&mut world, Command::SetSiteSla { site: SITE, sla: Box::new(site_sla()) });
     world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
@@ -249,7 +249,7 @@ fn channel_target_replaces_the_target_of_the_site() {
 }
 
 #[test]
-fn setting_an_attribute_sets_no_mark() {
+fn setting_an_attribute_cannot_change_ticket_fields() {
     for (version, name, is_stored) in
         [(4, "$status", true), (5, "$status", false), (4, "\u{7f}$status", false), (5, "\u{7f}$status", false)]
     {

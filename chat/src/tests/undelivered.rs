@@ -79,7 +79,7 @@ fn bounce_names_its_recipient_until_the_agent_resends_or_writes() {
 }
 
 #[test]
-fn automatic_texts_spam_and_version_4_reopen_nothing() {
+fn failure_does_not_reopen_for_system_messages_spam_or_version_4() {
     let spam = mark(TicketChange::Spam(true));
     for (version, author, leave) in [(5, Party::System, close(1, ANN)), (5, ANN, spam), (4, ANN, close(1, ANN))] {
         let (mut world, seq) = answered(version, author);

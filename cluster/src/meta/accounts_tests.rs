@@ -20,7 +20,7 @@ fn change(state: &mut MetaState, agent: AgentId, by: ChangedBy, change: AccountC
 }
 
 #[test]
-fn new_password_ends_all_earlier_logins() {
+fn password_change_invalidates_all_earlier_logins() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     assert!(state.logged_in(ann, 0).is_some());
@@ -43,7 +43,7 @@ fn demoted_admin_cannot_change_other_agents() {
 }
 
 #[test]
-fn peers_and_api_keys_cannot_set_passwords() {
+fn admins_password_cannot_be_set_by_another_admin_or_an_api_key() {
     let mut state = cluster();
     let (one, other) = (add(&mut state, "one", AgentRole::Admin), add(&mut state, "other", AgentRole::Admin));
     let link = AccountChange::Link { link: [1; 32], until_ms: 100 };
@@ -72,7 +72,7 @@ fn password_link_works_once_and_expires() {
 }
 
 #[test]
-fn removed_agent_frees_the_name_but_keeps_the_row() {
+fn removed_agent_stays_stored_and_the_name_can_be_reused() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     assert!(change(&mut state, ann, ChangedBy::Operator, AccountChange::Removed));
@@ -88,7 +88,7 @@ fn removed_agent_frees_the_name_but_keeps_the_row() {
 }
 
 #[test]
-fn new_agent_with_an_existing_name_is_refused_in_any_case() {
+fn duplicate_agent_name_is_refused_case_insensitively() {
     let mut state = cluster();
     let ann = add(&mut state, "ann", AgentRole::Agent);
     for name in ["ann", "Ann", "ANN"] {
@@ -102,7 +102,7 @@ fn new_agent_with_an_existing_name_is_refused_in_any_case() {
 }
 
 #[test]
-fn restore_reapplies_later_suspensions_and_removals() {
+fn restore_reapplies_suspensions_and_removals_made_after_the_backup() {
     let mut state = cluster();
     state.cluster.as_mut().unwrap().version = 2;
     let [ann, bob, cat] = ["ann", "bob", "cat"].map(|name| add(&mut state, name, AgentRole::Agent));
@@ -129,7 +129,7 @@ fn cluster_at(version: u16) -> MetaState {
 }
 
 #[test]
-fn an_admin_cannot_demote_another_admin_from_version_4() {
+fn admin_cannot_demote_another_admin_since_format_version_4() {
     for (version, is_applied) in [(3, true), (4, false)] {
         let mut state = cluster_at(version);
         let [one, other] = ["one", "other"].map(|name| add(&mut state, name, AgentRole::Admin));
@@ -150,7 +150,7 @@ fn add_by_key(state: &mut MetaState, site: SiteId, name: &str) -> bool {
 }
 
 #[test]
-fn one_site_cannot_use_up_the_agents_of_the_cluster() {
+fn agent_limit_applies_to_each_site_separately() {
     let mut state = cluster_at(4);
     let MetaReply::Site { site: other } = state.apply(1, MetaCommand::AddSite { name: "shop".into() }) else {
         panic!("no site")
@@ -176,7 +176,7 @@ fn one_site_cannot_use_up_the_agents_of_the_cluster() {
 
 /// With a scan over all agents for each name, this test would run for hours.
 #[test]
-fn names_are_indexed_and_removed_agents_free_capacity() {
+fn name_lookup_scales_and_removed_agents_do_not_count_toward_the_limit() {
     let mut state = cluster_at(4);
     let agents: Vec<AgentId> =
         (0..AGENTS_MAX).map(|number| add(&mut state, &format!("Ann{number}"), AgentRole::Agent)).collect();

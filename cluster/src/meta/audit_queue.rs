@@ -123,7 +123,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn full_sites_can_add_results_and_do_not_block_operators() {
+    fn full_queue_still_accepts_results_and_operator_entries() {
         let mut state = MetaState::default();
         let row = QueuedAuditRow { at_ms: 1, act: entry(0, AuditPhase::Begun) };
         state.audit_queue.extend((0..QUEUED_MAX as u64).map(|position| ((SITE, position), row.clone())));
@@ -133,7 +133,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_site_at_its_share_does_not_block_other_sites() {
+    fn site_that_fills_its_share_of_the_queue_does_not_block_other_sites() {
         let mut state = MetaState::default();
         let row = QueuedAuditRow { at_ms: 1, act: entry(0, AuditPhase::Begun) };
         state.audit_queue.extend((1..QUEUED_MAX as u64 / 2).map(|position| ((SITE, position), row.clone())));

@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn full_site_can_change_a_connector_but_not_add_one() {
+    fn site_at_the_limit_can_change_a_connector_but_not_add_one() {
         let mut state = cluster();
         (0..PER_SITE_MAX).for_each(|n| assert_eq!(put(&mut state, &format!("c{n}"), None), MetaReply::Done));
         assert!(matches!(put(&mut state, "more", None), MetaReply::Refused { .. }));

@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_record_of_a_sealed_erasure_keeps_the_first_time() {
+    fn repeated_record_of_an_erasure_keeps_the_original_timestamp() {
         let (mut state, session) = (MetaState::default(), SessionId(1));
         // The last seal comes from a clock that is ahead.
         for (now_ms, sealed_ms, at_ms) in

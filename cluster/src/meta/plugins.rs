@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn full_cluster_can_replace_or_share_a_module_but_not_add_one() {
+    fn cluster_at_the_limit_can_replace_or_share_a_module_but_not_add_one() {
         let mut state = cluster();
         state.apply(1, MetaCommand::AddSite { name: "other".into() });
         assert!((0..16).all(|n| upload(&mut state, 1, 1, &format!("p{n}"), n)));

@@ -65,7 +65,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_stays_one_until_it_is_promoted() {
+    fn restored_cluster_remains_a_copy_until_it_is_promoted() {
         let mut state = founded();
         assert_eq!((state.is_copy(), state.takeover_ms(), state.has_foreign_archive()), (false, 0, false));
         restore(&mut state, 8, true);

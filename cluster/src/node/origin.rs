@@ -79,7 +79,7 @@ mod tests {
     use crate::node::test_node::until;
 
     #[test]
-    fn only_a_known_value_that_differs_reveals_a_copy() {
+    fn copy_is_detected_only_if_a_recorded_value_differs() {
         let dir = tempfile::tempdir().unwrap();
         let is_copy = |values: &[(&'static str, &str)]| {
             let current: Origin = values.iter().map(|(name, value)| (*name, value.to_string())).collect();

@@ -126,7 +126,7 @@ async fn erasure_does_not_interrupt_a_snapshot_transfer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_urgent_round_leaves_the_initial_scrub_to_the_other_loop() {
+async fn urgent_round_does_not_run_the_initial_scrub() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(20).await;
     erase(&cluster, true, &[1]).await;
@@ -143,7 +143,7 @@ async fn an_urgent_round_leaves_the_initial_scrub_to_the_other_loop() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_scrub_starts_early_and_hurries() {
+async fn large_scrub_starts_early_and_runs_at_full_speed() {
     let mut cluster = TestCluster::start(1).await;
     cluster.write(20).await;
     let index = erase(&cluster, true, &[1]).await;

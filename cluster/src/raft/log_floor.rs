@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_recent_snapshot_elects_no_leader_that_lacks_acknowledged_entries() {
+    async fn node_from_a_disk_snapshot_votes_for_no_leader_that_lacks_acked_entries() {
         let (mut cluster, acknowledged) = with_node_3_rolled_back().await;
         cluster.from_snapshot = true;
         cluster.run(3).await.unwrap();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn nodes_that_always_expect_a_snapshot_form_and_restart_a_cluster() {
+    async fn cluster_forms_and_restarts_with_from_snapshot_always_set() {
         let mut cluster = TestCluster::default();
         cluster.from_snapshot = true;
         for _ in 0..3 {

@@ -44,7 +44,7 @@ async fn a_follower_that_catches_up_is_not_held_back() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_transfer_or_a_growing_lag_ends_the_wait() {
+async fn held_appends_are_sent_on_a_leader_transfer_or_when_the_lag_grows() {
     let (spare, mut appends) = follower(|index| index - 1);
     spare.answered(10).await;
     assert_eq!(count_ready(&mut appends), 1);

@@ -130,7 +130,7 @@ async fn the_storage_suite_of_openraft_passes_on_rocksdb() {
 }
 
 #[tokio::test]
-async fn snapshot_from_a_reused_checkpoint_claims_only_its_entries() {
+async fn snapshot_from_a_reused_checkpoint_reports_only_the_entries_it_has() {
     let (_guard, _log, mut machine) = Builder::Memory.open().unwrap();
     let blank = |index| {
         let entry = Entry { log_id: log_id(LogPoint { term: 1, index }), payload: openraft::EntryPayload::Blank };

@@ -270,7 +270,7 @@ fn colors_are_preserved_when_the_profile_is_removed() {
 }
 
 #[test]
-fn an_image_is_scaled_down_to_a_platforms_limit() {
+fn image_is_scaled_down_to_the_platform_limit() {
     let noise = |x: u32, y: u32| crc32fast::hash(&(x * 200 + y).to_le_bytes()).to_le_bytes();
     let image = RgbaImage::from_fn(200, 200, |x, y| Rgba(noise(x, y)));
     let large = super::png(&DynamicImage::ImageRgba8(image)).unwrap();

@@ -59,7 +59,7 @@ mod tests {
     const MP4: &[u8] = b"\0\0\0\x10ftypisom\0\0\0\0\0\0\x01\0mdat";
 
     #[test]
-    fn mp4_tracks_are_found_in_any_chunk_and_across_borders() {
+    fn mp4_tracks_are_found_in_any_chunk_and_across_chunk_boundaries() {
         let (sound, video) = (b"hdlr\0\0\0\0\0\0\0\0soun".as_slice(), b"hdlr\0\0\0\0\0\0\0\0vide".as_slice());
         for (tracks, expected) in [
             (vec![], "video/mp4"),

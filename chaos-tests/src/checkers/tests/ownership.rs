@@ -29,7 +29,7 @@ fn an_agent_acts_while_it_holds_the_session() {
 }
 
 #[test]
-fn a_move_takes_the_session_from_its_holder() {
+fn move_reassigns_the_session_from_its_current_agent() {
     let (events, mut builder) = history_with_agent_a();
     builder.completed_op(OPERATOR, to_agent("b"), None).completed_op(OPERATOR, to_agent("b"), None);
     builder.sent(B, 1, "y", 4).refused(A, send(1, "n"), "forbidden");

@@ -47,7 +47,7 @@ async fn menu_feedback_and_split_lines_work_on_a_node() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn miss_is_held_while_the_visitor_types() -> anyhow::Result<()> {
+async fn no_answer_response_is_delayed_while_the_visitor_types() -> anyhow::Result<()> {
     /// Longer than a miss is held without typing.
     const TYPING_TIME: Duration = Duration::from_secs(4);
     /// On a busy machine, the hold can end before a frame arrives. If typing had no effect, every attempt would fail.

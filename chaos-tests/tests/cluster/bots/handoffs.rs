@@ -82,7 +82,7 @@ async fn two_unanswered_questions_hand_off() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn visitors_entries_and_admins_cause_handoffs() -> anyhow::Result<()> {
+async fn handoff_can_be_caused_by_a_visitor_an_entry_or_an_admin() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
     shop.put("/v1/teams/t2", json!({ "name": "Billing" })).await?;
     let actions = json!([{ "label": "billing" }, { "handoff": { "team": "t2" } }]);

@@ -11,7 +11,7 @@ async fn read(shop: &Shop, path: &str) -> anyhow::Result<Answer> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_public_route_returns_a_word_of_a_private_entry() -> anyhow::Result<()> {
+async fn public_routes_reveal_no_text_of_a_private_entry() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
     for (name, on, public) in [("Private", true, false), ("Disabled", false, true)] {
         let text = format!("Returns {SECRET}");

@@ -4,7 +4,7 @@ use super::*;
 use crate::limits::shedding::pin;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn knowledge_base_answers_while_the_llm_is_shed() -> anyhow::Result<()> {
+async fn knowledge_base_answers_while_load_shedding_disables_the_llm() -> anyhow::Result<()> {
     let (shop, mock) = Shop::with_llm().await?;
     let (first, second) = (shop.visitor().await?, shop.visitor().await?);
     mock.answer_slowly()?;

@@ -17,7 +17,7 @@ async fn flood(socket: &mut Socket, session: &str, round: u32, text: &str) -> an
 }
 
 #[tokio::test]
-async fn new_cluster_limits_floods_and_reconnecting_does_not_reset() -> anyhow::Result<()> {
+async fn new_cluster_enforces_rate_limits_across_reconnects() -> anyhow::Result<()> {
     let cluster = start().await?;
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;

@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 use std::time::Duration;
 
 #[tokio::test]
-async fn a_new_key_adds_agents_but_cannot_get_a_login() -> anyhow::Result<()> {
+async fn new_api_key_can_add_agents_but_cannot_sign_in_as_them() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let scopes = ["conversations:read", "people:write"];

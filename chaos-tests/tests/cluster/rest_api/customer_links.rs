@@ -53,7 +53,7 @@ async fn verified_visitor(shop: &Shop, user: (&str, &str, &str)) -> anyhow::Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_person_is_linked_blocked_exported_and_erased_as_one() -> anyhow::Result<()> {
+async fn customers_sessions_are_linked_blocked_exported_and_erased_together() -> anyhow::Result<()> {
     let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
     let dee = shop.post("/v1/customers", json!({ "name": "Dee Park", "email": "dee@home.example" })).await?;
     let path = format!("/v1/customers/{}", text(&dee, "session")?);

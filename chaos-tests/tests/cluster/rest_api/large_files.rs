@@ -162,7 +162,7 @@ async fn archive_file(args: &[&str], file: &[u8]) -> anyhow::Result<(Cluster, St
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ranges_cross_object_borders_with_and_without_encryption() -> anyhow::Result<()> {
+async fn ranges_cross_object_boundaries_with_and_without_encryption() -> anyhow::Result<()> {
     for is_encrypted in [false, true] {
         let home = tempfile::tempdir()?;
         let dir = create_archive(home.path().join("archive"))?;

@@ -78,7 +78,7 @@ async fn links_are_invalidated_before_an_upgrade_is_finalized() -> anyhow::Resul
 }
 
 #[tokio::test]
-async fn an_admin_gets_no_link_for_a_peer_or_for_themselves() -> anyhow::Result<()> {
+async fn admin_cannot_create_a_link_for_another_admin_or_for_themselves() -> anyhow::Result<()> {
     let cluster = cluster_at_version_2().await?;
     let (adam, adam_token) = add_account(&cluster, SITE, "adam", "admin").await?;
     let (peer, _) = add_account(&cluster, SITE, "peer", "admin").await?;

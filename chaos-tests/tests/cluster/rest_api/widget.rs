@@ -15,7 +15,7 @@ async fn configuration_has(addr: &str, expected: Value) -> anyhow::Result<Value>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn configuration_reports_agents_triggers_bots_teams_and_email() -> anyhow::Result<()> {
+async fn widget_configuration_reflects_agents_triggers_bots_teams_and_email() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;

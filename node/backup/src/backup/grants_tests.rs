@@ -135,7 +135,7 @@ fn changes_that_cannot_be_reapplied_are_reported() {
 }
 
 #[test]
-fn list_revokes_nothing_that_it_does_not_cover() {
+fn restore_keeps_grants_that_the_erasure_list_does_not_cover() {
     assert_eq!(restore(backup(), &backup()).1, "");
     let with_shop = changed(backup(), vec![MetaCommand::AddSite { name: "shop".into() }]);
     assert_eq!(restore(with_shop, &backup()).1, "", "the list's cluster does not have the site");

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sign_out_is_safe_only_once_a_list_or_the_meta_group_has_it() {
+    fn sign_out_is_durable_only_once_in_an_erasure_list_or_the_meta_group() {
         let (session, other) = (SessionId(1), SessionId(2));
         let sign_out = |at_ms| VisitorChange { at_ms, session, blocked_until_ms: None, amendment: None };
         finish_attempt(true);

@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_checked_against_the_account_and_the_site() {
+    fn sign_in_method_is_checked_against_account_and_site_requirements() {
         let sso = json!({ "label": "l", "issuer": "i", "client_id": "c", "public_url": "p" });
         let (none, linked) = (json!({}), json!({ "issuer": "i" }));
         let with_factor = json!({ "factors": { "totp_step": 1 } });

@@ -112,7 +112,7 @@ async fn name_that_resolves_to_loopback_is_not_dialed() {
 }
 
 #[test]
-fn only_a_new_path_or_an_upgrade_keeps_the_origin() {
+fn redirect_keeps_the_origin_only_for_a_new_path_or_an_https_upgrade() {
     for (from, to, expected) in [
         ("https://a.example/1", "https://a.example:443/2", true),
         ("http://a.example:8080/1", "http://a.example:8080/2", true),

@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn typing_extends_the_hold_within_the_deadline() {
+    fn typing_delays_the_response_but_not_past_the_deadline() {
         let cases = [(None, 30, 2_500), (Some(1), 30, 2_500), (Some(7), 30, 7_000), (Some(20), 30, 10_000)];
         for (typing_s, left_s, held_ms) in cases.into_iter().chain([(Some(20), 5, 1_000), (None, 3, 0)]) {
             let held = hold_time(typing_s.map(Duration::from_secs), Duration::from_secs(left_s));

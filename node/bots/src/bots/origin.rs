@@ -43,7 +43,7 @@ mod tests {
     use proto::model::channel::ReplyAddress;
 
     #[test]
-    fn only_an_authentic_callback_verifies_a_platforms_user() {
+    fn platform_user_is_verified_only_by_an_authentic_callback() {
         for (platform, is_verified, has_aes_key, is_accepted) in [
             ("whatsapp", true, false, true),
             // An agent has typed the number.

@@ -132,7 +132,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn rules_that_are_on_run_by_order_and_then_by_name() {
+    fn enabled_rules_are_sorted_by_order_and_then_by_name() {
         let item = |name: &str, trigger: &str, order: u32, on: bool, include_existing: bool| {
             let settings = json!({ "trigger": trigger, "order": order, "on": on, "include_existing": include_existing,
                 "actions": [{ "label": "a" }] });

@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_trigger_or_turning_on_restarts_a_rule() {
+    fn rule_start_time_resets_only_when_enabled_or_given_a_new_trigger() {
         let since_ms = |before: Value, after: Value| {
             let before = StoredAutomation { settings: settings(&before), since_ms: 1 };
             StoredAutomation::replacing(Some(&before), settings(&after), 2).since_ms

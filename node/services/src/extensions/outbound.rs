@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_request_without_a_secret_leaves_its_origin() {
+    async fn only_a_request_without_a_secret_follows_a_cross_origin_redirect() {
         let (outbound, elsewhere) = (outbound(), receiver(200, 0).await);
         for status in [307_u16, 308] {
             let redirected = serve(format!("{status} X\r\nLocation: {}", elsewhere().uri()), 0).await;
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_file_has_time_at_one_mbit_even_as_base64() {
+    fn timeout_allows_the_largest_file_at_one_mbit_even_as_base64() {
         let needed = Duration::from_secs(RESPONSE_BYTES_MAX as u64 * 8 / 1_000_000);
         assert!(transfer_timeout(RESPONSE_BYTES_MAX as u64) > needed * 4 / 3);
         assert_eq!(transfer_timeout(1_000), EGRESS_TIMEOUT);

@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_on_which_a_filter_keeps_failing_is_refused_for_good() {
+    fn text_is_refused_permanently_if_a_filter_keeps_failing_on_it() {
         let start = Instant::now();
         let statuses = [Duration::ZERO, FAILING_MAX / 2, FAILING_MAX].map(|time| failure(1, start + time).status);
         assert_eq!(statuses, [503, 503, 422]);

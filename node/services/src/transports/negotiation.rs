@@ -49,7 +49,7 @@ mod tests {
     use actix_web::http::header::{HeaderName, HeaderValue};
 
     #[test]
-    fn headers_become_a_hello_only_with_a_device() {
+    fn handshake_headers_replace_the_hello_only_if_they_name_a_device() {
         let mut headers = HeaderMap::new();
         let mut add = |name: &'static str, value: &'static str| {
             headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));

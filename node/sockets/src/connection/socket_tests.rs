@@ -55,7 +55,7 @@ async fn reattached_agent_does_not_get_a_stale_cursor() {
 }
 
 #[tokio::test]
-async fn hub_knows_an_assignment_and_delivers_a_reply_once() {
+async fn hub_tracks_an_assignment_and_delivers_a_reply_once() {
     let (session, agent, hub) = (SessionId(1), AgentId(4), Hub::new(Handle::current()));
     let socket = Socket::new(hub.clone(), None, None, Place::default());
     let mut sub = Subscription::new(session, true);

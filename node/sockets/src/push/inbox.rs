@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn late_first_position_and_new_leader_are_gaps() {
+    fn late_first_response_and_a_leader_change_count_as_gaps() {
         let mut seen = Positions::default();
         let mut answer = |leader, head| {
             let after = seen.heads();

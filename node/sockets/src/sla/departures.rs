@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn absence_restarts_after_a_pass_with_a_connection() {
+    fn absence_time_resets_when_the_visitor_reconnects() {
         let (mut absences, start) = (Absences::default(), Instant::now());
         let mut pass = |second: u64, absent: &[u128]| {
             let now = start + Duration::from_secs(second);

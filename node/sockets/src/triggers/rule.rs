@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn star_matches_any_text() {
+    fn wildcard_matches_any_text() {
         for (text, pattern, expected) in [
             ("https://a.example/shoes", "https://a.example/shoes", true),
             ("https://a.example/shoes/1", "https://a.example/shoes", false),

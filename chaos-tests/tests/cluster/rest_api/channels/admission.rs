@@ -353,7 +353,7 @@ async fn encrypt_site(inbox: &Inbox) -> anyhow::Result<SigningKey> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_rule_applies_to_every_way_in() -> anyhow::Result<()> {
+async fn every_admission_rule_applies_to_every_message_source() -> anyhow::Result<()> {
     let (inbox, webhook) = (start().await?, Receiver::start("127.0.0.1").await?);
     let shop = &inbox.shop;
     shop.put("/v1/webhooks/crm", json!({ "url": webhook.url() })).await?;
@@ -468,7 +468,7 @@ async fn wechat_messages_wait_for_a_failing_filter_and_a_rate_limit() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_left_out_message_is_listed_once_with_its_code() -> anyhow::Result<()> {
+async fn each_message_that_was_not_stored_is_listed_once_with_a_reason() -> anyhow::Result<()> {
     let inbox = start().await?;
     for number in [1, 2, 1] {
         inbox.user(Kind::Api, 1).write(number, "casino").await?;

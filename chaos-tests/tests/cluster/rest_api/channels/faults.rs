@@ -50,7 +50,7 @@ async fn platform_retry_stores_one_message() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_200_before_the_ack() -> anyhow::Result<()> {
+async fn callback_returns_200_only_after_the_message_is_stored() -> anyhow::Result<()> {
     let mut inbox = Inbox::start(3).await?;
     try_join_all(inbox.users(1).map(|user| user.write(1, "before"))).await?;
     inbox.shop.cluster.kill(2);

@@ -213,7 +213,7 @@ async fn recall_removes_every_part_of_a_long_text() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn left_out_message_expires_with_the_retention() -> anyhow::Result<()> {
+async fn record_of_a_message_that_was_not_stored_expires_with_retention() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8", "--retention-day-s", "1"]).await?;
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
     let inbox = Inbox::of(Shop::on(cluster, "shop").await?).await?;

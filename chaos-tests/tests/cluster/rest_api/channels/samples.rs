@@ -4,7 +4,7 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs other projects' tests: make channel-samples"]
-async fn no_sample_vanishes_and_nine_in_ten_are_readable() -> anyhow::Result<()> {
+async fn no_sample_is_dropped_silently_and_90_percent_are_readable() -> anyhow::Result<()> {
     let samples: Vec<Value> = serde_json::from_slice(&std::fs::read(std::env::var("CHANNEL_SAMPLES")?)?)?;
     let inbox = Inbox::start(1).await?;
     let (mut readable, mut vanished) = (0, 0);

@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn setup_names_welcomes_and_menus_reach_the_platforms() -> anyhow::Result<()> {
+async fn display_names_welcome_texts_and_menus_reach_the_platforms() -> anyhow::Result<()> {
     let inbox = Inbox::start(1).await?;
     Box::pin(check_wecom(&inbox)).await?;
     Box::pin(check_wechat(&inbox)).await

@@ -228,7 +228,7 @@ async fn replace_first_node(cluster: &mut Cluster) -> anyhow::Result<()> {
 }
 
 #[test]
-fn every_cell_of_the_matrix_is_filled() {
+fn lifecycle_matrix_has_an_expectation_for_every_marker_and_operation() {
     for (marker, cells) in MATRIX {
         let filled = cells.split(' ').filter(|cell| ["+", "-"].contains(cell)).count();
         assert_eq!(filled, Column::ReplacedNode as usize + 1, "{marker}");

@@ -85,7 +85,7 @@ async fn sso_creates_no_account_for_a_removed_or_known_person() -> anyhow::Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_admins_link_or_reset_locks_out_the_earlier_holder() -> anyhow::Result<()> {
+async fn password_link_or_reset_from_an_admin_locks_out_the_previous_user() -> anyhow::Result<()> {
     let site = SsoSite::start().await?;
     let (mail, cluster) = (&site.mail, &site.mail.cluster);
     for name in ["by-link", "by-reset", "by-operator"] {

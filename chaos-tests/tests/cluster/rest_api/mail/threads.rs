@@ -82,7 +82,7 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn erased_person_who_never_wrote_leaves_the_cc_of_other_threads() -> anyhow::Result<()> {
+async fn erased_person_who_never_wrote_is_removed_from_cc_in_other_threads() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
     let copied = email(1, "Cc: noa@example.org, eve@example.org\r\n", "Hello");

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn oldest_originals_beyond_a_share_of_1_gib_are_dropped_once() {
+    fn oldest_original_emails_are_dropped_once_above_a_share_of_1_gib() {
         let dropped = || Some(ThreadChange::DropOriginal);
         assert_eq!(sweep([(1, 200), (2, 56), (3, 1), (4, 0)]), [None, None, dropped(), None]);
         assert_eq!(sweep([(1, 250), (2, 7), (3, 1)]), [None, dropped(), dropped()]);

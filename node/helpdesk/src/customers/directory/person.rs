@@ -269,7 +269,7 @@ mod tests {
     use proto::model::directory::{Identifiers, Member};
 
     #[test]
-    fn a_seal_belongs_to_one_root_and_one_erasure() {
+    fn erasure_seal_identifies_one_customer_and_one_erasure() {
         let seal = |root: u128, sealed_ms: Option<u64>| {
             let identifiers = Identifiers::default();
             let member = Member { session: SessionId(root), parent: None, identifiers, last_thread: None, threads: 0 };

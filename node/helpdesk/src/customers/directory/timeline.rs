@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_order_serves_only_its_listing_and_few_are_kept() {
+    async fn cached_sort_orders_are_separate_per_listing_and_limited_in_number() {
         let (orders, reads, after) = (Orders::new(), Cell::new(0), Some((300, SessionId(900))));
         let others = (2..100).map(|began_ms| listing(1, began_ms, 1));
         for one in [listing(1, 1, 1), listing(2, 1, 1), listing(1, 1, 2)].into_iter().chain(others) {

@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn request_is_repeated_only_if_its_message_missed_the_next_seq() {
+    async fn request_is_repeated_only_if_the_earlier_message_got_a_later_seq() {
         let ack = |seq| ShardReply::Sent { seq, ts_ms: 1, dup: false };
         assert_eq!(calls_after(ack(5)).await, [4, 5]);
         assert_eq!(calls_after(ack(4)).await, [4]);

@@ -69,7 +69,7 @@ async fn oauth_mailbox_works_with_rotating_tokens_across_a_failover() -> anyhow:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_direction_is_reported_and_one_connection_receives() -> anyhow::Result<()> {
+async fn connection_test_reports_both_directions_and_imap_uses_one_connection() -> anyhow::Result<()> {
     let (mail, imap) = (MailSite::with_flags(1, &LOOPBACK).await?, ImapServer::start().await?);
     add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     mail.server.refuse(Some(("EHLO", "554 no service")));

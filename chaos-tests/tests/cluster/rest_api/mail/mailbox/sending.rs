@@ -25,7 +25,7 @@ async fn wait_until_sent(mail: &MailSite, session: SessionId) -> anyhow::Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn composed_email_survives_undo_refused_cc_and_new_leaders() -> anyhow::Result<()> {
+async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow::Result<()> {
     let mut mail = MailSite::with_flags(3, &LOOPBACK).await?;
     let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}",
         "smtp_server": mail.server.address.to_string(), "password": "open sesame" });

@@ -136,7 +136,7 @@ async fn requests_go_to_the_proxy_with_its_credentials() {
 }
 
 #[tokio::test]
-async fn a_name_that_changes_its_address_cannot_move_the_tunnel() {
+async fn dns_rebinding_cannot_redirect_the_tunnel() {
     let response = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nhi";
     let (proxy, client) = Mock::start_tunnel(response, rebinding_lookup).await;
     let url = proxy.url("https://shop.test");
@@ -148,7 +148,7 @@ async fn a_name_that_changes_its_address_cannot_move_the_tunnel() {
 }
 
 #[tokio::test]
-async fn a_tunnel_needs_an_allowed_address_and_the_names_certificate() {
+async fn tunnel_needs_an_allowed_address_and_a_certificate_for_the_host() {
     let (proxy, client) = Mock::start_tunnel("", mixed_lookup).await;
     let why = client.execute(get(proxy.url("https://other.test"))).await.unwrap_err();
     assert!(why.contains("certificate"), "{why}");

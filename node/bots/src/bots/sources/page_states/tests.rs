@@ -112,7 +112,7 @@ fn unchanged_pages_keep_their_entries_until_a_new_request() {
 }
 
 #[test]
-fn entry_that_a_page_lost_in_an_incomplete_run_is_turned_off_later() {
+fn entry_removed_from_a_page_is_disabled_by_the_next_complete_run() {
     let mut desk = Desk::with(FIRST);
     desk.run(&[("/a", "A=1"), ("/b", FAILING), FIRST[2]]).unwrap();
     assert_eq!(desk.answers(), FIRST_ANSWERS);
@@ -121,14 +121,14 @@ fn entry_that_a_page_lost_in_an_incomplete_run_is_turned_off_later() {
 }
 
 #[test]
-fn entry_that_moves_in_an_incomplete_run_is_not_doubled() {
+fn entry_that_moves_in_an_incomplete_run_is_not_duplicated() {
     let mut desk = Desk::with(FIRST);
     desk.run(&[("/a", "A=1"), ("/b", FAILING), ("/c", "B=2 D=1 E=1")]).unwrap();
     assert_eq!(desk.answers(), "A=1 B=2 C=1 D=1 E=1");
 }
 
 #[test]
-fn run_that_stops_at_any_write_loses_and_doubles_nothing() {
+fn run_interrupted_at_any_write_loses_and_duplicates_nothing() {
     let mut desk = Desk::with(FIRST);
     desk.entries.get_mut("E").unwrap().answer = "edited".into();
     desk.change("D", None);
