@@ -1,6 +1,7 @@
 //! Lists which commands carry a message, so that a shard's leader can apply the site's encryption setting and message
 //! filters before it logs them.
-//! Invariant: no match that classifies has a wildcard, so a new command, act or channel change needs a decision here.
+//! Invariant: the `match` expressions that classify commands have no wildcard arm, so a new command, act or channel
+//! change does not compile until it is classified here.
 
 use proto::ids::SessionId;
 use proto::log::command::{Command, Party};

@@ -130,7 +130,7 @@ pub const AGENTS_PER_SITE_MAX: usize = 10_000;
 pub const ASSIGN_PER_COMMAND_MAX: usize = 256;
 /// Teams per site.
 pub const TEAMS_PER_SITE_MAX: usize = 1_000;
-/// Teams per seat.
+/// Teams per agent.
 pub const TEAMS_PER_SEAT_MAX: usize = 64;
 /// Routes per site.
 pub const ROUTES_PER_SITE_MAX: usize = 256;
@@ -159,7 +159,7 @@ pub const ACCEPT_MS_MAX: u32 = 3_600_000;
 pub const REQUEUE_MS: u64 = 180_000;
 /// The maximum delay before a conversation is offered again after all eligible agents declined it, in milliseconds.
 pub const REOFFER_DELAY_MS_MAX: u64 = 5_000;
-/// Skills and channels per seat, and required skills per conversation.
+/// Skills and channels per agent, and required skills per conversation.
 pub const SKILLS_MAX: usize = 32;
 /// Opening hours and special days per site.
 pub const HOURS_MAX: usize = 1_000;

@@ -82,7 +82,7 @@ pub enum Rejection {
     Changed,
     /// The conversation is no longer offered to this agent, or never was.
     OfferGone,
-    /// The agent's seat is at capacity.
+    /// The agent is at capacity.
     SeatFull,
     /// The agent is not online.
     AgentNotOnline,

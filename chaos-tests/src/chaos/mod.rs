@@ -1,4 +1,4 @@
-//! Chaos runs with real nodes: sets up machines, injects seeded faults under a workload, and reports the result.
+//! Runs chaos tests on real nodes: sets up machines, injects seeded faults under a workload, and reports the result.
 //! `checkers` verifies the history.
 //! Invariant: however a run ends, it leaves no process, namespace, mount or loop device behind.
 

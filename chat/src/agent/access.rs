@@ -62,7 +62,7 @@ impl Agent {
 }
 
 impl Shard {
-    /// Applies a change to an agent's logins or seat.
+    /// Applies a change to an agent's logins, or to whether they can be assigned conversations.
     pub(crate) fn agent_change(
         &mut self,
         rows: &dyn Rows,

@@ -165,7 +165,7 @@ fn placeholders(range: &ArchivedRange) -> Arc<Vec<Arc<Event>>> {
     Arc::new(times(range).map(|(seq, ts_ms)| Arc::new(Event { seq, ts_ms, body: EventBody::Gone })).collect())
 }
 
-/// True if the ranges follow event `after` without gaps, and have a mark for each event.
+/// True if the ranges follow event `after` without gaps, and have an entry in `marks` for each event.
 fn is_well_formed(ranges: &[ArchivedRange], after: u64) -> bool {
     let mut next = after + 1;
     ranges.iter().all(|range| {

@@ -1,7 +1,8 @@
 //! A shard's pending emails, their progress, and unsubscriptions. The leader composes and sends the emails, and logs
 //! the results.
 //! Invariant: each feed event is checked once. An email is kept until it is delivered, becomes unnecessary or has
-//! failed permanently (is dead). It collects messages until it is sealed, and its content does not change after that.
+//! failed permanently (is dead). Messages are added to an email until it is finalized (sealed), and its content does
+//! not change after that.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{

@@ -1,4 +1,4 @@
-//! Passes the mails from other actors to their rules.
+//! Dispatches each mail, which is a message from another session, agent or desk, to the code that applies it.
 //! Invariant: each mail is applied exactly once, in the order of its sender's outbox.
 
 use crate::apply::Shard;

@@ -1,6 +1,6 @@
 //! Moves conversations through a desk as they are requested, assigned, queued and closed. `ranking` chooses the agent.
-//! Invariant: when a command ends and no `ContinueMatching` mail is in flight, no queued conversation could go to a
-//! seat with spare capacity.
+//! Invariant: when a command ends and no `ContinueMatching` mail is in flight, no queued conversation could go to an
+//! agent with spare capacity.
 
 use super::{Desk, Lane, Part, Seat};
 use crate::apply::{Shard, Work};

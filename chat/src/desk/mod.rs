@@ -1,4 +1,5 @@
-//! A site's desk in memory: its seats, teams and lanes, and which agents are idle.
+//! The in-memory state of a site's desk, which assigns conversations to agents. It has the teams, a seat for each agent
+//! (status, capacity and skills), the idle agents, and the queue, which is split into lanes by routing requirements.
 //! Invariant: a seat's count equals the number of conversations that are offered or assigned to it.
 
 /// Matches page URLs against route conditions.

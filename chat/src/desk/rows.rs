@@ -1,4 +1,4 @@
-//! Loads and saves a desk's rows: one for the desk, and one for each seat, team and lane.
+//! Loads and saves a desk's rows: one for the desk, and one for each agent (seat), team and queue lane.
 //! Invariant: a checkpoint writes what has changed since the last one, and nothing else.
 
 use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat};

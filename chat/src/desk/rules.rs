@@ -1,4 +1,4 @@
-//! Validates and stores the rules of teams, seats and sites, and applies them to queued conversations.
+//! Validates and stores the rules of teams, agents (seats) and sites, and applies them to queued conversations.
 //! Invariant: new rules take effect from the next command on.
 
 use super::{ALL_AGENTS, Part};

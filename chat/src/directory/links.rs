@@ -1,5 +1,6 @@
-//! The rules that join and separate the sessions of customers.
-//! Invariant: a link only ever puts one root under another, so there are no cycles. A sealed customer's links are fixed.
+//! Links and unlinks sessions. A customer is a tree of linked sessions, identified by its root session.
+//! Invariant: a link only ever puts one root under another, so there are no cycles. A customer's links cannot change
+//! while the customer is being erased (sealed).
 
 use super::Refusal;
 use super::store::{DirectoryRow, Editor, Key, Node, Placed, Section};

@@ -1,6 +1,7 @@
 //! Repairs the directories after a restore from shards that were backed up at different times.
 //! Invariant: afterwards no link or identifier leads to a missing or erased session, unless that session's erasure is
-//! unfinished and will resume. Every thread has its link and its pins before the first email arrives.
+//! unfinished and will resume. Before the first new email arrives, every thread is linked to its customer, and its
+//! emails are mapped (pinned) to it.
 
 use super::identifiers::NAMES;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};

@@ -1,7 +1,7 @@
 //! Shares the stored index rows of open conversations among the readers between two checkpoints. Every count and most
 //! lists visit all of them, and a scan costs far more than a pass over decoded rows.
-//! Invariant: the shard starts a new [`OpenRows`] when a checkpoint begins and when it ends. So the rows of its readers
-//! differ only in sessions that the readers take from memory.
+//! Invariant: the shard starts a new [`OpenRows`] when a checkpoint begins and when it ends. So the shared rows can be
+//! outdated only for sessions that readers take from memory anyway.
 
 use crate::outcome::ApplyError;
 use crate::state::keys;

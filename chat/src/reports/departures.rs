@@ -1,6 +1,6 @@
-//! Marks and counts visitors who left while waiting in the queue. The shard's leader watches their connections.
-//! Invariant: a mark exists only while a message is unanswered, and it is counted once. It is subtracted when the
-//! visitor returns.
+//! Flags and counts visitors who left while waiting in the queue. The shard's leader watches their connections.
+//! Invariant: a visitor is flagged only while their message is unanswered, and is counted once. The count is reversed
+//! if the visitor returns.
 
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
@@ -37,7 +37,7 @@ pub struct WaitingVisitors {
 }
 
 impl Session {
-    /// Removes the mark and its count, if there is one.
+    /// Clears the flag, if it is set, and reverses its count.
     pub(super) fn count_returned(&mut self, work: &mut Work) {
         if let Some(DepartureRow { left_ms, team }) = self.stats.departure() {
             work.untally_at(Scope::of(self.site, Some(team), None).by(self.id), left_ms, Tally::Left);

@@ -1,7 +1,8 @@
-//! Removes the details that merges before version 5 copied from erased visitors, where no comparison can find them.
-//! Runs at finalization for earlier erasures, and after each later one.
+//! Cleans up after merges from before format version 5, which copied a visitor's details without recording them. It
+//! removes the copies that `inherited` cannot find by comparing values. It runs when the upgrade is finalized, for
+//! visitors who were already erased, and again after each later erasure.
 //! Invariant: only a value that a merge has copied is removed, and only if no other merged session has it. A session
-//! that keeps values of unknown origin is named in the audit log.
+//! that keeps values of unknown origin is reported in the audit log.
 
 use crate::apply::Shard;
 use crate::limits::MERGED_MAX;

@@ -1,6 +1,7 @@
-//! Erases expired events, and all data about a visitor on request. Also blocks visitors.
-//! Invariant: seqs and the stored replies to sends are kept, so no acknowledged message is stored twice and no seq is
-//! reused.
+//! Erases a session's events when they expire, and all data about a visitor when someone requests it. Blocking a
+//! visitor is also handled here.
+//! Invariant: an erasure keeps the sequence numbers (seqs) and the records that detect duplicate sends. So a retried
+//! message is not stored again, and no seq is reused.
 
 use crate::apply::Shard;
 use crate::archive::files_of;
@@ -18,11 +19,11 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::desk::About;
 use std::collections::BTreeMap;
 
-/// The first version with `Mail::Erased`.
+/// The first format version in which a session notifies the desk of an erasure, with `Mail::Erased`.
 const DESK_NOTIFIED_SINCE: u16 = 5;
 
 impl session::Session {
-    /// Whether the visitor was erased and has not returned, so that nothing identifies them.
+    /// Whether the session has no data that identifies its visitor, as after an erasure until the visitor returns.
     pub(crate) fn is_forgotten(&self) -> bool {
         let has_details = !self.attributes.is_empty() || !self.about.facts.is_empty() || self.link.get().is_some();
         (self.erased > 0 || self.log.head() == 0) && self.tokens.is_empty() && !has_details
@@ -30,7 +31,8 @@ impl session::Session {
 }
 
 impl Shard {
-    /// Applies `Command::Erase`. With `forget`, someone has asked for it, so the content must leave the disk soon.
+    /// Applies `Command::Erase`. `forget` is set for a requested erasure, as opposed to an expiry. It also erases the
+    /// visitor's details, and makes removing the data from disk urgent.
     pub(crate) fn erase(
         &mut self,
         rows: &dyn Rows,
@@ -44,7 +46,7 @@ impl Shard {
         };
         let reply = self.erase_content(rows, id, upto, forget)?;
         if forget && matches!(reply, Reply::Sent { .. }) {
-            // Expiry keeps this row, like the links between merged sessions.
+            // `inherited` records which values a merge copied. Only a requested erasure deletes it; expiry does not.
             if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
                 session.change().inherited.forget();
             }
@@ -56,8 +58,9 @@ impl Shard {
         Ok(reply)
     }
 
-    /// Applies `CustomerChange::Erase`. The seal, which marks the customer as being erased, is lifted only after all
-    /// their sessions are erased, so a late command cannot touch a visitor who has returned.
+    /// Applies `CustomerChange::Erase`, which erases one session of a customer. The customer stays locked (sealed)
+    /// until all their sessions are erased, and `sealed_ms` identifies that erasure. Once it has finished for this
+    /// session, a delayed duplicate is ignored, so the new data of a returning visitor is safe.
     pub(super) fn erase_under_seal(
         &mut self,
         rows: &dyn Rows,
@@ -84,7 +87,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Whether the session is gone, or what happened in it at `at_ms` is erased. The visitor may have returned since.
+    /// Whether the session does not exist, or its events at the time `at_ms` have been erased. The session may have
+    /// newer events.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn is_erased_at(&self, rows: &dyn Rows, id: SessionId, at_ms: u64) -> Result<bool, ApplyError> {
@@ -103,7 +107,8 @@ impl Shard {
         self.with_session(rows, id, read)?.unwrap_or(Ok(true))
     }
 
-    /// Schedules a scrub of the old versions of a visitor's details, in this shard and in the shard of the desk.
+    /// Schedules a scrub, which removes old copies of the visitor's details from the files on disk. The desk's shard is
+    /// scrubbed too, because routing requests contain those details.
     pub(super) fn mark_details_erased(
         &mut self,
         rows: &dyn Rows,
@@ -118,9 +123,9 @@ impl Shard {
         Ok(())
     }
 
-    /// Repeats the scrub when the desk acknowledges an erasure. While the desk's shard is unavailable, the routing
-    /// requests with the visitor's details stay in the outbox, so the first scrub may have missed them.
-    /// The same holds for the mails to the session that the visitor was merged into.
+    /// Schedules a second scrub once another shard has acknowledged an erasure. Until then, messages to that shard stay
+    /// in the outbox, so the first scrub may have missed the visitor's details in them. This applies to routing
+    /// requests for the desk, and to messages for the session that the visitor was merged into.
     pub(crate) fn mark_delivered_erasures(
         &mut self,
         rows: &dyn Rows,
@@ -155,8 +160,8 @@ impl Shard {
         }
         let session = guard.change();
         let (objects, mut files, from) = session.erase_archived(upto, forget);
-        // An archived range is erased as a whole, in its own command. Events that follow a remaining range must remain
-        // too.
+        // Events are erased oldest first. If archived events remain, or this command has just erased some, the newer
+        // events are left for a later command.
         let upto = if session.log.archived.holds_after(from) || !objects.is_empty() { from } else { upto };
         let from = from.max(session.log.archived.last().min(upto));
         let events = if from < upto {
@@ -226,8 +231,8 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    /// Returns the last unerased event that is older than `before_ms`, if no conversation is open. Scans at most
-    /// `ERASE_EVENTS_MAX` events.
+    /// Returns the seq of the newest event that is older than `before_ms` and not erased yet. Returns `None` while a
+    /// conversation is open. Scans at most `ERASE_EVENTS_MAX` events.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn erasable(&self, rows: &dyn Rows, id: SessionId, before_ms: u64) -> Result<Option<u64>, ApplyError> {

@@ -1,7 +1,7 @@
-//! Opens a visitor's session with an identity proof, and ends their logins. Nodes verify the proofs, because they have
-//! the site's keys.
-//! Invariant: a proof opens a session only once, even if several nodes receive it. Only a retry after a lost reply
-//! succeeds again.
+//! Logs verified visitors in and out. A visitor logs in with an identity proof: a token that the site has signed. The
+//! node checks the signature before it proposes the command, because only nodes have the site's keys.
+//! Invariant: a proof can be used only once, even if several nodes receive it. Retries are the exception: they are
+//! accepted for `PROOF_RETRY_MS`, or while the login token from the first use is valid.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, PROOF_RETRY_MS, PROOFS_MAX};
@@ -16,7 +16,7 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, TokenHash};
 use proto::model::identity::SignedIdentity;
 
-/// Added in version 5.
+/// The stored identity of a verified visitor. Added in format version 5.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct IdentityRow {
     pub identity: SignedIdentity,
@@ -24,7 +24,7 @@ pub(crate) struct IdentityRow {
 
 proto::frozen!(IdentityRow = 184,);
 
-/// The identity of the visitor's latest proof, in a separate row.
+/// The user ID, name and email address from the visitor's latest proof. They are stored in their own row.
 #[derive(Default)]
 pub(crate) struct IdentityState {
     /// Boxed and optional, because most sessions have none.
@@ -112,7 +112,7 @@ impl Shard {
         Ok(reply)
     }
 
-    /// Stores the identity of the proof that opened the session with this token.
+    /// Stores the identity that the site has signed. `token` must be a current login token of a verified session.
     pub(crate) fn set_identity(
         &mut self,
         rows: &dyn Rows,
@@ -167,8 +167,9 @@ impl Shard {
 }
 
 impl Session {
-    /// The identity that the site has signed. For a login from before version 5, only the user is certain: the session's
-    /// ID is derived from it, whereas agents can change the name and the address.
+    /// The identity that the site has signed. Logins from before format version 5 did not store it, so only the user ID
+    /// is returned for them. That ID is reliable, because the session's ID is derived from it. The name and email
+    /// address are not, because agents can edit them.
     #[expect(clippy::disallowed_methods, reason = "a proof opened this session, whose ID is derived from the user")]
     pub(crate) fn signed_identity(&self) -> Option<SignedIdentity> {
         if let Some(row) = &self.identity.row {

@@ -1,4 +1,5 @@
-//! Stores the marks of a conversation, such as `$status`, among its attributes.
+//! Stores a conversation's built-in ticket fields, such as `$status`, as reserved attributes. The code calls these
+//! attributes marks.
 //! Invariant: only commands of version 5 and later set a mark. No version accepts an attribute with a mark's stored
 //! name, so an attribute that a bot calls `$status` has no effect on any replica.
 

@@ -344,7 +344,7 @@ impl Shard {
     }
 
     /// Applies an assignment from the desk. `from` is the agent who transfers the conversation, or `None` if it was
-    /// queued. An outdated assignment is returned to the desk, which frees the seat.
+    /// queued. An outdated assignment is returned to the desk, which frees the agent's capacity.
     pub(crate) fn assign(
         &mut self,
         rows: &dyn Rows,

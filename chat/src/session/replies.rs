@@ -20,8 +20,8 @@ use std::sync::Arc;
 
 /// How many events after a visitor's message are searched for its headers.
 const HEADERS_SCAN_MAX: u64 = 16;
-/// How many events after an agent's reply are searched for its headers. Only a failed delivery and the removal of a
-/// mark can come before its headers.
+/// How many events after an agent's reply are searched for its headers. Only a failed delivery and the removal of
+/// `$undelivered` can come before its headers.
 const OWN_HEADERS_SCAN_MAX: u64 = 4;
 
 /// What a session knows about its queued emails.

@@ -1,4 +1,5 @@
-//! Marks a conversation with a priority, as waiting for the customer, as spam or as unread.
+//! Sets a conversation's ticket fields: its priority, its status (waiting for the customer, or spam) and its unread
+//! flag.
 //! Invariant: a waiting conversation is snoozed and spam is closed, each by the command that sets the status. Waking
 //! or reopening clears the status.
 
@@ -15,12 +16,12 @@ use proto::model::action::{Act, Whose};
 use proto::model::desk::Channel;
 use proto::model::ticket::{PRIORITY, Priority, SPAM, STATUS, TicketChange, UNDELIVERED, UNREAD, WAITING};
 
-/// The device name on the events that record a mark.
+/// The device name on the events that record a change of a ticket field.
 const DEVICE: &str = "ticket";
 /// The attribute in which the email channel stores the subject.
 const SUBJECT: &str = "subject";
 
-/// The marks and the subject of a session's open or last conversation.
+/// The ticket fields and the subject of a session's open or last conversation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Ticket {
     pub conversation: u64,
@@ -112,7 +113,7 @@ impl Session {
         subject.filter(|subject| !subject.is_empty())
     }
 
-    /// Any agent may set the priority. The other marks follow the rules of snoozing and closing.
+    /// Any agent may set the priority. The other fields follow the rules of snoozing and closing.
     fn check_mark(
         &self,
         rows: &dyn Rows,

@@ -1,4 +1,5 @@
-//! Brings a conversation back to an agent when their message fails on a channel, and marks it with the recipient.
+//! Brings a conversation back to an agent when their message fails on a channel, and stores the recipient in the
+//! attribute `$undelivered`.
 //! Invariant: only the command that records a failure does this, so a repeated report changes nothing.
 
 use crate::apply::Work;
@@ -24,7 +25,7 @@ impl Session {
         Ok(matches!(author, Some(Party::Agent(_))))
     }
 
-    /// Reopens, wakes or hands off the conversation. Without `recipients`, the mark names the customer.
+    /// Reopens, wakes or hands off the conversation. Without `recipients`, `$undelivered` names the customer.
     pub(super) fn return_undelivered(
         &mut self,
         id: SessionId,
@@ -47,7 +48,7 @@ impl Session {
         }
     }
 
-    /// Sets or removes the mark, with an event if that changes it.
+    /// Sets or removes `$undelivered`, with an event if that changes it.
     pub(super) fn set_undelivered(&mut self, id: SessionId, work: &mut Work, value: Option<String>) {
         if self.undelivered() != value.as_deref() {
             let (whose, name) = (Whose::Conversation, UNDELIVERED.to_owned());

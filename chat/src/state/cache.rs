@@ -71,7 +71,7 @@ impl<T: MemorySize> MemorySize for Option<T> {
     }
 }
 
-/// The overhead of a cached value: key, map entry and mark.
+/// The overhead of a cached value: key, map entry and dirty state.
 const SLOT_BYTES: usize = 64;
 /// The estimated size of a changed value's row, without its contents.
 const ROW_BYTES: usize = 256;

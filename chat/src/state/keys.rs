@@ -204,7 +204,7 @@ pub(crate) fn stats(session: SessionId) -> Vec<u8> {
     key(Kind::Stats, &[&session.0.to_be_bytes()])
 }
 
-/// The mark of a visitor who left while waiting: `DepartureRow`.
+/// The record of a visitor who left while waiting: `DepartureRow`.
 pub(crate) fn departure(session: SessionId) -> Vec<u8> {
     key(Kind::Departure, &[&session.0.to_be_bytes()])
 }
@@ -351,7 +351,7 @@ pub(crate) fn cid(session: SessionId, party: Party, device: &str, cid: &str) -> 
     key(Kind::Cid, &[&session.0.to_be_bytes(), &bytes[..len], device.as_bytes(), &[0], cid.as_bytes()])
 }
 
-/// An agent's logins, and whether they may have a seat: `AgentAccessRow`. Absent until version 2 has written one.
+/// An agent's logins, and whether they may get conversations: `AgentAccessRow`. Absent until version 2 has written one.
 pub(crate) fn agent_access(agent: AgentId) -> Vec<u8> {
     key(Kind::AgentAccess, &[&agent.0.to_be_bytes()])
 }
@@ -364,7 +364,7 @@ pub(crate) fn agent(agent: AgentId) -> Vec<u8> {
 /// The prefix of all agents' rows.
 pub(crate) const AGENTS: &[u8] = &[Kind::Agent as u8];
 
-/// A seat of a site: `SeatRow`.
+/// An agent's seat, which holds their routing state and settings: `SeatRow`.
 pub(crate) fn seat(site: SiteId, agent: AgentId) -> Vec<u8> {
     key(Kind::Seat, &[&site.0.to_be_bytes(), &agent.0.to_be_bytes()])
 }

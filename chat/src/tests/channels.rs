@@ -1,4 +1,4 @@
-//! Tests of the link between a session and a messaging platform, and of its queue.
+//! Tests of sessions on a messaging platform such as WhatsApp: inbound messages, and the queue of outgoing ones.
 
 use super::world::*;
 use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WINDOW_MS};
@@ -333,7 +333,8 @@ fn invalid_quote_is_removed_from_an_inbound_message() {
     }
 }
 
-/// The conversation was closed at this version, and the platform accepted everything in the queue with these choices.
+/// Closes the conversation in this format version. From version 5 on, that queues a rating request, which the platform
+/// delivers with `choices`.
 fn closed_world(version: u16, choices: &[&str]) -> World {
     let mut world = world();
     world.apply(Command::SetShardVersion { version });

@@ -1,4 +1,5 @@
-//! Tests the directory: matches, links, pins, blocks, erasure, migration and restores.
+//! Tests the customer directory: matching and linking sessions, mapping emails to threads (pins), blocks, erasure,
+//! migration and restores.
 
 use super::world::{ONE, SITE, World, close, login, open, presence, say, session};
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};

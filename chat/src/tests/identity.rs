@@ -1,4 +1,4 @@
-//! Tests that only a proof sets a visitor's verified identity.
+//! Tests that a visitor's verified identity comes only from a token that the site has signed (an identity proof).
 
 use super::world::*;
 use crate::session::identity::IdentityRow;

@@ -1,5 +1,5 @@
-//! Proves that mail between shards never gives a visitor two agents and never loses a seat, even if it is delayed,
-//! duplicated, or reordered between pairs of shards.
+//! Proves that mail between shards never gives a visitor two agents and never leaks an agent's capacity, even if it is
+//! delayed, duplicated, or reordered between pairs of shards.
 
 use super::steps::*;
 use super::world::*;

@@ -1,5 +1,5 @@
 //! Proves that shards that were backed up at different times work together after reconciliation. Sessions do not
-//! change, no conversation has two agents, no seat is lost, and no visitor waits forever.
+//! change, no conversation has two agents, no agent's capacity leaks, and no visitor waits forever.
 
 use super::mails::{Cluster, check_everyone_is_served, check_everyone_is_served_by_the_rules};
 use super::steps::*;

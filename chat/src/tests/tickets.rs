@@ -1,4 +1,4 @@
-//! Tests numbers, marks, the order of emails in the queue, and targets per channel.
+//! Tests ticket numbers, priorities and statuses, the order of emails in the queue, and SLA targets per channel.
 
 use super::world::*;
 use crate::desk::SEAT_DEFAULT;

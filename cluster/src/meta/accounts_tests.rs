@@ -174,7 +174,7 @@ fn agent_limit_applies_to_each_site_separately() {
     assert!(!add_by_key(&mut state, SITE, "again"), "adding and removing in a loop is limited too");
 }
 
-/// With a scan over all agents for each name, this test would run for hours.
+/// If each lookup by name scanned all agents instead of using the index, this test would run for hours.
 #[test]
 fn name_lookup_scales_and_removed_agents_do_not_count_toward_the_limit() {
     let mut state = cluster_at(4);

@@ -1,4 +1,5 @@
-//! Removes erased content from this node's disk: purges the log entries that hold it, and then scrubs the files.
+//! Removes erased content from this node's disk: purges the log entries that hold it, and then rewrites (scrubs) the
+//! database files. Each pending erasure has a record, called a mark.
 //! Invariant: entries that another member still needs are purged only a day after the erasure. Urgent and other
 //! erasures have separate rounds. Rounds of the same kind are `Compaction::scrub_every` apart, regardless of the number
 //! of erasures, unless a round had to skip large replicas. In each such interval, at most one extra round starts early

@@ -42,7 +42,8 @@ impl ScrubRate {
     }
 }
 
-/// Keeps rounds apart. Marks that wait for a member stay late for hours, and must not start a round at every check.
+/// Keeps rounds apart. Erasures that wait for a member stay overdue for hours, and must not start a round at every
+/// check.
 pub(super) struct Pacing {
     period: Duration,
     regular_from: Instant,

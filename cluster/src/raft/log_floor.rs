@@ -1,7 +1,7 @@
 //! Restricts a replica that may have been started from a disk snapshot, so that its missing data cannot cause a loss.
 //!
 //! A recent snapshot looks like a crash, but can lack entries and votes that the replica had confirmed. The floor is a
-//! log position at or above all of those. It is zero from the start, unless the node has `--from-snapshot` or has
+//! log position at or above all of those. It is zero and known at startup, unless the node has `--from-snapshot` or has
 //! recognized its data directory as a copy.
 //! Invariant: a replica accepts no candidate or leader until it knows its floor. Afterward, it accepts only those whose
 //! log reaches the floor.

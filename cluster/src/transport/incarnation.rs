@@ -1,4 +1,4 @@
-//! The number by which peers tell the processes of one node apart.
+//! The incarnation number, by which peers distinguish different processes that run as the same node.
 
 /// Identifies a process and the age of its data. The upper half is the generation, and the lower half is random.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

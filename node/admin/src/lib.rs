@@ -1,4 +1,4 @@
-//! The operators' side of a node: the admin API over HTTP and gRPC, and alerts.
+//! The interfaces for operators: the admin API over HTTP and gRPC, and alerts.
 
 pub mod alerts;
 pub mod api;

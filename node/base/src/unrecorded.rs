@@ -1,5 +1,5 @@
-//! Holds the sign-outs, blocks and amendments that have taken effect, until the meta group records them. The node adds
-//! them to its erasure lists, and proposes them.
+//! Queues the sign-outs, blocks and amendments (recalls, edits and merges) that a restore must know about, until the
+//! meta group has recorded them. The node adds them to its erasure lists, and proposes them.
 //! Invariant: they are proposed in their order, and the queue is bounded.
 
 use parking_lot::Mutex;

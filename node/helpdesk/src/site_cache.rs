@@ -1,5 +1,6 @@
 //! Shares one computation of a site-wide answer among the requests that accept a slightly older one.
-//! Invariant: an answer's computation began at most the requested age before the request, and one runs at a time.
+//! Invariant: a result is never older than the request allows, measured from the start of its computation. Only one
+//! computation runs at a time.
 
 use node_base::http::problem::Problem;
 use parking_lot::Mutex;

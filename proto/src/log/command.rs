@@ -1,5 +1,5 @@
 //! The commands that a data shard logs. The commands of the meta group are in `meta`.
-//! Invariant: enums grow only at their end, structs never change.
+//! Invariant: these types are stored, so new enum variants are added only at the end, and structs never change.
 
 use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId, WebhookId};
 use crate::model::action::{Act, Prompt};
@@ -60,13 +60,13 @@ pub struct Batch {
     pub commands: Vec<Command>,
 }
 
-/// The author of a message or an act in a session.
+/// The author of a message or another action in a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub enum Party {
     Visitor,
     Agent(AgentId),
     System,
-    /// Version 4. In a bot's events, `device` holds the name that it had at the time.
+    /// Version 4. In a bot's events, the `device` field holds the bot's name at the time of the event.
     Bot(BotId),
 }
 
@@ -98,9 +98,10 @@ pub enum Command {
     AgentLogin { agent: AgentId, site: SiteId, name: String, token: TokenHash },
     /// Sets whether the agent has an open socket.
     AgentPresence { agent: AgentId, online: bool },
-    /// Delivers a mail from the outbox of shard `from`. `seq` counts the mails of each pair of shards from 1.
+    /// Delivers a mail, which is a message between shards, from the outbox of shard `from`.
+    /// `seq` numbers the mails for each pair of shards, starting at 1.
     DeliverMail { from: ShardId, seq: u64, message: Mail },
-    /// The target has applied every mail up to `upto`: this shard deletes them from its outbox.
+    /// Deletes the mails up to `upto` from the outbox, because shard `to` has applied them.
     OutboxAcked { to: ShardId, upto: u64 },
     /// Activates a format version for this shard. The version never decreases.
     SetShardVersion { version: u16 },
@@ -115,9 +116,9 @@ pub enum Command {
     /// Sets the rules of a team.
     /// `None` removes the team: then all agents serve its waiting conversations, and routes to it are skipped.
     PutTeam { site: SiteId, team: TeamId, rules: Option<TeamRules> },
-    /// Sets the rules of an agent's seat.
+    /// Sets an agent's routing settings (their seat): capacity, teams and skills.
     PutSeat { site: SiteId, agent: AgentId, rules: SeatRules },
-    /// Sets the rules of the site.
+    /// Sets the site's routing rules.
     PutSite { site: SiteId, rules: SiteRules },
     /// The agent accepts the offer with this number. Each new offer of the same conversation has a new number.
     /// Idempotent.
@@ -168,8 +169,8 @@ pub enum Command {
     Logout { session: SessionId, token: TokenHash },
     /// Merges this anonymous session into `into` after the visitor with this token verified their identity.
     Merge { session: SessionId, token: TokenHash, into: SessionId },
-    /// Appends an act to the site's audit chain; site 0 is the chain of the operators.
-    /// A recent duplicate is recognized by the act's ID and ignored.
+    /// Appends an action to the site's audit log. Site 0 stands for the operators' log.
+    /// A recent duplicate is recognized by the action's ID and ignored.
     Audit { site: SiteId, act: Box<AuditAction> },
     /// Stores one chunk of an uploaded file. The first chunk that arrives begins the upload. Idempotent.
     AttachmentChunk {
@@ -186,15 +187,15 @@ pub enum Command {
     /// Sends a trigger's message, unless it may not be repeated yet or somebody is talking with the visitor.
     /// Idempotent: see `RepeatPolicy`.
     Prompt { session: SessionId, site: SiteId, prompt: Box<Prompt> },
-    /// Records what happened to a session's old events in the archive.
+    /// Records a step in moving a session's old events to the archive, or in removing them from it.
     Archive { session: SessionId, change: Box<ArchiveChange> },
-    /// Changes a shard's pending e-mails.
+    /// Changes a shard's pending emails.
     Email { change: EmailChange },
     /// Like `PutSite`, but only if the current rules have the hash `before`: see `chat::rules_hash`.
     PutSiteIfUnchanged { site: SiteId, rules: Box<SiteRules>, before: u64 },
     /// Revokes every token of the visitor, which logs them out on all open pages. Idempotent.
     EndVisitorLogins { session: SessionId },
-    /// Changes an agent's logins or seat.
+    /// Changes an agent's logins, or whether the agent can be assigned conversations.
     Agent { agent: AgentId, change: Box<AgentChange> },
     /// A visitor's `Send`. If it opens a conversation, the first of `bots` that matches takes it.
     SendOpening {
@@ -219,7 +220,7 @@ pub enum Command {
     CountTokens { site: SiteId, connector: String, tokens: u64 },
     /// Sets or removes a site's SLA in the shard that this command is proposed to. Idempotent.
     SetSla { site: SiteId, schedule: Option<Box<SlaSchedule>> },
-    /// Marks that the visitor left while waiting in the queue, or that they are back. Idempotent.
+    /// Records that the visitor left while waiting in the queue, or that they have returned. Idempotent.
     VisitorLeft { session: SessionId, has_left: bool },
     /// Like `Act` with an `Act::Note`, for a note with files.
     NoteWithFiles {
@@ -254,7 +255,7 @@ pub enum Command {
     QueuedAudit { site: SiteId, act: Box<AuditAction>, at_ms: u64 },
     /// Adds a system note with a fixed text, even to an encrypted conversation. Version 5.
     Notice { session: SessionId, site: SiteId, device: Text, cid: Text, notice: Notice },
-    /// Stores the identity of the proof with which `Identify` added this token. Idempotent. Version 5.
+    /// Stores the signed identity of the visitor who got this token through `Identify`. Idempotent. Version 5.
     SetIdentity { session: SessionId, token: TokenHash, identity: Box<SignedIdentity> },
     /// Records that the session was used at `at_ms`, in milliseconds since 1970. Idempotent. Version 5.
     RecordUse { session: SessionId, at_ms: u64 },
@@ -263,11 +264,10 @@ pub enum Command {
     /// Changes a site's directory of customers and emails. Idempotent. Version 5.
     Directory { site: SiteId, change: Box<DirectoryChange> },
     /// Makes these sessions send their identifiers to the site's directory.
-    /// `next` is the session after which the scan continues, or
-    /// `None` if it is complete. Idempotent. Version 5.
+    /// `next`: the session after which the scan continues, or `None` if it is complete. Idempotent. Version 5.
     ReportIdentifiers { sessions: Vec<SessionId>, next: Option<SessionId> },
-    /// Marks the session's open or last conversation. Refused unless `open` is the number of the open conversation, or
-    /// `None` while there is none. Idempotent. Version 5.
+    /// Sets the priority, status or unread flag of the session's open or last conversation. Refused unless `open` is
+    /// the number of the open conversation, or `None` while there is none. Idempotent. Version 5.
     Ticket { session: SessionId, site: SiteId, by: Party, open: Option<u64>, change: TicketChange },
     /// Like `SetSla`, with targets per channel. Version 5.
     SetSiteSla { site: SiteId, sla: Box<SiteSla> },

@@ -12,7 +12,7 @@ use bincode::{Decode, Encode};
 pub enum Mail {
     /// Session to desk: find an agent for this conversation.
     RequestAssignment { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest> },
-    /// Session to desk: the conversation was closed. `agent`: whose seat becomes free.
+    /// Session to desk: the conversation was closed. `agent`: the agent whose capacity is freed.
     ConversationClosed { site: SiteId, session: SessionId, conversation: u64, agent: Option<AgentId> },
     /// Agent to desk: the agent's state has changed.
     AgentState { site: SiteId, agent: AgentId, state: SeatState },
@@ -32,7 +32,7 @@ pub enum Mail {
     OfferWithdrawn { agent: AgentId, session: SessionId, offer: u64, missed: bool },
     /// Desk to itself: continue matching after this lane, where the last command reached its work limit.
     ContinueMatching { site: SiteId, urgency: u8, lane: u32 },
-    /// Session to desk: the assignment with this `turn` came too late, so the seat is free again.
+    /// Session to desk: the assignment with this `turn` came too late, so the agent's capacity is freed.
     AssignmentRejected { site: SiteId, session: SessionId, turn: u64 },
     /// Session to desk: the conversation waits in the queue again, wherever it was before.
     Requeued { site: SiteId, session: SessionId, conversation: u64, part: u64, request: Box<RoutingRequest> },

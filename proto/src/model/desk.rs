@@ -1,4 +1,4 @@
-//! The inputs of routing: a conversation's requirements, and the rules of teams, seats and sites.
+//! The inputs of routing: a conversation's requirements, and the rules of teams, agents (seats) and sites.
 //! Invariant: lists of names are sorted and have no duplicates; structs never change, enums grow at their end.
 
 use crate::ids::{AgentId, TeamId};
@@ -107,7 +107,7 @@ pub struct TeamRules {
     pub hashed: bool,
 }
 
-/// The rules of a seat.
+/// An agent's routing settings. A seat is an agent's entry at the desk, which assigns conversations.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SeatRules {
     /// The maximum number of concurrent conversations across all channels.

@@ -6,7 +6,7 @@ use crate::ids::TeamId;
 use crate::model::desk::Channel;
 use bincode::{Decode, Encode};
 
-/// The version that introduced SLAs, reports by channel, and the mark for visitors who left.
+/// The version that introduced SLAs, reports by channel, and tracking visitors who left the queue.
 pub const SLA_SINCE: u16 = 4;
 
 /// The longest times to a reply, in seconds. `None` means no target.

@@ -1,9 +1,10 @@
-//! What agents mark on a conversation: its priority, its status, and whether it is unread.
-//! Invariant: the marks are conversation attributes whose names begin with `$`, which no site can define.
+//! The ticket fields that agents set on a conversation: its priority, its status, and whether it is unread.
+//! Invariant: these fields are conversation attributes whose names begin with `$`, which no site can define.
 
 use bincode::{Decode, Encode};
 
-/// The version that introduced numbers, marks, targets per channel, and serving emails last.
+/// The version that introduced ticket numbers and fields, SLA targets per channel, and queuing emails behind live
+/// chats.
 pub const TICKETS_SINCE: u16 = 5;
 
 pub const PRIORITY: &str = "$priority";

@@ -1,4 +1,4 @@
-//! Tests that an action runs for the verified visitor alone, and with one key across failovers.
+//! Tests that a bot's HTTP action runs only for the verified visitor, and keeps its idempotency key across failovers.
 
 use super::identity::verified_visitor;
 use super::*;

@@ -1,4 +1,4 @@
-//! Tests the help center's routes, and the changes to many entries that fill it.
+//! Tests the help center's routes, and the bulk updates that publish its entries.
 
 use super::*;
 use chaos_tests::http::{Answer, get, header};

@@ -1,4 +1,4 @@
-//! Tests the wiring of automation rules, across a failover. The rules are tested in the crate `chat`.
+//! Tests that automation rules run on real nodes, across a failover. Their logic is tested in the crate `chat`.
 
 use super::*;
 use proto::ids::SessionId;

@@ -1,4 +1,4 @@
-//! Tests SLA targets, the mark for visitors who left, and the exports on real nodes.
+//! Tests SLA targets, the flag for visitors who left, and the exports on real nodes.
 
 use super::reports::now_ms;
 use super::*;

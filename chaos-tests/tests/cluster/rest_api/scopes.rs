@@ -1,4 +1,4 @@
-//! Tests that a key gets no more than the names of its scopes say.
+//! Tests that a key can do only what its scopes allow.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Tests an agent's actions on their own seat over HTTP, while the node of their console is killed.
+//! Tests that an agent can set their status and handle conversations over HTTP, while the node of their console is
+//! killed.
 
 use super::desk::Desk;
 use super::*;

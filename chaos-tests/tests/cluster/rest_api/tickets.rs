@@ -1,4 +1,4 @@
-//! Tests the wiring of tickets and of targets per channel. The rules are tested in the crate `chat`.
+//! Tests tickets and SLA targets per channel through the API. Their logic is tested in the crate `chat`.
 
 use super::*;
 

@@ -1,5 +1,5 @@
 //! Serves a site's help center: its pages, its sitemap and the widget's article search.
-//! Invariant: every route passes `open`, and reads only `KnowledgeBase::help_center`.
+//! Invariant: every route calls `open` first, and reads only `KnowledgeBase::help_center`.
 
 use crate::cached_base;
 use actix_web::http::{StatusCode, header};

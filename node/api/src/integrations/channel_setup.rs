@@ -1,4 +1,4 @@
-//! Display names, WeChat's menu, and what a connection test finds missing.
+//! The setup of a channel account: display names, the WeChat menu, and the problems that a connection test reports.
 
 use super::channel_accounts::{ChannelTest, find};
 use actix_web::web::{Data, Json, Path};

@@ -1,4 +1,4 @@
-//! The routes for an agent's own seat.
+//! The routes for an agent's own seat: their status, offers and assigned conversations.
 //! Invariant: API keys cannot use them, because agents act on their own behalf.
 
 use crate::members::notices;

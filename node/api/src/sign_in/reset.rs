@@ -1,5 +1,5 @@
 //! The routes with which admins and operators reset how an agent signs in.
-//! Invariant: after a full reset, only a new password link leads into the account.
+//! Invariant: after a full reset, the account can be accessed only with a new password link.
 
 use crate::members::change_notice::ChangeNotice;
 use crate::members::password_links::addresses;

@@ -1,4 +1,4 @@
-//! Marks a backup location while a backup or a deletion is running there, so that other nodes notice.
+//! Keeps a marker file at a backup location while a backup or a deletion is running there, so that other nodes notice.
 //! Invariant: chunks are deleted only while no backup to that location is running. A backup may rely on a chunk that no
 //! manifest refers to yet.
 

@@ -1,5 +1,6 @@
 //! Decides whether a messaging platform has verified a conversation's visitor, so that an action can run for them.
-//! Invariant: the user's ID comes from the link that an authentic callback has stored, never from a message or a fact.
+//! Invariant: the user's ID comes from the link that an authentic callback has stored, never from a message or from
+//! page data.
 
 use super::Bots;
 use bots::Origin;

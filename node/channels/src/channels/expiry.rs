@@ -1,6 +1,6 @@
-//! Removes the left-out messages, undelivered messages and errors of a channel's page when they exceed the site's
-//! retention, or when their visitor is gone. This is needed because expiry and restores erase a visitor only in the
-//! visitor's own shard.
+//! Cleans up a channel's status page, which lists errors and messages that were not stored or not delivered. An entry
+//! is removed when it is older than the site's retention period, or when its visitor has been erased. This is needed
+//! because expiry and restores erase a visitor only in the visitor's own shard.
 
 use super::accounts;
 use super::status::{ChannelError, KIND, Statuses};

@@ -1,6 +1,6 @@
-//! Counts the authentic callbacks that were not accepted, for the account's page and a metric. A platform with few
-//! retries then gives up, so this may be the only trace of a message.
-//! Invariant: a node keeps its count in memory until the site's desk has stored it, so it outlasts an outage.
+//! Counts the callbacks that had a valid signature but were refused, for the account's page and a metric. Some
+//! platforms give up after a few retries, so this may be the only trace of a message.
+//! Invariant: a node keeps its count in memory until the site's desk has stored it, so the count survives an outage.
 
 use super::accounts::{self, LiveAccount, RefusedCallbacks};
 use super::status::{KIND, Statuses};

@@ -1,4 +1,5 @@
-//! Uploads a session's files to its platform and downloads the visitor's, and gives up on those that cannot pass.
+//! Uploads a session's files to its platform and downloads the visitor's, and gives up on those that cannot be
+//! transferred.
 //! Invariant: a file is sent, sent as a link, or refused with a reason. The attempts are counted per leader.
 
 use super::accounts::{LiveAccount, TRANSFERS_MAX};

@@ -1,4 +1,4 @@
-//! Sends welcomes in the background, so that a platform never repeats a callback because of one.
+//! Sends welcome messages in the background, so that a slow send never makes a platform retry its callback.
 
 use super::accounts::LiveAccount;
 use super::{receive, status};

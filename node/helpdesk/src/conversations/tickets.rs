@@ -98,7 +98,7 @@ async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Prob
     // A restore may have lost the conversation.
     result.tickets.retain(|ticket| ticket.conversation >= conversation);
     for ticket in &mut result.tickets {
-        // A session keeps the subject and marks of its last conversation only.
+        // A session keeps the subject, priority and status of its last conversation only.
         if ticket.conversation > conversation {
             let earlier = TicketView::of(session, chat::Ticket { conversation, ..chat::Ticket::default() });
             *ticket = TicketView { customer: ticket.customer, ..earlier };
@@ -122,7 +122,7 @@ pub struct MarkBody {
     pub seen: Option<u64>,
 }
 
-/// Any agent can set the priority. The other marks need the assignee, a supervisor or an API key.
+/// Any agent can set the priority. The other fields need the assignee, a supervisor or an API key.
 async fn mark(
     app: Data<App>,
     caller: ReqData<Caller>,

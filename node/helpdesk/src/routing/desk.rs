@@ -1,4 +1,5 @@
-//! The routes for a site's desk: its teams, seats and queue. The desk stores the rules in its shard.
+//! The routes for a site's desk: its teams, its queue, and its seats (each agent's status, capacity and skills). The
+//! desk stores the rules in its shard.
 //! Invariant: an error names the invalid part of the request.
 
 use crate::names::{Named, agent_of, team_of};

@@ -1,4 +1,4 @@
-//! The routes that update a site's teams and its agents' seats.
+//! The routes that update a site's teams and its agents' routing settings (seats).
 //! Invariant: omitted fields stay unchanged. The admin API's routes replace all fields instead, as in the first
 //! release.
 

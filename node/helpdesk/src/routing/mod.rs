@@ -1,4 +1,4 @@
-//! The routes that decide who gets a conversation: teams, seats, routing rules and SLA targets.
+//! The routes that decide who gets a conversation: teams, agents' settings (seats), routing rules and SLA targets.
 
 pub mod desk;
 pub mod desk_changes;

@@ -1,4 +1,5 @@
-//! Lets agents manage their own seat and answer offers without a socket. The desk decides who gets a conversation.
+//! Lets agents manage their own seat (status and assigned conversations) and answer offers without a socket. The desk
+//! decides who gets a conversation.
 //! Invariant: agents act only on their own behalf, and an API key has no seat.
 
 use crate::conversations::writes::{ExpectedAssignee, wait_for_assignment};

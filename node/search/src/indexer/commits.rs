@@ -1,7 +1,7 @@
 //! Decides when an index commits its changes and purges its deleted documents.
 //! Even a small commit builds a segment, writes its files and reopens all segments, which costs far more than indexing
 //! its few messages. So a busy node defers a commit until a search needs it.
-//! Invariant: a deferred commit happens in the first turn after a search requests it.
+//! Invariant: a deferred commit happens in the indexer's first pass after a search requests it.
 
 use super::OpenIndex;
 use crate::index::IndexError;

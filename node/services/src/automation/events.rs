@@ -1,5 +1,5 @@
-//! Follows a shard's feed, and runs the rules that its events start.
-//! Invariant: the logged cursor passes an event only after its rules have run. A new leader continues from there.
+//! Follows a shard's feed, and runs the rules that its events trigger.
+//! Invariant: the stored cursor moves past an event only after its rules have run. A new leader continues from there.
 
 use super::CHECK_INTERVAL;
 use super::catalog::{SiteRules, Sites};

@@ -1,4 +1,4 @@
-//! Evaluates one rule, and fills in its actions.
+//! Evaluates one rule, and builds the actions to run.
 
 use super::settings::{AutomationAction, AutomationSettings, AutomationTarget, StoredAutomation};
 use chat::limits::TEXT_BYTES_MAX;

@@ -1,4 +1,4 @@
-//! An automation rule, as the API and the desk's resources have it.
+//! An automation rule, as the API exposes it and the desk stores it.
 //! Invariant: a rule that fails `validate` is never stored.
 
 use chat::limits::{LABEL_BYTES_MAX, REASON_BYTES_MAX, RULE_ACTIONS_MAX, SNOOZE_MS_MAX};

@@ -1,6 +1,11 @@
-//! Runs a site's message filters at the shard's leader, before a send is proposed.
-//! Invariant: only the filtered text reaches a session's events. A rejection is logged, so a retried send gets the same
-//! result as the first attempt. Only channels and emails, which are filtered before any write too, outlast a failure.
+//! Runs a site's message filters, which are plug-ins that can rewrite or reject a message. The shard's leader runs them
+//! before it writes the message to the Raft log.
+//! Invariant: a session stores only the filtered text. A rejection is written to the log too, so a retry gets the same
+//! result as the first attempt.
+//!
+//! Messages from channels and emails are also filtered before anything is stored for them (`Plugins::filter`). If a
+//! filter fails there, the message can be retried for up to an hour. At the leader, a failure rejects the message,
+//! unless the filter is set to let messages pass when it fails.
 
 use super::{Plugin, Plugins};
 use channels::email::subject_line;
@@ -24,10 +29,10 @@ use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A send that has waited this long for the filters is refused as overloaded, so that it frees its slot in the queues
-/// that all sites share.
+/// A message that has waited this long for the filters is refused as overloaded, so that it frees its slot in the
+/// queues that all sites share.
 const WAIT_MAX: Duration = Duration::from_millis(500);
-/// After this time, a text on which a filter keeps failing is refused for good, so that later messages can follow.
+/// After this time, a text on which a filter keeps failing is refused permanently, so that later messages can follow.
 const FAILING_MAX: Duration = Duration::from_secs(3_600);
 /// The maximum number of such texts that a node remembers.
 const FAILING_TEXTS_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");

@@ -213,7 +213,7 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
     if is_refusal(&reply) { Err(reply) } else { Ok(()) }
 }
 
-/// Refuses agents who are offline, because they would not see the conversation, and agents whose seat is full.
+/// Refuses agents who are offline, because they would not see the conversation, and agents who are at capacity.
 async fn check_available(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
     let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &SeatRequest { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;

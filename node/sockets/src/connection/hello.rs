@@ -1,4 +1,4 @@
-//! Handles a client's hello: authenticates the client, attaches its sessions, and writes the welcome.
+//! Handles a client's hello: authenticates the client, attaches its sessions, and writes the `welcome` frame.
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};

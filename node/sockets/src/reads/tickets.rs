@@ -1,4 +1,4 @@
-//! Reads tickets from the shards that this node leads. Sessions store a ticket's marks, such as its priority. The
+//! Reads tickets from the shards that this node leads. Sessions store a ticket's fields, such as its priority. The
 //! site's desk stores ticket numbers and customers.
 
 use super::inbox::peek;
@@ -12,7 +12,7 @@ use proto::model::ticket::Priority;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The number, subject and marks of a conversation.
+/// The number, subject and ticket fields of a conversation.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TicketView {
     #[schema(value_type = String)]

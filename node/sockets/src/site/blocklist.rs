@@ -1,5 +1,6 @@
 //! The networks and words that a site blocks.
-//! Invariant: a visitor's socket is welcomed only after this node has loaded the site's list, or has failed to.
+//! Invariant: a visitor's socket gets its `welcome` frame only after this node has loaded the site's list, or has
+//! failed to.
 
 use super::site_lists::SiteList;
 use crate::reads::lists::ListKind;

@@ -1,4 +1,4 @@
-//! A site's teams and seats, as the API and other nodes see them.
+//! A site's teams and seats (each agent's status, capacity and skills), as the API and other nodes see them.
 
 use crate::calls::shards::{local_shard, read_as_leader};
 use crate::site::routing::Rules;

@@ -1,4 +1,5 @@
-//! Tests every admission rule on every way in which a message reaches a conversation.
+//! Tests that the rules for accepting a message, such as blocks, filters and rate limits, apply to every source of
+//! messages.
 
 use super::*;
 use crate::bots::plugins::{module, upload};

@@ -1,4 +1,4 @@
-//! Tests of what a message refers to, of late messages, and of files that are slow or that a platform refuses.
+//! Tests quotes, reactions, links and late messages, and files that transfer slowly or that a platform refuses.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Posts the message samples of other projects to a node, and counts those that vanish and those that agents can read.
+//! Posts the message samples of other projects to a node, and counts those that are dropped silently and those that
+//! agents can read.
 
 use super::*;
 

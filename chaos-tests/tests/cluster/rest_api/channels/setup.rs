@@ -1,4 +1,4 @@
-//! Tests that the settings of a channel's first day reach the platforms.
+//! Tests that a channel's initial settings reach the platforms.
 
 use super::*;
 

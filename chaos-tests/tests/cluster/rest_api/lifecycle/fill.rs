@@ -1,4 +1,5 @@
-//! Puts a marker into every feature of the site `shop`. Invariant: every other system is a mock on loopback.
+//! Stores a recognizable text (a marker) through every feature of the site `shop`. Invariant: every other system is a
+//! mock on loopback.
 
 use super::super::attachments::{id_of, uploaded};
 use super::super::channels::callbacks::Kind;

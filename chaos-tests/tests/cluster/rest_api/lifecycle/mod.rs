@@ -1,5 +1,5 @@
-//! Fills every feature with a marker, and checks what each operation does with it: in the API, in a new backup, in the
-//! archive and in the decoded files of every node.
+//! Stores a recognizable text (a marker) through every feature, and checks whether operations such as erasure and
+//! restore keep or remove it: in the API, in a new backup, in the archive and in the decoded files of every node.
 
 mod decode;
 mod fill;

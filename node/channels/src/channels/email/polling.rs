@@ -1,5 +1,6 @@
 //! Fetches a mailbox's new emails by IMAP.
-//! Invariant: the cursor passes an email only after it is acknowledged, or listed as left out or for a retry.
+//! Invariant: the cursor moves past an email only after the email is stored, recorded as skipped, or scheduled for a
+//! retry.
 
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{printable, resolve, store, tokens};

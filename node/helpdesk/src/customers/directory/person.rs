@@ -1,5 +1,7 @@
-//! The routes that export and erase all sessions of a customer, and the sessions that the visitor routes cover.
-//! Invariant: an erasure that has sealed a customer is completed, by the request or by the desk's leader.
+//! The routes that export and erase all sessions of a customer, and the lookup of the sessions that the visitor routes
+//! apply to.
+//! Invariant: once an erasure has locked (sealed) a customer, it is always completed, either by the request or by the
+//! desk's leader.
 
 use super::scan::wait_for_links;
 use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};

@@ -1,5 +1,7 @@
-//! Proposes a visitor's close or handoff that does not name the last event that they saw.
-//! Invariant: it covers the conversation that an earlier message on the socket opens, and no later conversation.
+//! Handles a visitor's request to close or hand off a conversation when the request omits the last event that the
+//! visitor saw.
+//! Invariant: the request applies to a conversation that an earlier message on the same socket has opened, but never to
+//! a later one.
 
 use super::ask;
 use crate::connection::socket::{Socket, State, Who};

@@ -1,4 +1,4 @@
-//! Plays the runs of a source, which may stop after any write.
+//! Simulates the runs that import a source, each of which may stop after any write.
 
 use super::*;
 use crate::bots::sources::deletions::{record_name, records};
