@@ -46,7 +46,7 @@ pub type ArchivablePage = (Vec<Arc<Event>>, usize);
 #[derive(Default)]
 pub(crate) struct ArchivedLog {
     row: ArchivedRow,
-    mark: DirtyState,
+    dirty_state: DirtyState,
     /// The first seqs of archived blocks whose rows may still exist.
     stale_blocks: Vec<u64>,
     /// How many of those blocks the current checkpoint deletes.
@@ -113,19 +113,19 @@ impl ArchivedLog {
     }
 
     fn change(&mut self) -> &mut Vec<ArchivedRange> {
-        self.mark.touch();
+        self.dirty_state.touch();
         &mut self.row.ranges
     }
 
     /// Marks the rows of these blocks for deletion.
     pub(crate) fn delete_blocks(&mut self, blocks: impl IntoIterator<Item = u64>) {
         self.stale_blocks.extend(blocks);
-        self.mark.touch();
+        self.dirty_state.touch();
     }
 
     /// Call this before the blocks are saved.
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             self.deleting = self.stale_blocks.len();
             out.extend(self.stale_blocks.iter().map(|first| (keys::block(session, *first), None)));
             rows::save(out, keys::archived(session), &self.row);
@@ -137,7 +137,7 @@ impl ArchivedLog {
         if written {
             self.stale_blocks.drain(..deleted);
         }
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {

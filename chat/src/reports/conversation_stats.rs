@@ -29,10 +29,10 @@ pub(crate) struct ConversationStats {
     row: StatsRow,
     /// Stored with `row`. Conversations that have not moved since version 5 have none.
     tenure: Option<Box<Tenure>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
     /// Boxed, because most sessions have none.
     departure: Option<Box<DepartureRow>>,
-    departure_mark: DirtyState,
+    departure_dirty_state: DirtyState,
 }
 
 impl ConversationStats {
@@ -49,20 +49,20 @@ impl ConversationStats {
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             match self.tenure() {
                 Some(tenure) => rows::save(out, keys::stats(session), &TenureStatsRow { stats: self.row, tenure }),
                 None => rows::save(out, keys::stats(session), &self.row),
             }
         }
-        if self.departure_mark.begin() {
+        if self.departure_dirty_state.begin() {
             out.push((keys::departure(session), self.departure.as_deref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
-        self.departure_mark.end(written);
+        self.dirty_state.end(written);
+        self.departure_dirty_state.end(written);
     }
 
     pub(crate) fn row(&self) -> &StatsRow {
@@ -80,7 +80,7 @@ impl ConversationStats {
     pub(super) fn set_departure(&mut self, departure: Option<DepartureRow>) {
         if self.departure() != departure {
             self.departure = departure.map(Box::new);
-            self.departure_mark.touch();
+            self.departure_dirty_state.touch();
         }
     }
 
@@ -95,7 +95,7 @@ impl ConversationStats {
     }
 
     fn change(&mut self) -> &mut StatsRow {
-        self.mark.touch();
+        self.dirty_state.touch();
         &mut self.row
     }
 

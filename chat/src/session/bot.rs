@@ -32,13 +32,13 @@ const IDLE_REASON: &str = "idle";
 pub(crate) struct BotState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<BotRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl BotState {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<BotState, ApplyError> {
         let row: Option<BotRow> = rows::read(rows, "bot", &keys::bot(session))?;
-        Ok(BotState { row: row.map(Box::new), mark: DirtyState::Clean })
+        Ok(BotState { row: row.map(Box::new), dirty_state: DirtyState::Clean })
     }
 
     /// The row, if the bot has the conversation.
@@ -52,18 +52,18 @@ impl BotState {
 
     fn change(&mut self) -> Option<&mut BotRow> {
         let row = self.row.as_deref_mut().filter(|row| row.is_active)?;
-        self.mark.touch();
+        self.dirty_state.touch();
         Some(row)
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             out.push((keys::bot(session), self.row.as_deref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -136,7 +136,7 @@ impl Session {
             entries: Vec::new(),
         };
         self.bot.row = Some(Box::new(row));
-        self.bot.mark.touch();
+        self.bot.dirty_state.touch();
         true
     }
 
@@ -208,7 +208,7 @@ impl Session {
     /// review. Before version 5, that needed an agent's reply.
     pub(crate) fn end_bot(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, has_reply: bool) {
         let Some(row) = self.bot.row.take() else { return };
-        self.bot.mark.touch();
+        self.bot.dirty_state.touch();
         if row.is_active {
             timers.remove(row.timer(id), work.tick);
             work.effect(Effect::Bot { session: id });

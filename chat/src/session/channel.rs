@@ -53,7 +53,7 @@ pub(crate) struct LinkState {
     row: Option<Box<ChannelRow>>,
     /// Set only together with `row`.
     email: Option<Box<EmailLink>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 /// A linked session with the first messages of its queue.
@@ -86,7 +86,7 @@ impl LinkState {
         } else {
             (rows::decode::<ChannelRow>("channel", &bytes)?, None)
         };
-        Ok(LinkState { row: Some(Box::new(row)), email, mark: DirtyState::Clean })
+        Ok(LinkState { row: Some(Box::new(row)), email, dirty_state: DirtyState::Clean })
     }
 
     pub(crate) fn email(&self) -> Option<&EmailLink> {
@@ -103,12 +103,12 @@ impl LinkState {
 
     /// The session must have a link.
     pub(super) fn change_email(&mut self) -> &mut EmailLink {
-        self.mark.touch();
+        self.dirty_state.touch();
         self.email.get_or_insert_default()
     }
 
     pub(super) fn change_or_create(&mut self) -> &mut ChannelLink {
-        self.mark.touch();
+        self.dirty_state.touch();
         &mut self.row.get_or_insert_with(|| Box::new(ChannelRow { link: ChannelLink::default() })).link
     }
 
@@ -118,7 +118,7 @@ impl LinkState {
 
     fn change(&mut self) -> Option<&mut ChannelLink> {
         let row = self.row.as_deref_mut()?;
-        self.mark.touch();
+        self.dirty_state.touch();
         Some(&mut row.link)
     }
 
@@ -131,7 +131,7 @@ impl LinkState {
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             let encode = |row: &ChannelRow| match self.email() {
                 Some(email) => proto::codec::encode(&ThreadRow { link: row.link.clone(), email: email.clone() }),
                 None => proto::codec::encode(row),
@@ -141,7 +141,7 @@ impl LinkState {
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -260,7 +260,7 @@ impl Session {
     pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
         if self.link.row.take().is_some() {
             self.link.email = None;
-            self.link.mark.touch();
+            self.link.dirty_state.touch();
             self.track_pending_work(id, work, timers);
         }
     }

@@ -36,7 +36,7 @@ pub(crate) struct Device {
     /// Full pages, by number.
     full: BTreeMap<u64, (Vec<SentRow>, DirtyState)>,
     cids: BTreeMap<String, (SentRow, DirtyState)>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
     last_used: u64,
 }
 
@@ -110,7 +110,7 @@ impl Devices {
     /// Stores the reply to the numbered send `last_n + 1`.
     fn record_numbered(&mut self, at: usize, tick: u64, sent: SentRow) {
         let device = &mut self.cached[at];
-        device.mark.touch();
+        device.dirty_state.touch();
         device.last_used = tick;
         device.last_n += 1;
         device.page.push(sent);
@@ -124,7 +124,7 @@ impl Devices {
     /// Stores the reply to a new unnumbered send.
     fn record_cid(&mut self, at: usize, tick: u64, cid: &str, sent: SentRow) {
         let device = &mut self.cached[at];
-        device.mark.touch();
+        device.dirty_state.touch();
         device.last_used = tick;
         device.cid_total += 1;
         device.cids.insert(cid.to_owned(), (sent, DirtyState::Dirty));
@@ -171,7 +171,7 @@ impl Device {
             page: Vec::new(),
             full: BTreeMap::new(),
             cids: BTreeMap::new(),
-            mark: DirtyState::Clean,
+            dirty_state: DirtyState::Clean,
             last_used: 0,
         }
     }
@@ -240,7 +240,7 @@ impl Device {
     }
 
     fn is_clean(&self) -> bool {
-        self.mark.is_clean()
+        self.dirty_state.is_clean()
     }
 
     fn bytes(&self) -> usize {
@@ -249,19 +249,19 @@ impl Device {
     }
 
     fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if !self.mark.begin() {
+        if !self.dirty_state.begin() {
             return;
         }
         let row = DeviceRow { last_n: self.last_n, cids: self.cid_total, page: self.page.clone() };
         rows::save(out, keys::device(session, self.party, &self.name), &row);
-        for (number, (page, mark)) in &mut self.full {
-            if mark.begin() {
+        for (number, (page, dirty_state)) in &mut self.full {
+            if dirty_state.begin() {
                 let key = keys::page(session, self.party, &self.name, *number);
                 rows::save(out, key, &PageRow { sent: page.clone() });
             }
         }
-        for (cid, (sent, mark)) in &mut self.cids {
-            if mark.begin() {
+        for (cid, (sent, dirty_state)) in &mut self.cids {
+            if dirty_state.begin() {
                 rows::save(out, keys::cid(session, self.party, &self.name, cid), sent);
             }
         }
@@ -269,19 +269,19 @@ impl Device {
 
     /// Ends the checkpoint, and returns the number of bytes that were freed.
     fn saved(&mut self, written: bool) -> usize {
-        self.mark.end(written);
+        self.dirty_state.end(written);
         let before = self.bytes();
         let mut surplus = self.full.len().saturating_sub(PAGES_CACHED_MAX);
-        self.full.retain(|_, (_, mark)| {
-            mark.end(written);
-            let evict = surplus > 0 && mark.is_clean();
+        self.full.retain(|_, (_, dirty_state)| {
+            dirty_state.end(written);
+            let evict = surplus > 0 && dirty_state.is_clean();
             surplus -= usize::from(evict);
             !evict
         });
         let mut surplus = self.cids.len().saturating_sub(CIDS_CACHED_MAX);
-        self.cids.retain(|_, (_, mark)| {
-            mark.end(written);
-            let evict = surplus > 0 && mark.is_clean();
+        self.cids.retain(|_, (_, dirty_state)| {
+            dirty_state.end(written);
+            let evict = surplus > 0 && dirty_state.is_clean();
             surplus -= usize::from(evict);
             !evict
         });

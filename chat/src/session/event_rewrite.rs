@@ -20,7 +20,7 @@ pub(crate) struct ChangedBlocks {
 
 struct Block {
     events: Vec<Arc<Event>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl ChangedBlocks {
@@ -35,10 +35,12 @@ impl ChangedBlocks {
     }
 
     fn put(&mut self, first_seq: u64, events: Vec<Arc<Event>>) {
-        let block =
-            self.blocks.entry(first_seq).or_insert_with(|| Block { events: Vec::new(), mark: DirtyState::Clean });
+        let block = self
+            .blocks
+            .entry(first_seq)
+            .or_insert_with(|| Block { events: Vec::new(), dirty_state: DirtyState::Clean });
         block.events = events;
-        block.mark.touch();
+        block.dirty_state.touch();
         self.update_size();
     }
 
@@ -49,7 +51,7 @@ impl ChangedBlocks {
     /// Adds the changed blocks to a checkpoint. Call this before adding newer events to the same blocks.
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         for (first, block) in &mut self.blocks {
-            if block.mark.begin() {
+            if block.dirty_state.begin() {
                 rows::save(out, keys::block(session, *first), &BlockRow { events: block.events.clone() });
             }
         }
@@ -57,8 +59,8 @@ impl ChangedBlocks {
 
     pub(crate) fn saved(&mut self, written: bool) {
         self.blocks.retain(|_, block| {
-            block.mark.end(written);
-            !block.mark.is_clean()
+            block.dirty_state.end(written);
+            !block.dirty_state.is_clean()
         });
         self.update_size();
     }

@@ -45,23 +45,23 @@ proto::frozen!(ExperimentsRow = 223,);
 pub(crate) struct Experiments {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<ExperimentsRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl Experiments {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Experiments, ApplyError> {
         let row: Option<ExperimentsRow> = rows::read(rows, "experiments", &keys::experiments(session))?;
-        Ok(Experiments { row: row.map(Box::new), mark: DirtyState::Clean })
+        Ok(Experiments { row: row.map(Box::new), dirty_state: DirtyState::Clean })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             out.push((keys::experiments(session), self.row.as_deref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -71,7 +71,7 @@ impl Experiments {
 
     pub(crate) fn forget(&mut self) {
         if self.row.take().is_some() {
-            self.mark.touch();
+            self.dirty_state.touch();
         }
     }
 
@@ -82,7 +82,7 @@ impl Experiments {
 
     fn change(&mut self) -> Option<&mut ExperimentsRow> {
         let row = self.row.as_deref_mut()?;
-        self.mark.touch();
+        self.dirty_state.touch();
         Some(row)
     }
 
@@ -94,7 +94,7 @@ impl Experiments {
 impl Session {
     fn enroll(&mut self, work: &mut Work, &Assignment { experiment, variant, .. }: &Assignment) -> &mut Enrollment {
         let site = self.site;
-        self.experiments.mark.touch();
+        self.experiments.dirty_state.touch();
         let all = &mut self.experiments.row.get_or_insert_default().enrollments;
         let at = all.iter().position(|known| known.experiment == experiment).unwrap_or_else(|| {
             if all.len() >= ENROLLMENTS_MAX {

@@ -44,7 +44,7 @@ proto::frozen!(LastUseRow = 183,);
 pub(crate) struct LastUse {
     /// Set once the row was changed. The inner `None` deletes it.
     changed: Option<Option<LastUseRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl LastUse {
@@ -58,17 +58,17 @@ impl LastUse {
 
     pub(crate) fn set(&mut self, at_ms: Option<u64>) {
         self.changed = Some(at_ms.map(|at_ms| LastUseRow { at_ms }));
-        self.mark.touch();
+        self.dirty_state.touch();
     }
 
     pub(crate) fn save(&mut self, id: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             out.push((keys::last_use(id), self.changed.flatten().as_ref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 }
 

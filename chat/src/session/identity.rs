@@ -1,7 +1,7 @@
 //! Logs verified visitors in and out. A visitor logs in with an identity proof: a token that the site has signed. The
 //! node checks the signature before it proposes the command, because only nodes have the site's keys.
 //! Invariant: a proof can be used only once, even if several nodes receive it. Retries are the exception: they are
-//! accepted for `PROOF_RETRY_MS`, or while the login token from the first use is valid.
+//! accepted for `PROOF_RETRY_MS`, or with a login token that is still valid.
 
 use crate::apply::{Shard, Work};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, PROOF_RETRY_MS, PROOFS_MAX};
@@ -29,23 +29,23 @@ proto::frozen!(IdentityRow = 184,);
 pub(crate) struct IdentityState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<IdentityRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl IdentityState {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<IdentityState, ApplyError> {
         let row: Option<IdentityRow> = rows::read(rows, "identity", &keys::identity(session))?;
-        Ok(IdentityState { row: row.map(Box::new), mark: DirtyState::Clean })
+        Ok(IdentityState { row: row.map(Box::new), dirty_state: DirtyState::Clean })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             out.push((keys::identity(session), self.row.as_deref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -55,7 +55,7 @@ impl IdentityState {
 
     pub(crate) fn forget(&mut self) {
         if self.row.take().is_some() {
-            self.mark.touch();
+            self.dirty_state.touch();
         }
     }
 }
@@ -133,7 +133,7 @@ impl Shard {
         work.journal.note_bytes(Note::Identity, u64::from(session.site.0), &proto::codec::encode_bare(&identity));
         let state = &mut session.change().identity;
         state.row = Some(Box::new(IdentityRow { identity }));
-        state.mark.touch();
+        state.dirty_state.touch();
         Ok(Reply::Done)
     }
 

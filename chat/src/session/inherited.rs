@@ -49,23 +49,23 @@ proto::frozen!(InheritedRow = 186,);
 pub(crate) struct Inherited {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<InheritedRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 impl Inherited {
     pub(crate) fn load(rows: &dyn Rows, id: SessionId) -> Result<Inherited, ApplyError> {
         let row: Option<InheritedRow> = rows::read(rows, "inherited details", &keys::inherited(id))?;
-        Ok(Inherited { row: row.map(Box::new), mark: DirtyState::Clean })
+        Ok(Inherited { row: row.map(Box::new), dirty_state: DirtyState::Clean })
     }
 
     pub(crate) fn save(&mut self, id: SessionId, out: &mut Changes) {
-        if self.mark.begin() {
+        if self.dirty_state.begin() {
             out.push((keys::inherited(id), self.row.as_deref().map(proto::codec::encode)));
         }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -74,7 +74,7 @@ impl Inherited {
 
     pub(crate) fn forget(&mut self) {
         if self.row.take().is_some() {
-            self.mark.touch();
+            self.dirty_state.touch();
         }
     }
 
@@ -151,7 +151,7 @@ impl Session {
         row.details.retain(|detail| !names.contains(&detail.name) && is_needed(&detail.name));
         row.details.extend(names.into_iter().map(|name| InheritedDetail { name, from, is_current: true }));
         self.inherited.row = Some(row);
-        self.inherited.mark.touch();
+        self.inherited.dirty_state.touch();
     }
 
     /// Records that the matching details were set or removed in this session, so they no longer belong to a merge.
@@ -163,7 +163,7 @@ impl Session {
         let Some(row) = &mut self.inherited.row else { return };
         row.details.iter_mut().filter(|detail| matches(&detail.name)).for_each(|detail| detail.is_current = false);
         row.details.retain(|detail| detail.is_current || is_passed_on);
-        self.inherited.mark.touch();
+        self.inherited.dirty_state.touch();
     }
 
     /// The mail that this session must send when it is erased, if it was merged into another one.

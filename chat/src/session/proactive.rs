@@ -29,7 +29,7 @@ const DAY_MS: u64 = 86_400_000;
 pub(crate) struct Outreach {
     /// Boxed and optional, because most visitors have received none.
     row: Option<Box<OutreachRow>>,
-    mark: DirtyState,
+    dirty_state: DirtyState,
 }
 
 static EMPTY: OutreachRow =
@@ -38,7 +38,7 @@ static EMPTY: OutreachRow =
 impl Outreach {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Outreach, ApplyError> {
         let row: Option<OutreachRow> = rows::read(rows, "reach", &keys::outreach(session))?;
-        Ok(Outreach { row: row.map(Box::new), mark: DirtyState::Clean })
+        Ok(Outreach { row: row.map(Box::new), dirty_state: DirtyState::Clean })
     }
 
     fn row(&self) -> &OutreachRow {
@@ -46,12 +46,12 @@ impl Outreach {
     }
 
     fn change(&mut self) -> &mut OutreachRow {
-        self.mark.touch();
+        self.dirty_state.touch();
         self.row.get_or_insert_default()
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
-        if !self.mark.begin() {
+        if !self.dirty_state.begin() {
             return;
         }
         match &self.row {
@@ -61,7 +61,7 @@ impl Outreach {
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
-        self.mark.end(written);
+        self.dirty_state.end(written);
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -73,7 +73,7 @@ impl Outreach {
 
     pub(crate) fn forget(&mut self) {
         if self.row.take().is_some() {
-            self.mark.touch();
+            self.dirty_state.touch();
         }
     }
 

@@ -78,7 +78,7 @@ const ROW_BYTES: usize = 256;
 
 struct Slot<V> {
     value: V,
-    mark: DirtyState,
+    dirty_state: DirtyState,
     last_used: u64,
 }
 
@@ -108,7 +108,7 @@ pub(crate) struct EntryGuard<'a, K: Copy + Ord, V: MemorySize> {
 impl<K: Copy + Ord, V: MemorySize> EntryGuard<'_, K, V> {
     /// Returns the value for modification, and marks it for the next checkpoint.
     pub(crate) fn change(&mut self) -> &mut V {
-        if self.slot.mark.touch() {
+        if self.slot.dirty_state.touch() {
             self.tracker.dirty.push(self.key);
             self.tracker.dirty_bytes += ROW_BYTES;
         }
@@ -132,7 +132,7 @@ impl<K: Copy + Ord, V: MemorySize> Drop for EntryGuard<'_, K, V> {
     fn drop(&mut self) {
         let after = self.slot.value.bytes();
         self.tracker.bytes = (self.tracker.bytes + after).saturating_sub(self.before);
-        if !self.slot.mark.is_clean() {
+        if !self.slot.dirty_state.is_clean() {
             self.tracker.dirty_bytes += after.saturating_sub(self.before);
         }
     }
@@ -177,7 +177,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
             Entry::Vacant(entry) => {
                 let Some(value) = load()? else { return Ok(None) };
                 self.tracker.bytes += SLOT_BYTES + value.bytes();
-                entry.insert(Slot { value, mark: DirtyState::Clean, last_used: tick })
+                entry.insert(Slot { value, dirty_state: DirtyState::Clean, last_used: tick })
             }
         };
         slot.last_used = tick;
@@ -197,11 +197,11 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
             }
             Entry::Vacant(entry) => {
                 self.tracker.bytes += SLOT_BYTES;
-                entry.insert(Slot { value, mark: DirtyState::Clean, last_used: tick })
+                entry.insert(Slot { value, dirty_state: DirtyState::Clean, last_used: tick })
             }
         };
         slot.last_used = tick;
-        if slot.mark.touch() {
+        if slot.dirty_state.touch() {
             self.tracker.dirty.push(key);
             self.tracker.dirty_bytes += ROW_BYTES;
         }
@@ -211,7 +211,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     pub(crate) fn fill(&mut self, key: K, tick: u64, value: V) {
         self.slots.entry(key).or_insert_with(|| {
             self.tracker.bytes += SLOT_BYTES + value.bytes();
-            Slot { value, mark: DirtyState::Clean, last_used: tick }
+            Slot { value, dirty_state: DirtyState::Clean, last_used: tick }
         });
     }
 
@@ -221,7 +221,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
         self.tracker.writing_bytes = std::mem::take(&mut self.tracker.dirty_bytes);
         for key in &self.tracker.writing {
             let slot = self.slots.get_mut(key).expect("a changed value is never dropped");
-            if slot.mark.begin() {
+            if slot.dirty_state.begin() {
                 save(*key, &mut slot.value);
             }
         }
@@ -232,13 +232,13 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
         for key in std::mem::take(&mut self.tracker.writing) {
             let slot = self.slots.get_mut(&key).expect("a value being written is never dropped");
             let before = slot.value.bytes();
-            if !written && slot.mark == DirtyState::Writing {
+            if !written && slot.dirty_state == DirtyState::Writing {
                 self.tracker.dirty.push(key);
             }
-            slot.mark.end(written);
+            slot.dirty_state.end(written);
             saved(&mut slot.value);
             self.tracker.bytes = (self.tracker.bytes + slot.value.bytes()).saturating_sub(before);
-            if slot.mark.is_clean() && slot.value.is_droppable() {
+            if slot.dirty_state.is_clean() && slot.value.is_droppable() {
                 self.tracker.bytes = self.tracker.bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 self.slots.remove(&key);
             }
@@ -251,7 +251,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
 
     /// Appends the last use and the size of every evictable value to `uses`.
     pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        let clean = self.slots.values().filter(|slot| slot.mark.is_clean());
+        let clean = self.slots.values().filter(|slot| slot.dirty_state.is_clean());
         uses.extend(clean.map(|slot| (slot.last_used, SLOT_BYTES + slot.value.bytes())));
     }
 
@@ -268,7 +268,7 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
     fn drop_clean(&mut self, is_match: impl Fn(&K, &Slot<V>) -> bool, mut dropped: impl FnMut(K)) {
         let bytes = &mut self.tracker.bytes;
         self.slots.retain(|key, slot| {
-            let keep = !slot.mark.is_clean() || !is_match(key, slot);
+            let keep = !slot.dirty_state.is_clean() || !is_match(key, slot);
             if !keep {
                 *bytes = bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 dropped(*key);
