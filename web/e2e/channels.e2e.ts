@@ -1,9 +1,11 @@
 // An admin connects channels, and an agent talks to visitors through them, on a real node.
 import { createHmac } from 'node:crypto'
+import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { MockWechat } from './mock-wechat.ts'
+import { axe, axeViolations } from './screens.ts'
 import { SmtpServer } from './smtp.ts'
 import { TestSite } from './test-site.ts'
 
@@ -22,6 +24,11 @@ afterAll(async () => {
   smtp.stop()
   await site.stop()
 })
+
+async function expectAccessible(page: Page, name: string) {
+  await page.evaluate(axe)
+  expect.soft(await axeViolations(page), name).toEqual([])
+}
 
 test("each setup tile opens its platform's form", async () => {
   const admin = await site.logIn('/desk/admin/#channels')
@@ -178,7 +185,8 @@ test('an agent fills in a template to write first on WhatsApp', async () => {
   await agent.close()
 })
 
-test('two topics are two conversations with cards, and a filtered email is released', async () => {
+test('two topics are two tickets with cards, and a filtered email is released', async () => {
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   const fields = { address: 'sales@shop.example', threading: 'threads' }
   await site.api('PUT', 'channel-accounts/sales', { platform: 'email', fields })
   const { key } = await site.api<{ key: string }>('POST', 'keys', { name: 'mail', scopes: ['mail:receive'] })
@@ -199,6 +207,8 @@ test('two topics are two conversations with cards, and a filtered email is relea
   await card.getByText('noa@example.org').waitFor()
   expect(await card.innerText()).toMatch(/Invoice 4471\s+Unverified sender.*dee@example.org.*Hello/s)
   expect(await agent.getByText('set Subject').count()).toBe(0)
+  await agent.locator('.envelope').waitFor()
+  await expectAccessible(agent, 'card and composer')
   await card.getByRole('button', { name: 'Show HTML' }).click()
   await card.frameLocator('iframe').locator('b', { hasText: 'team' }).waitFor()
   await agent.goto(`${site.base}console/#all/${order}`)
@@ -208,8 +218,52 @@ test('two topics are two conversations with cards, and a filtered email is relea
   await agent.getByRole('button', { name: 'Filtered', exact: true }).click()
   const entry = agent.getByRole('article', { name: 'Price list' })
   await entry.getByText('Automatic email').waitFor()
+  await expectAccessible(agent, 'filtered')
   await entry.getByRole('button', { name: 'Release' }).click()
   await entry.getByRole('button', { name: 'Open conversation' }).click()
   await card.getByText('Price list').waitFor()
+
+  await agent.locator('.envelope').getByRole('button', { name: 'Forward' }).click()
+  const forward = agent.getByRole('dialog')
+  await forward.getByLabel('To', { exact: true }).fill('buyer@shop.example')
+  await forward.getByRole('button', { name: 'Write email' }).click()
+  await expect.poll(() => replyField(agent).inputValue()).toMatch(/^Forwarded message from.*Hello/s)
+
+  const ticketOf = (session: string) =>
+    expect.poll(async () => (await site.api<{ tickets: object[] }>('GET', `tickets?sessions=${session}`)).tickets[0])
+  const mark = async (session: string, name: string) => {
+    // A fresh page does not ignore actions, as one does that has just opened the next conversation.
+    await agent.goto(`${site.base}console/#all/${session}`)
+    await agent.reload()
+    await agent.getByText('Assigned to you').first().waitFor()
+    await agent.getByRole('main').locator('header').getByRole('button', { name: 'More', exact: true }).click()
+    await agent.getByRole('menuitem', { name }).click()
+  }
+  await mark(order, 'Set priority: urgent')
+  await ticketOf(order).toMatchObject({ priority: 'urgent' })
+  const views = agent.getByRole('navigation', { name: 'Views' })
+  await views.getByRole('button', { name: /^Email/ }).click()
+  const row = agent.locator(`#row-${order}`)
+  for (const text of [/#\d+/, 'Urgent', 'Order 9920']) await row.filter({ hasText: text }).waitFor()
+  await mark(order, 'Wait for customer')
+  await ticketOf(order).toMatchObject({ waiting: true })
+  await mark(invoice, 'Mark as unread')
+  await ticketOf(invoice).toMatchObject({ unread: true })
+  await mark(invoice, 'Mark as spam')
+  await ticketOf(invoice).toMatchObject({ spam: true })
   await agent.close()
+})
+
+test("a mailbox's form offers to keep half of each seat for live chats", async () => {
+  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('PUT', 'channel-accounts/help', { platform: 'email', fields: { address: 'info@shop.example' } })
+  const admin = await site.logIn('/desk/admin/#channels')
+  await admin.getByRole('button', { name: 'Edit help' }).click()
+  const offer = admin.getByRole('button', { name: 'Limit email to half' })
+  await offer.waitFor()
+  await expectAccessible(admin, 'mailbox')
+  await offer.click()
+  const seats = async () => (await site.api<{ seats: object[] }>('GET', 'desk')).seats
+  await expect.poll(seats).toMatchObject([{ channels: [{ channel: 'email', capacity: 10 }] }])
+  await admin.close()
 })

@@ -182,7 +182,10 @@ async fn imap_emails_from_groups_and_forms_and_forwards_reach_their_customer() -
     let group = "Precedence: list\r\nX-Original-Sender: ada@example.org\r\n";
     let form = "Auto-Submitted: auto-generated\r\nReply-To: ada@example.org\r\n";
     let forward = "FYI\r\n\r\n---------- Forwarded message ---------\r\nFrom: <ada@example.org>\r\n\r\nby forward";
+    // An unreadable email comes first, and must not block the others.
+    let parts = email("bob@example.org", 4, &"--b\r\n\r\nx\r\n".repeat(300));
     imap.receive(&[
+        format!("Content-Type: multipart/mixed; boundary=b\r\n{parts}"),
         format!("{group}{}", email("help@shop.example", 1, "by group")),
         format!("{form}{}", email("forms@shop.example", 2, "by form")),
         email(MAILBOX, 3, forward),
@@ -192,7 +195,10 @@ async fn imap_emails_from_groups_and_forms_and_forwards_reach_their_customer() -
         let events = history(&mail.cluster, &mail.owner, session).await.ok()?;
         ["by group", "by form", "by forward"].iter().all(|text| events.contains(text)).then_some(())
     };
-    wait::until("the emails are in the customer's session", EMAIL_TIMEOUT, is_done).await
+    wait::until("the emails are in the customer's session", EMAIL_TIMEOUT, is_done).await?;
+    let filtered = mail.call_ok("GET", "/v1/filtered-emails", None).await?.to_string();
+    ensure!(filtered.contains("256 parts"), "{filtered}");
+    Ok(())
 }
 
 /// Puts an email into Dovecot's Maildir, which takes the time of arrival from the file.
