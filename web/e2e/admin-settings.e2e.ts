@@ -178,7 +178,7 @@ test('the audit log describes changes with names, and filters them', async () =>
   await sentence.waitFor({ state: 'hidden' })
 })
 
-test('a rule made from an example runs, and the console names it', async () => {
+test('a rule made from an example runs, the console names it, and its preview lists the match', async () => {
   await admin.goto(admin.url().replace(/#.*/, '#automations'))
   await click('Use the example “Label refund requests”')
   await saveDialog(admin)
@@ -188,6 +188,10 @@ test('a rule made from an example runs, and the console names it', async () => {
   const page = await site.logIn()
   await page.goto(`${site.base}console/#all/${session}`)
   await page.getByText('The rule “Label refund requests” ran').first().waitFor()
+  await click('Edit Label refund requests')
+  await click('Preview matches')
+  await admin.getByRole('dialog').locator(`a[href$="${session}"]`).waitFor()
+  await click('Cancel')
 })
 
 test("the console's sidebar opens the reports, and a page whose code fails to load says so", async () => {

@@ -3,6 +3,7 @@ import { ErrorMessage } from '../components/feedback.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { KNOWLEDGE_HASH } from './entry-link.tsx'
 import './bots.css'
 import { entryPath } from './entry.ts'
 import { EntryLink } from './entry-link.tsx'
@@ -29,7 +30,11 @@ export function Review() {
       <AsyncContent path="reviews" resource={resource}>
         {({ groups }) =>
           groups.length === 0 ? (
-            <EmptyState title={t('review.empty')} text={t('review.empty_description')} />
+            <EmptyState title={t('review.empty')} text={t('review.empty_description')}>
+              <a class="btn" href={KNOWLEDGE_HASH}>
+                {t('bot_setup.add_entries')}
+              </a>
+            </EmptyState>
           ) : (
             <>
               <ul class="reviews">
