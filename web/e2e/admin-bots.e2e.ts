@@ -249,6 +249,14 @@ test('the reports and the entries count what the bot did', async () => {
   await row.waitFor()
   // Six conversations, five answers, none resolved, and all handed off when the bot was switched off.
   await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '0', '6'])
+  const buttons = await row.getByRole('button').all()
+  expect(buttons).toHaveLength(3)
+  for (const button of buttons) {
+    const count = Number(await button.innerText())
+    await button.click()
+    await expect.poll(() => dialog().getByRole('link').count()).toBe(count)
+    await submit('Done')
+  }
   await admin.goto(`${site.base}admin/#bots/knowledge`)
   await admin.getByRole('listitem').filter({ hasText: 'Returns' }).getByText('4 answered').waitFor()
 })

@@ -52,6 +52,10 @@ test('a visitor gets the variant, and converts on a later page with the chat clo
   await admin.getByRole('heading', { name: 'No clear difference yet' }).waitFor()
   const row = admin.getByRole('region', { name: 'Converted' }).getByRole('listitem').last()
   await expect.poll(() => row.textContent()).toMatch(/^new100% .* to 100% · 1 visitor$/)
+  await row.getByRole('button', { name: '100%' }).click()
+  const list = admin.getByRole('dialog', { name: 'new · Converted' })
+  await expect.poll(() => list.getByRole('link').count()).toBe(1)
+  await list.getByRole('button', { name: 'Done' }).click()
 })
 
 test('opening the chat stores nothing on the device', async () => {
@@ -95,5 +99,5 @@ test('a viewer gets the report without the controls', async () => {
   await site.cluster.agent('vera', 'viewer')
   const main = (await site.logIn('/desk/admin/#experiments', 'vera')).getByRole('main')
   await main.getByRole('region', { name: 'Converted' }).waitFor()
-  expect(await main.locator('button').count()).toBe(0)
+  expect(await main.locator('button:not(.figure)').count()).toBe(0)
 })

@@ -7,7 +7,7 @@ use crate::inbox::{InboxPosition, InboxReader};
 use crate::limits::{DRILLDOWN_SCAN_MAX, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
 use crate::reports::query::{open_breaches, requested_id};
-use crate::reports::rollup::{HELPED, RollupKey, Scope, Tally};
+use crate::reports::rollup::{HELPED, NOT_HELPED, RollupKey, Scope, Tally};
 use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, Rows, corrupt};
@@ -68,12 +68,19 @@ impl Drilldowns {
 impl Tally {
     /// The metric that lists this tally in a rollup of this kind, and whether the tally lowers it.
     fn listed(self, kind: ReportKind) -> Option<(DrilldownMetric, bool)> {
-        let is_bot = kind == ReportKind::Bot;
+        let (is_bot, is_variant) = (kind == ReportKind::Bot, kind == ReportKind::Variant);
         let metric = match self {
             Tally::Opened if is_bot => DrilldownMetric::BotConversations,
             Tally::Closed if is_bot => DrilldownMetric::BotResolved,
             Tally::Requeued if is_bot => DrilldownMetric::BotHandedOff,
-            _ if is_bot => return (self == HELPED).then_some((DrilldownMetric::BotConfirmed, false)),
+            Tally::FromSystem if is_bot => DrilldownMetric::BotAnswers,
+            HELPED if is_bot => DrilldownMetric::BotConfirmed,
+            NOT_HELPED if is_bot => DrilldownMetric::BotNotHelped,
+            Tally::Opened if is_variant => DrilldownMetric::Enrolled,
+            Tally::Assigned if is_variant => DrilldownMetric::Opened,
+            Tally::Labelled if is_variant => DrilldownMetric::Converted,
+            Tally::FromSystem if is_variant => DrilldownMetric::BotResolved,
+            Tally::Requeued if is_variant => DrilldownMetric::BotHandedOff,
             Tally::Opened => DrilldownMetric::Opened,
             Tally::Reopened => DrilldownMetric::Reopened,
             Tally::Closed => DrilldownMetric::Closed,

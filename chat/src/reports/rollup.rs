@@ -261,16 +261,16 @@ impl Work {
 
     /// Counts per day instead of per hour, because a site has up to 10,000 knowledge base entries.
     pub(crate) fn tally_entry(&mut self, site: SiteId, entry: &str, tally: Tally) {
-        self.tally_by_day(site, ReportKind::Entry, label_id(entry), tally);
+        self.tally_by_day(site, ReportKind::Entry, label_id(entry), None, tally);
     }
 
-    pub(crate) fn tally_variant(&mut self, site: SiteId, variant: u64, tally: Tally) {
-        self.tally_by_day(site, ReportKind::Variant, variant.into(), tally);
+    pub(crate) fn tally_variant(&mut self, site: SiteId, session: SessionId, variant: u64, tally: Tally) {
+        self.tally_by_day(site, ReportKind::Variant, variant.into(), Some(session), tally);
     }
 
-    fn tally_by_day(&mut self, site: SiteId, kind: ReportKind, id: u128, tally: Tally) {
+    fn tally_by_day(&mut self, site: SiteId, kind: ReportKind, id: u128, session: Option<SessionId>, tally: Tally) {
         let hour = hour_of(self.clock_ms) / 24 * 24;
-        self.tallies.keyed.push((RollupKey { site, kind, hour, id }, None, tally));
+        self.tallies.keyed.push((RollupKey { site, kind, hour, id }, session, tally));
     }
 
     /// True if hours are split into quarters.

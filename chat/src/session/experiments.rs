@@ -93,7 +93,7 @@ impl Experiments {
 
 impl Session {
     fn enroll(&mut self, work: &mut Work, &Assignment { experiment, variant, .. }: &Assignment) -> &mut Enrollment {
-        let site = self.site;
+        let (site, id) = (self.site, self.id);
         self.experiments.dirty_state.touch();
         let all = &mut self.experiments.row.get_or_insert_default().enrollments;
         let at = all.iter().position(|known| known.experiment == experiment).unwrap_or_else(|| {
@@ -101,7 +101,7 @@ impl Session {
                 all.remove(0);
             }
             all.push(Enrollment { experiment, variant, ..Enrollment::default() });
-            work.tally_variant(site, variant, Tally::Opened);
+            work.tally_variant(site, id, variant, Tally::Opened);
             all.len() - 1
         });
         &mut all[at]
@@ -115,7 +115,7 @@ impl Session {
             let enrollment = self.enroll(work, assignment);
             if enrollment.conversation.is_none() {
                 enrollment.conversation = Some(conversation);
-                work.tally_variant(site, enrollment.variant, Tally::Assigned);
+                work.tally_variant(site, id, enrollment.variant, Tally::Assigned);
             }
             self.set_label(work, label.clone(), true);
             let (device, cid, act) = (DEVICE.into(), "".into(), Act::Label { label, on: true });
@@ -129,7 +129,7 @@ impl Session {
 
     /// Counts the close of the open conversation. `had_agent` is true if it is assigned to an agent.
     pub(crate) fn count_closed_for_variants(&mut self, work: &mut Work, had_agent: bool) {
-        let (site, conversation, stats) = (self.site, Some(self.conversations), self.stats.row());
+        let (site, id, conversation, stats) = (self.site, self.id, Some(self.conversations), self.stats.row());
         let tallies = [
             Some(Tally::Closed),
             self.bot.active().is_some_and(BotRow::is_resolved).then_some(Tally::FromSystem),
@@ -143,16 +143,17 @@ impl Session {
             .filter(|enrollment| enrollment.conversation == conversation && !enrollment.was_closed)
         {
             enrollment.was_closed = true;
-            tallies.into_iter().flatten().for_each(|tally| work.tally_variant(site, enrollment.variant, tally));
+            tallies.into_iter().flatten().for_each(|tally| work.tally_variant(site, id, enrollment.variant, tally));
         }
     }
 
     /// Counts a rating of the last conversation, which replaces the score `before`.
     pub(crate) fn count_rated_for_variants(&mut self, work: &mut Work, before: Option<u8>, score: u8) {
-        let (site, conversation) = (self.site, Some(self.conversations));
+        let (site, id, conversation) = (self.site, self.id, Some(self.conversations));
         for enrollment in self.experiments.enrollments().filter(|enrollment| enrollment.conversation == conversation) {
+            // The last tally is applied first, so a change adds no entry to the list of rated conversations.
             let tallies = before.map(|before| Tally::Score(before, -1)).into_iter().chain([Tally::Score(score, 1)]);
-            tallies.for_each(|tally| work.tally_variant(site, enrollment.variant, tally));
+            tallies.for_each(|tally| work.tally_variant(site, id, enrollment.variant, tally));
         }
     }
 }
@@ -186,7 +187,7 @@ impl Shard {
                 for enrollment in session.change().experiments.enrollments() {
                     if experiments.contains(&enrollment.experiment) && !enrollment.has_converted {
                         enrollment.has_converted = true;
-                        work.tally_variant(site, enrollment.variant, Tally::Labelled);
+                        work.tally_variant(site, id, enrollment.variant, Tally::Labelled);
                     }
                 }
             }

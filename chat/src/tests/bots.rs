@@ -18,13 +18,13 @@ use proto::peer::drilldown::DrilldownMetric::{BotConfirmed, BotConversations, Bo
 use proto::peer::report::{Metrics, ReportKind};
 use proto::peer::search::Standing;
 
-const BOT: BotId = BotId(7);
+pub(super) const BOT: BotId = BotId(7);
 const ANN: AgentId = AgentId(1);
 const ANSWER_MS: u32 = 5_000;
 const IDLE_MS: u32 = 20_000;
 const COOLDOWN_MS: u64 = 500;
 
-fn candidate(bot: BotId) -> BotCandidate {
+pub(super) fn candidate(bot: BotId) -> BotCandidate {
     let terms = BotParameters { bot, name: "Helper".into(), answer_ms: ANSWER_MS, idle_ms: IDLE_MS, team: None };
     BotCandidate { when: Vec::new(), cooldown_ms: COOLDOWN_MS, terms }
 }
@@ -45,11 +45,11 @@ fn answer_with(id: u128, question_seq: u64, step: Step, change: impl FnOnce(&mut
     Command::BotAnswer { session: session(id), bot: BOT, answer: Box::new(answer) }
 }
 
-fn answer(id: u128, question_seq: u64) -> Command {
+pub(super) fn answer(id: u128, question_seq: u64) -> Command {
     answer_with(id, question_seq, Step::Knowledge, |_| {})
 }
 
-fn handoff(id: u128, seen: u64) -> Command {
+pub(super) fn handoff(id: u128, seen: u64) -> Command {
     Command::Handoff { session: session(id), seen, reason: HandoffReason::Requested }
 }
 

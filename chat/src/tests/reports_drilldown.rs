@@ -26,13 +26,13 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-fn figure(world: &World, metric: DrilldownMetric, kind: ReportKind) -> DrilldownFilter {
+pub(super) fn figure(world: &World, metric: DrilldownMetric, kind: ReportKind) -> DrilldownFilter {
     let (kind, now_ms) = (metric.kind_in(kind).unwrap(), world.now_ms);
     DrilldownFilter { site: SITE, metric, kind, id: None, label: None, from_ms: 0, to_ms: u64::MAX, now_ms }
 }
 
 /// Reads all pages, one entry at a time. Returns the session and the minute of each count.
-fn list(world: &World, filter: &DrilldownFilter) -> Vec<(u128, u64)> {
+pub(super) fn list(world: &World, filter: &DrilldownFilter) -> Vec<(u128, u64)> {
     let (mut found, mut after) = (Vec::new(), None);
     loop {
         let page = world.shard.drilldown_reader(filter).page(&world.rows, after, 1).unwrap();
@@ -70,12 +70,14 @@ pub(super) fn assert_lists_match_figures(world: &World) {
                     (Rated, metrics.scores.iter().sum::<i64>() as u64),
                 ]
             } else if kind == Bot {
-                let [.., confirmed] = metrics.scores;
+                let [not_helped, .., confirmed] = metrics.scores;
                 vec![
                     (BotConversations, metrics.opened),
                     (BotResolved, metrics.closed),
                     (BotConfirmed, confirmed.unsigned_abs()),
                     (BotHandedOff, metrics.requeued),
+                    (BotAnswers, metrics.from_system),
+                    (BotNotHelped, not_helped.unsigned_abs()),
                 ]
             } else {
                 let first = *metrics.sla_mut(SlaTarget::FirstResponse).1;

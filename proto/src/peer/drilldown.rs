@@ -33,6 +33,10 @@ pub enum DrilldownMetric {
     BotResolved,
     BotConfirmed,
     BotHandedOff,
+    BotAnswers,
+    BotNotHelped,
+    Enrolled,
+    Converted,
 }
 
 impl DrilldownMetric {
@@ -44,9 +48,16 @@ impl DrilldownMetric {
     /// The kind of rollup that holds this metric in a report of this kind, if there is one.
     pub fn kind_in(self, report: ReportKind) -> Option<ReportKind> {
         match self {
-            Self::BotConversations | Self::BotResolved | Self::BotConfirmed | Self::BotHandedOff => {
-                (report == ReportKind::Site).then_some(ReportKind::Bot)
-            }
+            Self::Enrolled | Self::Converted => (report == ReportKind::Variant).then_some(report),
+            Self::Opened | Self::Closed | Self::FirstResponse | Self::Resolution | Self::Rated => Some(report),
+            Self::BotResolved | Self::BotHandedOff if report == ReportKind::Variant => Some(report),
+            _ if report == ReportKind::Variant => None,
+            Self::BotConversations
+            | Self::BotResolved
+            | Self::BotConfirmed
+            | Self::BotHandedOff
+            | Self::BotAnswers
+            | Self::BotNotHelped => (report == ReportKind::Site).then_some(ReportKind::Bot),
             _ if self.is_breach() || self == Self::Left => report.sla(),
             _ => Some(report),
         }
@@ -60,7 +71,7 @@ pub struct DrilldownFilter {
     pub metric: DrilldownMetric,
     /// See [`DrilldownMetric::kind_in`].
     pub kind: ReportKind,
-    /// The number of the team, agent, channel or bot.
+    /// The number of the team, agent, channel, bot or variant.
     pub id: Option<u64>,
     pub label: Option<String>,
     /// The half-open period, in milliseconds since 1970.

@@ -3,6 +3,8 @@ import { ErrorMessage } from '../components/feedback.tsx'
 import { EmptyState } from '../components/section.tsx'
 import { Sentence } from '../components/sentence.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import type { Figure } from '../reports/figure.ts'
+import { FigureSheet } from '../reports/figure-sheet.tsx'
 import { formatPercent } from '../reports/report.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
@@ -17,47 +19,51 @@ export function AccuracySheet({ bot, onClose }: { bot: Bot; onClose: () => void 
   const t = useWords()
   const site = useSite()
   const [evaluation, setEvaluation] = useState<Evaluation | null>(null)
+  const [figure, openFigure] = useState<Figure | null>(null)
   const { act, problem } = useAction()
   const run = () => act(async () => setEvaluation(await slowRequest(site, 'GET', `${botPath(bot.name)}/evaluation`)))
   useEffect(() => void run(), [])
   return (
-    <Sheet title={t('accuracy.title', { name: titleOf(bot) })} isWide onClose={onClose}>
-      <p role="status">
-        {!evaluation && !problem && t('accuracy.running')}
-        {evaluation && evaluation.questions > 0 && t('accuracy.description', { n: evaluation.questions })}
-      </p>
-      {problem && (
-        <div class="retry">
-          <ErrorMessage problem={problem} text="accuracy.failed" />
-          <button type="button" class="btn" onClick={() => void run()}>
-            {t('retry')}
-          </button>
-        </div>
-      )}
-      {evaluation?.questions === 0 && (
-        <EmptyState title={t('accuracy.not_enough_data')} text={t('accuracy.not_enough_data_hint')} />
-      )}
-      {evaluation && evaluation.questions > 0 && (
-        <>
-          <p class="hint">{t('accuracy.caveat')}</p>
-          <div class="accuracy-figures">
-            <p>
-              <b class="numeric">{percent(evaluation.top1_percent, t)}</b> {t('accuracy.top1')}
-            </p>
-            <p>
-              <b class="numeric">{percent(evaluation.top3_percent, t)}</b> {t('accuracy.top3')}
-            </p>
+    <>
+      <Sheet title={t('accuracy.title', { name: titleOf(bot) })} isWide onClose={onClose}>
+        <p role="status">
+          {!evaluation && !problem && t('accuracy.running')}
+          {evaluation && evaluation.questions > 0 && t('accuracy.description', { n: evaluation.questions })}
+        </p>
+        {problem && (
+          <div class="retry">
+            <ErrorMessage problem={problem} text="accuracy.failed" />
+            <button type="button" class="btn" onClick={() => void run()}>
+              {t('retry')}
+            </button>
           </div>
-        </>
-      )}
-      <VisitorFeedback bot={bot} />
-      {evaluation && evaluation.questions > 0 && (
-        <>
-          <Thresholds bot={bot} rows={evaluation.thresholds} />
-          {evaluation.confused.length > 0 && <ConfusedEntries pairs={evaluation.confused} />}
-        </>
-      )}
-    </Sheet>
+        )}
+        {evaluation?.questions === 0 && (
+          <EmptyState title={t('accuracy.not_enough_data')} text={t('accuracy.not_enough_data_hint')} />
+        )}
+        {evaluation && evaluation.questions > 0 && (
+          <>
+            <p class="hint">{t('accuracy.caveat')}</p>
+            <div class="accuracy-figures">
+              <p>
+                <b class="numeric">{percent(evaluation.top1_percent, t)}</b> {t('accuracy.top1')}
+              </p>
+              <p>
+                <b class="numeric">{percent(evaluation.top3_percent, t)}</b> {t('accuracy.top3')}
+              </p>
+            </div>
+          </>
+        )}
+        <VisitorFeedback bot={bot} onOpen={openFigure} />
+        {evaluation && evaluation.questions > 0 && (
+          <>
+            <Thresholds bot={bot} rows={evaluation.thresholds} />
+            {evaluation.confused.length > 0 && <ConfusedEntries pairs={evaluation.confused} />}
+          </>
+        )}
+      </Sheet>
+      {figure && <FigureSheet figure={figure} onClose={() => openFigure(null)} />}
+    </>
   )
 }
 

@@ -1,6 +1,7 @@
 // An experiment's settings, and how they convert to and from the editor's fields.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { filledTexts } from '../appearance/settings.ts'
+import type { Metric } from '../reports/figure.ts'
 import { type Condition, type ConditionRow, conditionOf, rowOf } from '../routing/rules.ts'
 
 /** A condition has only the field of its operator. */
@@ -15,6 +16,20 @@ export type MetricName = keyof Report['variants'][number]['metrics']
 export type VariantDraft = Override<Experiment['variants'][number], { percent: string }> & { isSaved: boolean }
 
 export const experimentPath = (name: string) => `experiments/${encodeURIComponent(name)}`
+
+/** The list behind each metric. A share lists the visitors who make it up, and any other metric lists its samples. */
+export const LISTS = {
+  converted: { metric: 'converted', isShare: true },
+  chatted: { metric: 'opened', isShare: true },
+  resolved_by_bot: { metric: 'bot_resolved', isShare: true },
+  handed_off: { metric: 'bot_handed_off', isShare: true },
+  rating: { metric: 'rated', isShare: false },
+  first_response_ms: { metric: 'first_response', isShare: false },
+  resolution_ms: { metric: 'resolution', isShare: false },
+} as const satisfies Record<MetricName, { metric: Metric; isShare: boolean }>
+
+/** Selects a variant in the list behind a figure. */
+export const variantQuery = (experiment: string, variant: string) => ({ variant: `${experiment}:${variant}` })
 
 export const newVariant = (name: string): VariantDraft => ({
   name,

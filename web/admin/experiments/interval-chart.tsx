@@ -1,10 +1,19 @@
+import type { Figure } from '../reports/figure.ts'
+import { FigureButton } from '../reports/figure-sheet.tsx'
 import { formatDuration, formatPercent } from '../reports/report.ts'
 import type { AdminTranslator } from '../words.ts'
-import type { MetricName, Report } from './experiment.ts'
+import { LISTS, type MetricName, type Report, variantQuery } from './experiment.ts'
 import { useExperimentWords } from './words.ts'
 
+interface Props {
+  experiment: string
+  metric: MetricName
+  variants: Report['variants']
+  onOpen: (figure: Figure) => void
+}
+
 /** One metric's confidence intervals on a shared scale. The control's interval is shaded in every row. */
-export function IntervalChart({ metric, variants }: { metric: MetricName; variants: Report['variants'] }) {
+export function IntervalChart({ experiment, metric, variants, onOpen }: Props) {
   const t = useExperimentWords()
   const estimates = variants.flatMap(({ metrics }) => metrics[metric] ?? [])
   const min = Math.min(...estimates.map(({ low }) => low))
@@ -12,6 +21,12 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
   const x = (value: number) => `${span > 0 ? (100 * (value - min)) / span : 50}%`
   const format = (value: number) => formatMetric(metric, value, t)
   const control = variants[0]?.metrics[metric]
+  const figureOf = (variant: string, { value, count }: (typeof estimates)[number]): Figure => ({
+    title: `${variant} · ${t(`experiment.${metric}`)}`,
+    metric: LISTS[metric].metric,
+    count: LISTS[metric].isShare ? Math.round(value * count) : count,
+    query: variantQuery(experiment, variant),
+  })
   return (
     <section class="intervals" aria-label={t(`experiment.${metric}`)}>
       <h3>{t(`experiment.${metric}`)}</h3>
@@ -22,7 +37,11 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
             {estimate ? (
               <>
                 <span class="numeric">
-                  <b>{format(estimate.value)}</b>{' '}
+                  <b>
+                    <FigureButton figure={figureOf(name, estimate)} onOpen={onOpen}>
+                      {format(estimate.value)}
+                    </FigureButton>
+                  </b>{' '}
                   {estimate.difference && <span class="tag info">{t(`experiment.${estimate.difference}`)}</span>}
                 </span>
                 <svg aria-hidden="true">

@@ -1,6 +1,9 @@
+import { useState } from 'preact/hooks'
 import { AsyncContent } from '../components/section.tsx'
+import type { Figure } from '../reports/figure.ts'
+import { FigureButton, FigureSheet } from '../reports/figure-sheet.tsx'
 import { useResource } from '../site/use-site.ts'
-import { experimentPath, type MetricName, type Report } from './experiment.ts'
+import { experimentPath, type MetricName, type Report, variantQuery } from './experiment.ts'
 import { IntervalChart } from './interval-chart.tsx'
 import { useExperimentWords } from './words.ts'
 
@@ -19,6 +22,13 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
   const t = useExperimentWords()
   const path = `${experimentPath(name)}/report`
   const resource = useResource<Report>(path)
+  const [figure, openFigure] = useState<Figure | null>(null)
+  const visitorsOf = (variant: Report['variants'][number]): Figure => ({
+    title: `${variant.name} · ${t('experiment.visitors', { n: variant.visitors })}`,
+    metric: 'enrolled',
+    count: variant.visitors,
+    query: variantQuery(name, variant.name),
+  })
   return (
     <AsyncContent path={path} resource={resource}>
       {({ verdict, partial, variants }) => {
@@ -29,9 +39,12 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
               <h3>{t(`experiment.${verdict}`)}</h3>
               <p>{t(`experiment.${verdict}_hint`)}</p>
               <ul>
-                {variants.map(({ name, visitors }) => (
-                  <li key={name}>
-                    <b>{name}</b> {t('experiment.visitors', { n: visitors })}
+                {variants.map(variant => (
+                  <li key={variant.name}>
+                    <b>{variant.name}</b>{' '}
+                    <FigureButton figure={visitorsOf(variant)} onOpen={openFigure}>
+                      {t('experiment.visitors', { n: variant.visitors })}
+                    </FigureButton>
                   </li>
                 ))}
               </ul>
@@ -40,8 +53,9 @@ export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreet
             {measured.length > 0 && <p class="hint">{t('experiment.legend')}</p>}
             {measured.length > 0 && hasGreeting && <p class="hint">{t('experiment.greeting_hint')}</p>}
             {measured.map(metric => (
-              <IntervalChart key={metric} metric={metric} variants={variants} />
+              <IntervalChart key={metric} experiment={name} metric={metric} variants={variants} onOpen={openFigure} />
             ))}
+            {figure && <FigureSheet figure={figure} onClose={() => openFigure(null)} />}
           </>
         )
       }}

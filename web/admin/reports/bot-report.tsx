@@ -40,10 +40,9 @@ export function BotReport({ onOpen, ...period }: Props) {
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
-  /** A value of one bot or of all, which opens its conversations if it counts any. */
+  /** A value of one bot or of all as a button. */
   const figureOf = (column: Column, value: string, row?: (typeof rows)[number]) => {
     const count = row ? row[column] : total(column)
-    if (column === 'answers' || count === 0) return value
     const title = `${row ? nameOf(row) : t('nav.bots')} · ${t(NAMES[column])}`
     const query = { ...period, ...(row && { bot: row.id }) }
     return (

@@ -38,8 +38,8 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
   }
   const cellOf = (row: ReportMetrics, [name, format, metric]: Column) => {
     const [id, value] = [row[dimension], format(row)]
-    const count = metric ? countOf(row, metric) : 0
-    if (!metric || !id || count === 0) return value
+    if (!metric || !id) return value
+    const count = countOf(row, metric)
     const figure = { title: `${nameOf(row)} · ${t(name)}`, metric, count, query: { ...query, [dimension]: id } }
     return (
       <FigureButton figure={figure} onOpen={onOpen}>
@@ -103,7 +103,7 @@ export function Breakdown({ query, dimension, onDimension, onOpen }: Props) {
 }
 
 type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string, metric?: ColumnMetric]
-type ColumnMetric = Exclude<Metric, `${string}_breached` | `bot_${string}`>
+type ColumnMetric = Exclude<Metric, `${string}_breached` | `bot_${string}` | 'enrolled' | 'converted'>
 
 const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
   sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0

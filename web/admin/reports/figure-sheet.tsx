@@ -8,6 +8,7 @@ import { Warning } from '../components/warning.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { countUnlisted, type Figure, type Found, readMore } from './figure.ts'
+import './figure.css'
 
 interface ButtonProps {
   figure: Figure
@@ -15,9 +16,10 @@ interface ButtonProps {
   children: ComponentChildren
 }
 
-/** A figure that opens its conversations. */
+/** A figure that opens its conversations, if it counts any. */
 export function FigureButton({ figure, onOpen, children }: ButtonProps) {
   const title = useWords()('reports.show_conversations', { name: figure.title })
+  if (figure.count <= 0) return <>{children}</>
   return (
     <button type="button" class="figure" aria-haspopup="dialog" title={title} onClick={() => onOpen(figure)}>
       {children}
@@ -33,7 +35,7 @@ export function FigureSheet({ figure, onClose }: { figure: Figure; onClose: () =
   const [found, setFound] = useState<Found | null>(null)
   const load = () => act(async () => setFound(await readMore(site.api, figure, found)))
   useEffect(() => void load(), [])
-  const timeZone = String(figure.query.zone)
+  const timeZone = figure.query.zone?.toString()
   const time = new Intl.DateTimeFormat(t.locale, { dateStyle: 'medium', timeStyle: 'short', timeZone })
   const unlisted = found ? countUnlisted(figure, found) : 0
   return (

@@ -17,7 +17,9 @@ export type Metric =
   | 'breached'
   | 'first_response_breached'
   | 'next_response_breached'
-  | `bot_${'conversations' | 'resolved' | 'confirmed' | 'handed_off'}`
+  | 'enrolled'
+  | 'converted'
+  | `bot_${'conversations' | 'answers' | 'resolved' | 'confirmed' | 'not_helped' | 'handed_off'}`
 
 export interface Figure {
   title: string

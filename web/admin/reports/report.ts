@@ -9,6 +9,7 @@ export type ReportMetrics = Override<
     'RowView',
     | 'from'
     | 'to'
+    | 'time'
     | 'agent'
     | 'team'
     | 'label'

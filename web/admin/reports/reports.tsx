@@ -153,7 +153,13 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
           <>
             {partial && <Warning>{t('reports.partial')}</Warning>}
             {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
-              <Trends rows={rows} zone={zone} interval={interval} count={countMetricOf(dimension)} />
+              <Trends
+                rows={rows}
+                query={query}
+                interval={interval}
+                count={countMetricOf(dimension)}
+                onOpen={openFigure}
+              />
             ) : (
               <EmptyState title={t('reports.empty')} text={t('reports.empty_hint')} />
             )}

@@ -89,16 +89,12 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
             <div key={card.name}>
               <dt>{card.name}</dt>
               <dd>
-                {card.count > 0 ? (
-                  <FigureButton
-                    figure={{ title: card.name, metric: card.metric, count: card.count, query }}
-                    onOpen={onOpen}
-                  >
-                    {card.value}
-                  </FigureButton>
-                ) : (
-                  card.value
-                )}
+                <FigureButton
+                  figure={{ title: card.name, metric: card.metric, count: card.count, query }}
+                  onOpen={onOpen}
+                >
+                  {card.value}
+                </FigureButton>
                 <small>{card.detail}</small>
               </dd>
             </div>

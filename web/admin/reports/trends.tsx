@@ -1,22 +1,25 @@
 import { useWords } from '../words.ts'
 import { BarChart, LineChart } from './charts.tsx'
-import { formatDuration, type ReportMetrics } from './report.ts'
+import type { Figure } from './figure.ts'
+import { FigureButton } from './figure-sheet.tsx'
+import { formatDuration, type Query, type ReportMetrics } from './report.ts'
 
 export type Interval = 'hour' | 'day'
 
 interface Props {
   rows: readonly ReportMetrics[]
-  zone: string
+  query: Query & { zone: string }
   interval: Interval
   count: 'opened' | 'closed'
+  onOpen: (figure: Figure) => void
 }
 
 /** Volume and first response time per hour or day, as charts and as a table. */
-export function Trends({ rows, zone, interval, count }: Props) {
+export function Trends({ rows, query, interval, count, onOpen }: Props) {
   const t = useWords()
   const numbers = new Intl.NumberFormat(t.locale)
-  const date = { day: 'numeric', month: 'short', timeZone: zone } as const
-  const hour = { hour: '2-digit', minute: '2-digit', timeZone: zone } as const
+  const date = { day: 'numeric', month: 'short', timeZone: query.zone } as const
+  const hour = { hour: '2-digit', minute: '2-digit', timeZone: query.zone } as const
   const isHourly = interval === 'hour'
   const short = new Intl.DateTimeFormat(t.locale, isHourly && rows.length <= 25 ? hour : date)
   const long = new Intl.DateTimeFormat(t.locale, { weekday: 'short', ...date, ...(isHourly && hour) })
@@ -26,6 +29,22 @@ export function Trends({ rows, zone, interval, count }: Props) {
   const time = (ms: number | null) => formatDuration(ms, t)
   const volumeTitle = t(`reports.per_${interval}`, { name: t(`reports.${count}`) })
   const responseTitle = t(`reports.per_${interval}`, { name: t('reports.first_response') })
+  const figureOf = (row: ReportMetrics, metric: typeof count | 'first_response' | 'resolution', value: string) => {
+    // The server rounds timestamps to hours, but in some zones a day begins between two hours.
+    const period = !isHourly && row.time ? { from: row.time, to: row.time } : { from: row.from, to: row.to }
+    const counted = row[metric]
+    const figure = {
+      title: `${long.format(row.from)} · ${t(`reports.${metric}`)}`,
+      metric,
+      count: typeof counted === 'number' ? counted : counted.count,
+      query: { ...query, ...period },
+    }
+    return (
+      <FigureButton figure={figure} onOpen={onOpen}>
+        {value}
+      </FigureButton>
+    )
+  }
   return (
     <>
       <section class="chart-section">
@@ -69,10 +88,14 @@ export function Trends({ rows, zone, interval, count }: Props) {
               {rows.map(row => (
                 <tr key={row.from}>
                   <td>{long.format(row.from)}</td>
-                  <td class="align-end numeric">{numbers.format(row[count])}</td>
-                  <td class="align-end numeric">{time(row.first_response.p50)}</td>
-                  <td class="align-end numeric hide-on-phone">{time(row.first_response.p90)}</td>
-                  <td class="align-end numeric hide-on-phone">{time(row.resolution.p50)}</td>
+                  <td class="align-end numeric">{figureOf(row, count, numbers.format(row[count]))}</td>
+                  <td class="align-end numeric">{figureOf(row, 'first_response', time(row.first_response.p50))}</td>
+                  <td class="align-end numeric hide-on-phone">
+                    {figureOf(row, 'first_response', time(row.first_response.p90))}
+                  </td>
+                  <td class="align-end numeric hide-on-phone">
+                    {figureOf(row, 'resolution', time(row.resolution.p50))}
+                  </td>
                 </tr>
               ))}
             </tbody>

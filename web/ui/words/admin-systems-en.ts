@@ -239,7 +239,7 @@ export const adminSystemsEn = {
   'reports.list_gone': 'Merged or deleted customer',
   'reports.list_repeated': 'Counted {n} times',
   'reports.unlisted':
-    'Not listed: {n}. Erased conversations, those from before 0.4.0, and changes to earlier ratings have no rows.',
+    'Not listed: {n}. Erased or expired conversations, those from before 0.4.0, and changes to earlier ratings have no rows.',
   'reports.conversation_list': 'List of conversations',
   'reports.exporting': 'Exporting: {n} KiB',
   'reports.export_failed': "Couldn't export the file. Try a shorter date range.",

@@ -224,7 +224,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.list_breached': '每行显示超时回复的到期时间，以及与该客户的最新消息。',
   'reports.list_gone': '已合并或已删除的客户',
   'reports.list_repeated': '计入 {n} 次',
-  'reports.unlisted': '有 {n} 条未列出：已删除的对话、升级到 0.4.0 之前计入的对话，以及对更早评价的修改，没有明细。',
+  'reports.unlisted':
+    '有 {n} 条未列出：已删除或已过期的对话、升级到 0.4.0 之前计入的对话，以及对更早评价的修改，没有明细。',
   'reports.conversation_list': '对话明细',
   'reports.exporting': '正在导出：{n} KiB',
   'reports.export_failed': '导出失败，请缩短时间范围后重试',

@@ -98,5 +98,32 @@ async fn report_counts_each_visitor_once_with_their_first_conversation() -> anyh
         let estimate = &new["metrics"][metric];
         ensure!(estimate["value"] == value && estimate["low"].as_f64() < Some(value), "{metric}: {estimate}");
     }
+    for (query, visitors) in [
+        ("Welcome:new&metric=enrolled", vec![&buyer, &other]),
+        ("welcome:new&metric=opened", vec![&buyer, &other]),
+        ("welcome:new&metric=converted", vec![&buyer]),
+        ("welcome:new&metric=bot_resolved", vec![&buyer]),
+        ("welcome:new&metric=bot_handed_off", vec![&other]),
+        ("welcome:new&metric=rated", vec![&buyer]),
+        ("welcome:old&metric=enrolled", vec![]),
+    ] {
+        let list = shop.get(&format!("/v1/reports/drilldown?variant={query}")).await?;
+        let is_listed = |visitor: &&Visitor| {
+            items(&list["entries"]).iter().any(|entry| entry["line"]["session"] == visitor.session.to_string())
+        };
+        ensure!(items(&list["entries"]).len() == visitors.len() && visitors.iter().all(is_listed), "{query}: {list}");
+    }
+    for query in [
+        "variant=welcome:other",
+        "variant=welcome:new&from=1",
+        "variant=welcome:new&label=vip",
+        "variant=welcome:new&metric=bot_resolved&bot=b1",
+        "variant=welcome:new&metric=requeued",
+        "metric=converted",
+    ] {
+        let path = format!("/v1/reports/drilldown?{query}");
+        let response = call(&shop.cluster.node(1).client, &shop.owner.token, "GET", &path, None).await?;
+        ensure!(response.status == 400, "{query}: {}", response.text());
+    }
     Ok(())
 }

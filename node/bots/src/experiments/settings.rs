@@ -17,6 +17,8 @@ pub const VARIANTS_MAX: usize = 5;
 pub const GOAL_BYTES_MAX: usize = 64;
 /// One for each percent.
 const BUCKETS: usize = 100;
+const DAY_MS: u64 = 86_400_000;
+const REPORT_MS_MAX: u64 = 365 * DAY_MS;
 
 /// An experiment's settings. In a request, omitted fields stay unchanged.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -105,6 +107,12 @@ impl Experiment {
         xxh3_64(&encode_bare(&(self.id(), &variant.name)))
     }
 
+    /// When the report's period begins. It is a midnight in UTC, because variants are counted by the day.
+    pub fn report_start_ms(&self, now_ms: u64) -> u64 {
+        // The extra day allows for a shard whose clock is behind.
+        self.started_ms.saturating_sub(DAY_MS).max(now_ms.saturating_sub(REPORT_MS_MAX)) / DAY_MS * DAY_MS
+    }
+
     /// Whether visitors must be enrolled when they open the chat. Once the experiment is off, only the control's
     /// greeting matters.
     pub fn has_greeting(&self) -> bool {
@@ -128,7 +136,8 @@ impl Experiment {
         Some((variant, assignment))
     }
 
-    fn label(&self, variant: &Variant) -> String {
+    /// The label of the variant's conversations.
+    pub fn label(&self, variant: &Variant) -> String {
         format!("{}:{}", self.name, variant.name)
     }
 
@@ -159,6 +168,13 @@ impl Experiment {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn report_covers_whole_days_of_the_last_year() {
+        let experiment = Experiment::new("test".into(), 10 * DAY_MS + 5);
+        assert_eq!(experiment.report_start_ms(20 * DAY_MS), 9 * DAY_MS);
+        assert_eq!(experiment.report_start_ms(400 * DAY_MS + 5), 35 * DAY_MS);
+    }
 
     #[test]
     fn raising_a_percentage_only_adds_visitors() {

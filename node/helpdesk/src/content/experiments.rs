@@ -21,13 +21,10 @@ use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
-use proto::peer::report::{HOUR_MS, ReportKind};
+use proto::peer::report::ReportKind;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
-
-const DAY_MS: u64 = 24 * HOUR_MS;
-const REPORT_MS_MAX: u64 = 365 * DAY_MS;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ExperimentView {
@@ -130,9 +127,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
 
 pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ExperimentReport> {
     let experiment = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such experiment"))?;
-    // A day's figures are stored in its first hour.
-    let from_ms = experiment.started_ms.max(now_ms().saturating_sub(REPORT_MS_MAX)).saturating_sub(DAY_MS);
-    let period = ReportQuery::for_period(Some(QueryTime::At(from_ms)), None, None);
+    let period = ReportQuery::for_period(Some(QueryTime::At(experiment.report_start_ms(now_ms()))), None, None);
     let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;
     let all = &experiment.settings.variants;
     let variant_totals: Vec<_> =

@@ -5,14 +5,17 @@ use super::{Plan, ReportQuery};
 use crate::conversations::inbox::{ask_leaders, is_partial, merge};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
+use chat::text::is_same;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use futures_util::future::try_join_all;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
+use node_bots::experiments;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::calls::meta::catch_up;
 use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
 use node_sockets::reads::reports::{Counted, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::site::desk::ChannelName;
@@ -58,6 +61,10 @@ pub struct DrilldownQuery {
     /// List only what was counted for the bot with this ID. It requires a metric that starts with `bot_`.
     #[param(max_length = 64, nullable = false, example = "b17")]
     bot: Option<String>,
+    /// List what an experiment's report counts for the variant with this label. The period is that of the report, so it
+    /// cannot be combined with `from`, `to` or another filter.
+    #[param(max_length = 64, nullable = false, example = "welcome:new")]
+    variant: Option<String>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 128, nullable = false)]
     after: Option<String>,
@@ -88,7 +95,8 @@ pub struct DrilldownEntry {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
-    let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, bot, after, limit } = query.into_inner();
+    let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, bot, variant, after, limit } =
+        query.into_inner();
     let bot = id_of::<BotId>("bot", bot.as_deref())?;
     let (after, limit) = (id_of::<Place>("after", after.as_deref())?, limit.unwrap_or(ENTRIES_DEFAULT));
     if !(1..=LINES_MAX).contains(&limit) {
@@ -98,7 +106,11 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
         return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
     }
     let query = ReportQuery { team, agent, label, channel, ..ReportQuery::for_period(from, to, zone) };
-    let filter = filter_of(Plan::new(&app, site, query).await?, metric.unwrap_or_default(), bot)?;
+    let plan = match variant {
+        Some(variant) => variant_plan(&app, site, query, &variant).await?,
+        None => Plan::new(&app, site, query).await?,
+    };
+    let filter = filter_of(plan, metric.unwrap_or_default(), bot)?;
     let pages = app.cluster.router.shards().into_iter().map(|shard| {
         let (app, request) = (&app, DrilldownRequest { shard, filter: filter.clone(), after, limit });
         async move { ask(app, leader_of(app, shard)?, &request).await }
@@ -113,6 +125,24 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
         line: lines.get(&session).cloned(),
     };
     Ok(Json(DrilldownView { entries: counted.into_iter().map(entry).collect(), next }))
+}
+
+/// The part of an experiment's report that covers the variant with this label.
+async fn variant_plan(app: &Data<App>, site: SiteId, query: ReportQuery, label: &str) -> Result<Plan, Problem> {
+    let has_filter = query.team.is_some() || query.agent.is_some() || query.label.is_some() || query.channel.is_some();
+    if has_filter || query.from.is_some() || query.to.is_some() {
+        return Err(Problem::bad_request("variant cannot be combined with from, to or another filter"));
+    }
+    catch_up(app).await;
+    let found = experiments::of_site(&app.cluster, site).into_iter().find_map(|experiment| {
+        let variant = experiment.settings.variants.iter().find(|variant| is_same(&experiment.label(variant), label))?;
+        Some((experiment.variant_id(variant), experiment.report_start_ms(cluster::shard::now_ms())))
+    });
+    let (id, from_ms) =
+        found.ok_or_else(|| Problem::bad_request("variant must be the label of a variant, such as welcome:new"))?;
+    let mut plan = Plan::new(app, site, ReportQuery { from: Some(QueryTime::At(from_ms)), ..query }).await?;
+    (plan.checked.kind, plan.checked.id) = (ReportKind::Variant, Some(id));
+    Ok(plan)
 }
 
 fn filter_of(plan: Plan, metric: DrilldownMetric, bot: Option<BotId>) -> Result<DrilldownFilter, Problem> {

@@ -73,7 +73,7 @@ const QUERIES: [&str; 18] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 68] = [
+const CLOSED: [&str; 69] = [
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
@@ -124,6 +124,7 @@ const CLOSED: [&str; 68] = [
     "reports_conversations query zone",
     "reports_drilldown query after",
     "reports_drilldown query bot",
+    "reports_drilldown query variant",
     "reports_drilldown query zone",
     "reports_export query group_by",
     "reports_export query zone",
