@@ -12,7 +12,7 @@ use proto::peer::{Pushes, ShardCall};
 use std::sync::Arc;
 
 /// What a node reports about its replica of a group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaReport {
     /// The index after which some member still needs the log; `None` unless the replica leads.
     pub log_needed_after: Option<u64>,
@@ -20,6 +20,8 @@ pub struct ReplicaReport {
     pub state_bytes: u64,
     /// See [`Hooks::is_index_rebuilding`].
     pub is_index_rebuilding: bool,
+    /// See [`storage::StateTable::term_starts`].
+    pub term_starts: Vec<(u64, u64)>,
 }
 
 /// Implemented by `node`.

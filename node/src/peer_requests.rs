@@ -187,8 +187,8 @@ async fn read<T: Send + 'static>(
     cluster::blocking(move || read(&node)).await.map_err(|_| stopping())?
 }
 
-fn replica_report(node: &ClusterNode, shard: ShardId) -> Option<(Option<u64>, u64, bool)> {
-    node.replica_report(shard).map(|of| (of.log_needed_after, of.state_bytes, of.is_index_rebuilding))
+fn replica_report(node: &ClusterNode, shard: ShardId) -> <ReplicaReportRequest as PeerRequest>::Response {
+    node.replica_report(shard).map(|of| (of.log_needed_after, of.state_bytes, of.is_index_rebuilding, of.term_starts))
 }
 
 fn transfer_problem(error: TransferError) -> Problem {

@@ -25,6 +25,7 @@ pub(crate) enum Tag {
     StatePointer = 5,
     /// The replica was removed from this node. This row is never deleted.
     Retired = 6,
+    TermStarts = 7,
 }
 
 /// Key of a log row.
@@ -101,7 +102,7 @@ mod tests {
         assert_eq!(state_prefix(replica, 7), [1, 2, 3, 4, 0, 0, 0, 7]);
         let tags = [Tag::Incarnation, Tag::Vote, Tag::Committed, Tag::PurgePoint, Tag::StatePointer, Tag::Retired];
         assert_eq!(tags.map(|tag| meta_key(replica, tag)[4]), [1, 2, 3, 4, 5, 6]);
-        assert_eq!(meta_key(replica, Tag::Vote)[..4], [1, 2, 3, 4]);
+        assert_eq!(meta_key(replica, Tag::TermStarts), [1, 2, 3, 4, 7]);
     }
 
     proptest! {

@@ -11,6 +11,7 @@
 //! | purge point | index u64, term u64, chain hash u64 |
 //! | incarnation | incarnation u64 |
 //! | state pointer | generation u32 |
+//! | term starts | index u64 and term u64, repeated |
 
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64, xxh3_64_with_seed};
 
@@ -143,6 +144,23 @@ pub(crate) fn decode_state_pointer(row: &[u8]) -> Result<u32, StorageError> {
     Ok(generation)
 }
 
+pub(crate) fn encode_term_starts(starts: &[(u64, u64)]) -> Vec<u8> {
+    let mut row = vec![VERSION];
+    for (index, term) in starts {
+        row.extend_from_slice(&index.to_le_bytes());
+        row.extend_from_slice(&term.to_le_bytes());
+    }
+    row
+}
+
+pub(crate) fn decode_term_starts(row: &[u8]) -> Result<Vec<(u64, u64)>, StorageError> {
+    let (mut reader, mut starts) = (Reader::open(row, "term starts row")?, Vec::new());
+    while !reader.rest().is_empty() {
+        starts.push((reader.u64()?, reader.u64()?));
+    }
+    Ok(starts)
+}
+
 /// Reads numbers from the start of untrusted bytes.
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],
@@ -198,6 +216,14 @@ mod tests {
 
     /// A number with eight different bytes, so that a wrong byte order is noticed.
     const N: u64 = 0x0807_0605_0403_0201;
+
+    #[test]
+    fn term_starts_have_their_golden_bytes() {
+        let row = [1, 1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0, 0, 0, 0, 0, 0];
+        assert_eq!(encode_term_starts(&[(N, 9)]), row);
+        assert_eq!(decode_term_starts(&row).unwrap(), [(N, 9)]);
+        assert!(decode_term_starts(&row[..16]).is_err());
+    }
 
     #[test]
     fn rows_have_their_golden_bytes() {

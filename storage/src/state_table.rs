@@ -20,7 +20,7 @@ use crate::batch::Batch;
 use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::keys::{STATE_PREFIX_LEN, Tag, meta_key, prefix_end, state_end, state_generation, state_prefix};
-use crate::row_format::{decode_state_pointer, encode_state_pointer};
+use crate::row_format::{decode_state_pointer, decode_term_starts, encode_state_pointer, encode_term_starts};
 use crate::scrub::{Erasure, detect_rollback, header_hash_key, mark_dropped, put_header_hash, put_mark};
 use crate::snapshot::{StateSnapshot, decode_chunk};
 use crate::state_view::StateView;
@@ -30,6 +30,9 @@ pub const ROW_KEY_BYTES_MAX: usize = 1024;
 
 /// Longest row value and longest header, in bytes.
 pub const ROW_VALUE_BYTES_MAX: usize = 16 << 20;
+
+/// Number of terms whose first entry a replica remembers.
+const TERM_STARTS_MAX: usize = 128;
 
 /// The state rows of one replica.
 pub struct StateTable {
@@ -78,6 +81,32 @@ impl StateTable {
         self.engine.raw_bytes_of(Family::State, &prefix, &prefix_end(&prefix))
     }
 
+    /// The `(index, term)` of the first entry of the latest terms that this replica has applied, in ascending order.
+    /// They outlast the purge of the log, but are not part of a snapshot. May wait for the disk.
+    /// # Errors
+    /// `Io`, `Corrupt`.
+    pub fn term_starts(&self) -> Result<Vec<(u64, u64)>, StorageError> {
+        let row = self.engine.get(Family::Meta, &meta_key(self.replica, Tag::TermStarts))?;
+        row.map_or(Ok(Vec::new()), |row| decode_term_starts(&row))
+    }
+
+    /// Adds to [`StateTable::term_starts`]. The change is on the disk when the call returns. Calls must not overlap.
+    /// # Errors
+    /// `Io`, `NoSpace`, `Corrupt`.
+    pub fn add_term_starts(&self, new: &[(u64, u64)]) -> Result<(), StorageError> {
+        if new.is_empty() {
+            return Ok(());
+        }
+        let mut starts = self.term_starts()?;
+        // After a crash, entries are applied again.
+        let last = starts.last().copied();
+        starts.extend(new.iter().copied().filter(|start| Some(*start) > last));
+        let row = encode_term_starts(&starts[starts.len().saturating_sub(TERM_STARTS_MAX)..]);
+        let mut batch = Batch::new();
+        batch.put(Family::Meta, &meta_key(self.replica, Tag::TermStarts), &row);
+        self.engine.write(batch, Durability::Synced)
+    }
+
     /// Deletes all rows of a replica. The change is on the disk when the call returns. No [`StateTable`] of the replica
     /// may be in use.
     /// # Errors
@@ -86,6 +115,7 @@ impl StateTable {
         let mut batch = Batch::new();
         batch.delete_range(Family::State, &state_prefix(replica, 0), &state_end(replica));
         batch.delete(Family::Meta, &meta_key(replica, Tag::StatePointer));
+        batch.delete(Family::Meta, &meta_key(replica, Tag::TermStarts));
         batch.delete(Family::State, &header_hash_key(replica));
         mark_dropped(&mut batch, engine, replica, &replica.0.to_be_bytes());
         engine.write(batch, Durability::Synced)

@@ -3,11 +3,12 @@
 
 use super::{ClusterNode, Running, StartError};
 use crate::meta::MetaMachine;
+use crate::raft::types::log_id;
 use crate::raft::{Group, GroupConfig, Machine, ReplicaCore};
 use crate::shard::{ClusterVersion, Shard, ShardMachine};
 use proto::codec;
 use proto::ids::{META_SHARD, ReplicaId, ShardId};
-use proto::peer::VoteRow;
+use proto::peer::{LogPoint, VoteRow};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
 use proto::version::VERSION_FIRST;
@@ -21,6 +22,8 @@ const DIRTY_BYTES_MAX: usize = 1 << 20;
 /// Checkpoints are staggered over this many turns. Running them all at once would delay messages for their combined
 /// duration.
 const CHECKPOINT_SLOTS: u32 = 8;
+/// From this format version on, every node reports on its replicas.
+const REPLICA_REPORTS_SINCE: u16 = 5;
 
 impl ClusterNode {
     /// Opens and starts one replica, unless it already runs. A lost log is recorded in `replicas_with_lost_log` and is
@@ -122,8 +125,13 @@ impl ClusterNode {
         self.replicas_with_lost_log.lock().iter().map(|(replica, _, reason)| (*replica, reason.clone())).collect()
     }
 
-    /// Stops a replica that the meta group retired, and deletes its rows.
+    /// Stops a replica that the meta group retired, and deletes its rows. Does nothing while they may be the only copy
+    /// of acknowledged writes.
     pub(crate) async fn stop_replica(&self, replica: ReplicaId) {
+        let Some(group) = self.running.read().get(&replica).map(|running| running.group.clone()) else { return };
+        if !self.may_delete(&group).await {
+            return;
+        }
         let Some(running) = self.running.write().remove(&replica) else { return };
         self.router.remove_local(running.group.shard, replica);
         // An error means that raft has already stopped.
@@ -131,6 +139,25 @@ impl ClusterNode {
         self.feeds.lock().retain(|(_, to), _| *to != replica);
         self.destroy_rows(replica).await;
         tracing::info!(shard = %running.group.shard, %replica, "replica removed");
+    }
+
+    /// Compares a retired replica with the others of its shard, because no leader sends it entries any more. Halts it
+    /// if it has diverged.
+    async fn may_delete(&self, group: &Group) -> bool {
+        let others = self.with_meta(|state| {
+            state.live(group.shard).map(|(_, row)| row.node).filter(|node| *node != self.me).collect::<Vec<_>>()
+        });
+        // A replica of the meta group has learned of its retirement from its leader.
+        let others = others.filter(|_| group.shard != META_SHARD).unwrap_or_default();
+        let requests: Vec<_> = others.iter().map(|node| self.hooks.replica_report(*node, group.shard)).collect();
+        let reports: Vec<_> = futures_util::future::join_all(requests).await.into_iter().flatten().collect();
+        let has_diverged = (reports.iter().flat_map(|report| &report.term_starts))
+            .any(|&(index, term)| group.core.contradicts(&log_id(LogPoint { term, index })));
+        if has_diverged {
+            group.halt_as_diverged().await;
+            return false;
+        }
+        !reports.is_empty() || others.is_empty() || self.version() < REPLICA_REPORTS_SINCE
     }
 
     pub(crate) async fn destroy_rows(&self, replica: ReplicaId) {
@@ -216,6 +243,7 @@ impl ClusterNode {
                 () = self.stop.cancelled() => return,
             }
             let running = self.running();
+            running.iter().for_each(|replica| replica.group.store_commit_when_idle());
             if turn == 0 {
                 self.backup_snapshots.drop_unused();
                 let engine = self.engine.clone();

@@ -84,9 +84,10 @@ impl ClusterNode {
 
     /// Returns the report that other nodes need about this node's replica of a group. May wait for the disk.
     pub fn replica_report(&self, shard: ShardId) -> Option<ReplicaReport> {
-        let state_bytes = self.running_of(shard)?.group.core.table.bytes();
+        let table = self.running_of(shard)?.group.core.table.clone();
+        let (state_bytes, term_starts) = (table.bytes(), table.term_starts().ok()?);
         let (log_needed_after, is_index_rebuilding) = (self.log_needed_after(shard), self.is_index_rebuilding(shard));
-        Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding })
+        Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding, term_starts })
     }
 
     pub(super) fn is_index_rebuilding(&self, shard: ShardId) -> bool {

@@ -2,6 +2,7 @@
 //! Invariant: `Leadership::serving` is set only after the leader has applied its own blank entry.
 
 use super::answers::ResponseTimes;
+use super::divergence::LastCommit;
 use super::log_floor::{LogFloor, find_floor};
 use super::log_store::LogStore;
 use super::network::NetworkFactory;
@@ -19,6 +20,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::ClientWriteError;
 use openraft::raft::ClientWriteResult;
 use openraft::{Config, Instant as _, Raft, SnapshotPolicy};
+use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId, ReplicaId, ShardId};
 use proto::testing::mutants::Mutant;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +44,7 @@ pub struct GroupConfig {
 /// Maximum number of quorum rounds for one read. A round is repeated if only answers to earlier calls arrived.
 const READ_ROUNDS_MAX: usize = 5;
 
-const DIVERGED_TEXT: &str = "it has acknowledged writes that its leader lacks, because another node was started from a disk snapshot without --from-snapshot. Only this data directory still has them, so keep a copy of it. Then move its `db` directory away and start the node";
+const DIVERGED_TEXT: &str = "it has acknowledged writes that its leader lacks, because another node was started from a disk snapshot without --from-snapshot. Only this data directory still has them, so keep a copy of it, which `everdesk recover` can read. Then move its `db` directory away and start the node";
 
 /// The leadership of a group, as seen by one replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -72,6 +74,7 @@ pub struct Group {
     pub snapshots: Arc<SnapshotSender>,
     pub(super) limits: Arc<SnapshotLimits>,
     pub(super) floor: Arc<LogFloor>,
+    pub(super) last_commit: Mutex<LastCommit>,
     has_diverged: AtomicBool,
     answers: Arc<ResponseTimes>,
     leadership: watch::Receiver<Leadership>,
@@ -119,6 +122,7 @@ impl Group {
             snapshots,
             limits,
             floor,
+            last_commit: Mutex::default(),
             has_diverged,
             answers,
             leadership,
@@ -190,7 +194,7 @@ impl Group {
     }
 
     /// Stops this replica because it has applied entries that its leader lacks. Its data stays on the disk.
-    pub(super) async fn halt_as_diverged(&self) {
+    pub(crate) async fn halt_as_diverged(&self) {
         self.has_diverged.store(true, Ordering::Release);
         // An error means that Raft has already stopped.
         let _ = self.raft.shutdown().await;

@@ -61,7 +61,12 @@ async fn feed(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>)
             Some(()) = in_flight.next(), if !in_flight.is_empty() => {}
             next = waiting.recv() => match next {
                 Some((caller, message)) => {
-                    let mut call: BoxFuture<'static, ()> = Box::pin(append(group.clone(), caller, message));
+                    // The check may read the disk, and no later append may overtake it.
+                    let Some(request) = admit(&group, &caller, &message).await else {
+                        answer(&caller, &message, &AppendReply::Gone);
+                        continue;
+                    };
+                    let mut call: BoxFuture<'static, ()> = Box::pin(append(group.clone(), caller, message, request));
                     if futures_util::poll!(call.as_mut()).is_pending() {
                         in_flight.push(call);
                     }
@@ -72,38 +77,32 @@ async fn feed(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>)
     }
 }
 
-async fn append(group: Arc<Group>, caller: Caller, message: Message) {
-    let reply = match wire::get_append(message.body.clone()) {
-        Err(reason) => {
-            tracing::error!(shard = %group.shard, reason, "failed to decode an append request");
-            AppendReply::Gone
-        }
-        Ok(request) if !group.floor.admits_leader(&request.vote, request.leader_commit.as_ref()) => {
-            *group.floor.refused_leader.lock() = Some((vote_row(&request.vote).replica, caller.peer.node));
-            AppendReply::Gone
-        }
-        Ok(request) if has_diverged(&group, &request) => {
-            group.halt_as_diverged().await;
-            AppendReply::Gone
-        }
-        Ok(request) => {
-            FailPoint::AppendReceived.pass();
-            let committed = request.leader_commit;
-            let appended = group.raft.append_entries(request).await;
-            FailPoint::BeforeAppendAnswer.pass();
-            let reply = appended.map_or(AppendReply::Gone, |response| wire::append_reply(&response));
-            if let Some(committed) = committed.filter(|_| !matches!(reply, AppendReply::HigherVote(_))) {
-                group.core.catch_up.record(committed.index, group.core.applied_index());
-            }
-            reply
-        }
-    };
-    answer(&caller, &message, &reply);
+/// Decodes an append, and returns it if this replica may follow its leader.
+async fn admit(group: &Group, caller: &Caller, message: &Message) -> Option<AppendEntriesRequest<TypeConfig>> {
+    let request = wire::get_append(message.body.clone())
+        .inspect_err(|reason| tracing::error!(shard = %group.shard, reason, "failed to decode an append request"))
+        .ok()?;
+    if !group.floor.admits_leader(&request.vote, request.leader_commit.as_ref()) {
+        *group.floor.refused_leader.lock() = Some((vote_row(&request.vote).replica, caller.peer.node));
+        return None;
+    }
+    if group.diverges_from(&request).await {
+        group.halt_as_diverged().await;
+        return None;
+    }
+    Some(request)
 }
 
-fn has_diverged(group: &Group, request: &AppendEntriesRequest<TypeConfig>) -> bool {
-    let entries = request.entries.iter().map(|entry| &entry.log_id);
-    request.prev_log_id.iter().chain(entries).any(|entry| group.core.contradicts(entry))
+async fn append(group: Arc<Group>, caller: Caller, message: Message, request: AppendEntriesRequest<TypeConfig>) {
+    FailPoint::AppendReceived.pass();
+    let committed = request.leader_commit;
+    let appended = group.raft.append_entries(request).await;
+    FailPoint::BeforeAppendAnswer.pass();
+    let reply = appended.map_or(AppendReply::Gone, |response| wire::append_reply(&response));
+    if let Some(committed) = committed.filter(|_| !matches!(reply, AppendReply::HigherVote(_))) {
+        group.core.catch_up.record(committed.index, group.core.applied_index());
+    }
+    answer(&caller, &message, &reply);
 }
 
 /// Answers a call for a replica that is not on this node.

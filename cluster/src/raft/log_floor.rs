@@ -133,15 +133,16 @@ mod tests {
     }
 
     /// Node 3 forgets entries that only it and node 1 had, and keeps its generation, as with a snapshot from its last
-    /// seconds. Returns the stopped cluster, and the index of the last of those entries.
-    async fn with_node_3_rolled_back() -> (TestCluster, u64) {
+    /// seconds. Returns the stopped cluster, and the last of those entries.
+    async fn with_node_3_rolled_back() -> (TestCluster, LogPoint) {
         let mut cluster = TestCluster::start(3).await;
         cluster.stop(2).await;
         cluster.stop(3).await;
         let copy = cluster.copy_machine(3);
         cluster.run(3).await.unwrap();
         cluster.write(20).await;
-        let acknowledged = cluster.group(3).unwrap().core.applied_index();
+        let core = cluster.group(3).unwrap().core.clone();
+        let acknowledged = LogPoint { index: core.applied_index(), term: core.applied_term() };
         cluster.stop(1).await;
         cluster.stop(3).await;
         cluster.machines[2].engine = cluster.machines[copy - 1].engine.clone();
@@ -169,7 +170,7 @@ mod tests {
         until("the copy is adopted", || (!cluster.node(3).is_unverified_copy()).then_some(())).await;
     }
 
-    async fn assert_no_leader_until_node_1_returns(cluster: &mut TestCluster, acknowledged: u64) {
+    async fn assert_no_leader_until_node_1_returns(cluster: &mut TestCluster, acknowledged: LogPoint) {
         cluster.run(2).await.unwrap();
         let timeouts = 3 * crate::config::RaftTimings::default().election_max;
         let elected = until("a leader", || cluster.leader(SHARD));
@@ -177,7 +178,7 @@ mod tests {
 
         cluster.run(1).await.unwrap();
         let (_, leader) = until("a leader", || cluster.leader(SHARD)).await;
-        assert!(leader.core.applied_index() > acknowledged);
+        assert!(leader.core.applied_index() > acknowledged.index);
         cluster.write(20).await;
     }
 
@@ -192,6 +193,37 @@ mod tests {
         cluster.run(1).await.unwrap();
         let reason = until("node 1 stops", || cluster.node(1).watch_shutdown().borrow().clone()).await;
         assert!(reason.contains("--from-snapshot"), "{reason}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn neither_a_snapshot_nor_retirement_deletes_a_diverged_replica() {
+        let (mut cluster, acknowledged) = with_node_3_rolled_back().await;
+        cluster.run(3).await.unwrap();
+        cluster.run(2).await.unwrap();
+        // Once the log is purged, only a later term reveals the difference.
+        loop {
+            let (number, leader) = until("a leader", || cluster.leader(SHARD)).await;
+            if leader.leadership().epoch.0 > acknowledged.term {
+                break;
+            }
+            cluster.stop(number).await;
+            cluster.run(number).await.unwrap();
+        }
+        cluster.write(acknowledged.index + 50).await;
+        for number in [2, 3] {
+            let group = cluster.group(number).unwrap();
+            let flushed = group.flushed_index();
+            group.raft.trigger().purge_log(flushed.unwrap()).await.unwrap();
+            until("the log is purged", || (group.purged_index() >= flushed).then_some(())).await;
+        }
+        cluster.run(1).await.unwrap();
+        let reason = until("the replica halts", || cluster.group(1)?.halted()).await;
+        assert!(reason.contains("--from-snapshot"), "{reason}");
+        let group = cluster.group(1).unwrap();
+        assert_eq!((group.core.table.generation(), group.core.applied_term()), (0, acknowledged.term));
+
+        cluster.node(1).stop_replica(group.replica).await;
+        assert!(cluster.group(1).is_some(), "the replica was deleted");
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -2,6 +2,7 @@
 //! Invariant: openraft's types leave this folder only through `types`.
 
 mod answers;
+mod divergence;
 pub mod group;
 pub mod inbound;
 mod log_floor;

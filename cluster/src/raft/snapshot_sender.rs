@@ -5,12 +5,12 @@
 use super::network::Network;
 use super::snapshot_limits::SnapshotLimits;
 use super::state_machine::{ReplicaCore, SnapshotData};
-use super::types::{LogId, TypeConfig, Vote, applied_row, vote, vote_row};
+use super::types::{LogId, TypeConfig, Vote, applied_row, log_id, vote, vote_row};
 use openraft::raft::AppendEntriesResponse;
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
-use proto::peer::{SnapshotCall, SnapshotReply};
+use proto::peer::{LogPoint, SnapshotCall, SnapshotReply};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -133,6 +133,7 @@ impl SnapshotSender {
         if reply != SnapshotReply::Next {
             return Ok(reply);
         }
+        self.probe_term_starts(to, from).await?;
         let table = self.core.table.clone();
         let total_bytes = crate::blocking(move || table.snapshot_bytes()).await.map_err(|error| error.to_string())?;
         tracing::info!(shard = %self.shard, replica, index, total_bytes, "sending snapshot");
@@ -165,6 +166,22 @@ impl SnapshotSender {
             }
         }
         Ok(reply)
+    }
+
+    /// Lets the receiver compare its applied entries with the purged log. It halts if they differ, before the snapshot
+    /// can replace them.
+    async fn probe_term_starts(&self, to: &Network, from: Vote) -> Result<(), String> {
+        let table = self.core.table.clone();
+        let starts = crate::blocking(move || table.term_starts()).await.map_err(|error| error.to_string())?;
+        for (index, term) in starts.map_err(|error| error.to_string())? {
+            match to.probe(from, Some(log_id(LogPoint { term, index }))).await {
+                Some(AppendEntriesResponse::Success) => {}
+                // The receiver has not applied this entry, or has a newer leader and will reject the snapshot.
+                Some(_) => break,
+                None => return Err("the replica does not respond".into()),
+            }
+        }
+        Ok(())
     }
 
     /// Waits for the rate limit, and at least as long as the last chunk took. On a link or disk that is slower than the

@@ -72,6 +72,8 @@ pub struct ReplicaCore {
     /// The term of the last applied entry. It is stored before the index, so it is never too low for the index that was
     /// read.
     applied_term: AtomicU64,
+    /// The `(index, term)` of the first entry of each term that began since the last checkpoint.
+    new_term_starts: Mutex<Vec<(u64, u64)>>,
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index
     /// 0 is an entry too.
     checkpointed: AtomicU64,
@@ -109,6 +111,7 @@ impl ReplicaCore {
             engine,
             table,
             applied_term: AtomicU64::new(term_of(applied.0.as_ref())),
+            new_term_starts: Mutex::default(),
             applied: Mutex::new(applied),
             applied_index: AtomicU64::new(index),
             checkpointed: AtomicU64::new(checkpointed),
@@ -126,10 +129,14 @@ impl ReplicaCore {
         self.applied_index.load(Ordering::Acquire)
     }
 
-    /// Whether this replica has applied another entry at the index of a leader's entry. Raft rules that out unless a
-    /// voter has forgotten entries, so openraft does not check it.
+    /// Term of the last applied entry.
+    pub fn applied_term(&self) -> u64 {
+        self.applied_term.load(Ordering::Acquire)
+    }
+
+    /// Whether this replica has applied an entry of an earlier term at the index of `entry`.
     pub fn contradicts(&self, entry: &super::types::LogId) -> bool {
-        entry.index <= self.applied_index() && term_of(Some(entry)) > self.applied_term.load(Ordering::Acquire)
+        entry.index <= self.applied_index() && term_of(Some(entry)) > self.applied_term()
     }
 
     /// Index of the last entry that a checkpoint holds; 0 before the first one.
@@ -183,7 +190,8 @@ impl ReplicaCore {
         let at_ms = crate::shard::now_ms();
         let erasures = [false, true]
             .map(|can_wait| (Erasure { at_ms, log_end: next, can_wait }, self.machine.erased_prefixes(!can_wait)));
-        let rows = self.machine.complete_checkpoint(rows);
+        let term_starts = std::mem::take(&mut *self.new_term_starts.lock());
+        let rows = self.table.add_term_starts(&term_starts).and_then(|()| self.machine.complete_checkpoint(rows));
         let written = rows.and_then(|rows| self.table.checkpoint_erasing(rows, codec::encode(&row), &erasures));
         FailPoint::AfterCheckpoint.pass();
         self.machine.end_checkpoint(written.is_ok());
@@ -243,7 +251,9 @@ impl StateMachine {
             }
         };
         applied.0 = Some(entry.log_id);
-        self.core.applied_term.store(at.term, Ordering::Release);
+        if self.core.applied_term.swap(at.term, Ordering::AcqRel) != at.term {
+            self.core.new_term_starts.lock().push((at.index, at.term));
+        }
         self.core.applied_index.store(at.index, Ordering::Release);
         Ok(result)
     }

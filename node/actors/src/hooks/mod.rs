@@ -191,8 +191,8 @@ impl Hooks for NodeHooks {
         Box::pin(async move {
             let report: Option<_> =
                 ask_node_within(&*node?, to, &ReplicaReportRequest { shard }, REPORT_TIMEOUT).await?;
-            let (log_needed_after, state_bytes, is_index_rebuilding) = report?;
-            Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding })
+            let (log_needed_after, state_bytes, is_index_rebuilding, term_starts) = report?;
+            Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding, term_starts })
         })
     }
 
@@ -291,5 +291,5 @@ pub struct ReplicaReportRequest {
 
 impl PeerRequest for ReplicaReportRequest {
     const NAME: &str = "replica";
-    type Response = Option<(Option<u64>, u64, bool)>;
+    type Response = Option<(Option<u64>, u64, bool, Vec<(u64, u64)>)>;
 }
