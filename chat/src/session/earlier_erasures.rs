@@ -13,6 +13,7 @@ use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
 use proto::model::audit::{AuditAction, AuditPhase};
+use proto::model::desk::About;
 
 /// The number of sessions that one command reads.
 pub(crate) const SESSIONS_PER_SCAN: usize = 128;
@@ -85,12 +86,11 @@ impl Shard {
             } else {
                 copied.hashes.retain(|(name, hash)| session.hash_of(name) != *hash);
             }
-            is_merged
+            is_merged && session.was_never_erased()
         };
-        // A source that is missing or has lost its link may have been erased. One that has its link is not reported
-        // for its erased events, because retention leaves the same.
-        let is_merged = self.with_session(rows, id, check)? == Some(true);
-        if !is_merged && std::mem::take(&mut copied.has_unknown) {
+        // A source that is missing or has lost its link may have been erased.
+        let is_intact = self.with_session(rows, id, check)? == Some(true);
+        if !is_intact && std::mem::take(&mut copied.has_unknown) {
             self.work.mail(Mail::ReviewMerge { site: copied.site, session: into });
         }
         self.continue_merge_check(into, copied);
@@ -145,5 +145,15 @@ impl Shard {
                 return Ok(ids);
             }
         }
+    }
+}
+
+impl Session {
+    /// Whether this session, which was merged before version 5, is known not to have been erased and merged again.
+    /// Erased events cannot tell, because retention leaves the same, and the erasure list lacks the oldest erasures.
+    /// But only an erasure removed page data. An anonymous visitor could not return to an erased session, so only a
+    /// merge into it could bring new page data.
+    fn was_never_erased(&self) -> bool {
+        self.about != About::default() && self.row.merged.is_empty()
     }
 }

@@ -178,6 +178,19 @@ fn details_of_unknown_origin_are_kept_and_reported_for_review() {
 }
 
 #[test]
+fn source_that_was_erased_and_merged_again_is_reported_for_review() {
+    let expire = |id: u128| Command::Erase { session: session(id), upto: u64::MAX, forget: false };
+    let city = |id: u128| set(id, &[("city", Some("Oslo"))]);
+    for between in
+        [vec![], vec![city(1)], vec![city(1), expire(1)], vec![city(3), report(3, &[("page", "/")]), merge(3, 1)]]
+    {
+        let (mut world, case) = (merged_at(4), format!("{between:?}"));
+        run(&mut world, [expire(2), erase(1)].into_iter().chain(between).chain([merge(1, 2), version(5)]));
+        assert!(needs_review(&world, 2), "{case}");
+    }
+}
+
+#[test]
 fn details_of_unknown_origin_are_reported_once_if_their_sources_are_missing() {
     let mut world = merged_at(4);
     let expire = Command::Erase { session: session(2), upto: 1, forget: false };
