@@ -40,7 +40,7 @@ use node_services::plugins::FilterRequest;
 use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll};
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
 use node_sockets::calls::ask::UNSUPPORTED_TEXT;
-use node_sockets::calls::inbound::{self, InboundRequest};
+use node_sockets::calls::inbound::{self, InboundRequest, ThreadPinsRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
@@ -117,6 +117,7 @@ handlers! {
     SessionsRequest => |request| session_list::find(node, &request),
     SessionRequest => |request| inspect_session(local, node, request.session).await,
     InboundRequest => |request| inbound::inspect(node, request).await,
+    ThreadPinsRequest => |request| inbound::inspect_pins(node, request.session).await,
     FilteredRequest => |request| filtered::inspect(node, request).await,
     FilterRequest => |request| Box::pin(local.plugins.filter(node, request)).await,
     SeatRequest => |request| agents::seat(node, request.agent).await,

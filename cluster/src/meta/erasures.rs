@@ -13,15 +13,22 @@ use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 
-/// Maximum number of recorded erasures. Each email thread counts as one.
+/// Maximum number of recorded erasures. An email thread with several participants takes about two for each email.
 const ERASURES_MAX: usize = 100_000;
 /// The maximum before the version with email threads.
 const LEGACY_ERASURES_MAX: usize = 20_000;
+/// No session has this ID. Its entry has the time of the newest erasure that was removed from the list.
+const DROPPED: SessionId = SessionId(u128::MAX);
 
 impl MetaState {
     /// Whether an earlier erasure may be missing from the list: it may have been full, or the cluster was restored or recovered.
     pub fn erasures_may_be_incomplete(&self) -> bool {
         self.erasures.len() >= LEGACY_ERASURES_MAX || self.lineage.is_some()
+    }
+
+    /// The time of the newest erasure that was removed from the full list, in milliseconds since 1970, or 0.
+    pub fn erasures_dropped_ms(&self) -> u64 {
+        self.erasures.get(&DROPPED).map_or(0, |row| row.at_ms)
     }
 
     fn erasures_max(&self) -> usize {
@@ -35,11 +42,26 @@ impl MetaState {
             let row = self.erasures.entry(session).or_insert(ErasureRow { at_ms });
             row.at_ms = row.at_ms.max(at_ms);
         }
-        let mut by_age: Vec<_> = self.erasures.iter().map(|(session, row)| (row.at_ms, *session)).collect();
-        by_age.sort_unstable();
-        for (_, session) in &by_age[..by_age.len().saturating_sub(self.erasures_max())] {
-            self.erasures.remove(session);
+        self.drop_oldest_erasures(true);
+    }
+
+    /// Returns the IDs of the changed entries.
+    fn drop_oldest_erasures(&mut self, records_time: bool) -> Vec<SessionId> {
+        let count = self.erasures.len() - usize::from(self.erasures.contains_key(&DROPPED));
+        let Some(last) = count.checked_sub(self.erasures_max() + 1) else { return Vec::new() };
+        let entries = self.erasures.iter().filter(|(id, _)| **id != DROPPED);
+        let mut by_age: Vec<(u64, SessionId)> = entries.map(|(id, row)| (row.at_ms, *id)).collect();
+        by_age.select_nth_unstable(last);
+        let at_ms = by_age[last].0.max(self.erasures_dropped_ms());
+        let mut ids: Vec<SessionId> = by_age[..=last].iter().map(|(_, id)| *id).collect();
+        for id in &ids {
+            self.erasures.remove(id);
         }
+        if records_time {
+            self.erasures.insert(DROPPED, ErasureRow { at_ms });
+            ids.push(DROPPED);
+        }
+        ids
     }
 
     /// Whether the command removes an account, an integration or the settings of a closed site. Their old rows must
@@ -64,11 +86,9 @@ impl MetaState {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });
             self.changed(Kind::Erasure, &session.0.to_be_bytes());
         }
-        while self.erasures.len() > self.erasures_max() {
-            let oldest = self.erasures.iter().min_by_key(|(id, row)| (row.at_ms, **id)).map(|(id, _)| *id);
-            let Some(oldest) = oldest else { break };
-            self.erasures.remove(&oldest);
-            self.changed(Kind::Erasure, &oldest.0.to_be_bytes());
+        let records_time = self.erasures_max() == ERASURES_MAX;
+        for id in self.drop_oldest_erasures(records_time) {
+            self.changed(Kind::Erasure, &id.0.to_be_bytes());
         }
         MetaReply::Done
     }
@@ -93,6 +113,20 @@ mod tests {
             reloaded.load(&key, &row.unwrap()).unwrap();
         }
         assert_eq!(reloaded.erasures, state.erasures);
+    }
+
+    #[test]
+    fn full_list_keeps_the_time_of_its_newest_dropped_erasure() {
+        let mut state = super::super::restore::tests::founded();
+        state.cluster.as_mut().unwrap().version = DIRECTORY_SINCE;
+        let entry = |at_ms: u64| (SessionId(at_ms.into()), at_ms);
+        state.import_erasures((1..=ERASURES_MAX as u64).map(entry));
+        assert_eq!(state.erasures_dropped_ms(), 0);
+        state.import_erasures([200_000, 200_001].into_iter().map(entry));
+        assert_eq!(state.erasures_dropped_ms(), 2);
+        state.record_erasures(300_000, vec![SessionId(300_000)]);
+        assert_eq!((state.erasures_dropped_ms(), state.erasures.len()), (3, ERASURES_MAX + 1));
+        assert_eq!(state.erasures.keys().next(), Some(&SessionId(4)));
     }
 
     #[test]

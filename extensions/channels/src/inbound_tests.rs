@@ -118,7 +118,7 @@ fn bots_get_neither_stickers_nor_messages_older_than_the_account() {
 #[test]
 fn messages_from_before_a_restore_skip_bots_and_respect_erasures() {
     let fixture = fixture();
-    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000 };
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000, dropped_ms: 0 };
     for (id, at_ms) in [("erased", 1_000), ("answered", 1_500), ("new", 2_000)] {
         deliver(&fixture, id, at_ms, Content::text(id)).unwrap();
     }
@@ -191,7 +191,7 @@ fn an_empty_message_and_surplus_files_become_placeholders() {
 fn a_message_that_is_delivered_again_after_a_restore_keeps_its_device() {
     let fixture = fixture();
     deliver(&fixture, "m1", 1_500, Content::text("hi")).unwrap();
-    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0 };
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 0 };
     assert_eq!(deliver(&fixture, "m2", 1_600, Content::text("old")), Ok(Outcome::StoredWithoutReply));
     fixture.host.state().responder = Some(Box::new(|call| {
         let ShardCall::Propose(Command::Send { device, .. }) = call else { return None };

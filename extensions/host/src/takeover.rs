@@ -9,6 +9,8 @@ pub struct Takeover {
     pub at_ms: u64,
     /// When the session was last erased.
     pub erased_ms: u64,
+    /// The time of the newest erasure that the cluster has dropped from its full list.
+    pub dropped_ms: u64,
 }
 
 impl Takeover {
@@ -20,5 +22,10 @@ impl Takeover {
     /// Whether storing a message from this time would undo an erasure.
     pub fn has_erased(self, message_ms: u64) -> bool {
         self.follows(message_ms) && message_ms <= self.erased_ms
+    }
+
+    /// Whether a message from this time may have been erased although the list no longer says so.
+    pub fn may_lack_erasure(self, message_ms: u64) -> bool {
+        self.follows(message_ms) && message_ms <= self.dropped_ms
     }
 }

@@ -16,7 +16,9 @@ use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
-use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, open_thread, pin_of, relink};
+use super::placement::{
+    EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, may_be_erased, open_thread, pin_of, relink,
+};
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
 use crate::admission::{leave_out, remember_left_out, visitor_of};
@@ -31,6 +33,7 @@ use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
+const MAYBE_ERASED_TEXT: &str = "it arrived before a restore, and may belong to a conversation that was erased";
 
 /// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
@@ -81,8 +84,11 @@ pub async fn accept(
             return Ok(Arrival::Ignored(LeftOut::new(&email.cid(), Reason::Erased, REMOVED_TEXT)));
         }
         email.id.clone_from(&identity.id);
-        let is_unsure = identity.verdict == Some(Verdict::Unsure);
-        let intake = Intake { host, account, sent_from, has_headers, is_unsure };
+        let doubt = match identity.verdict {
+            Some(Verdict::Unsure) => Some(UNSURE_TEXT),
+            _ => may_be_erased(host, account, author, email.arrived_ms()).then_some(MAYBE_ERASED_TEXT),
+        };
+        let intake = Intake { host, account, sent_from, has_headers, doubt };
         match Box::pin(intake.sort(email.clone(), contact.clone())).await? {
             Arrival::Message(_, stored) if identity.needs_comparison(stored) => {
                 candidate.duplicate_of = Some(stored.seq)
@@ -108,8 +114,8 @@ struct Intake<'a, H> {
     sent_from: &'a str,
     /// False until the upgrade to version 5 is finalized. Until then, there are no threads and no Filtered list.
     has_headers: bool,
-    /// Whether the email may be a duplicate, so that an agent must decide.
-    is_unsure: bool,
+    /// Why an agent must decide whether the email is stored.
+    doubt: Option<&'static str>,
 }
 
 /// An email that may be stored.
@@ -145,7 +151,7 @@ impl<H: Host> Intake<'_, H> {
         let state = host.find_message(visitor.session, &cid).await?;
         let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
         let placement = Placement::new(account, &contact.address, &email, own.clone());
-        if Box::pin(placement.skip_if_erased(host, &contact.address)).await? {
+        if Box::pin(placement.was_erased(host, &contact.address)).await? {
             let reason = "the sender or the thread was erased after this email arrived";
             return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
         }
@@ -195,11 +201,12 @@ impl<H: Host> Intake<'_, H> {
         let has_contact = email.contact(addresses).is_some();
         let is_exempt = email.is_released || state.earlier.is_some();
         let is_allowed = is_exempt || own.state.email.as_ref().is_some_and(|sender| sender.is_always_allowed);
+        let doubt = self.doubt.filter(|_| !is_exempt).unwrap_or_default();
         let left_out = match (email.automatic, &skip_reason) {
             (Some(header), _) if !is_allowed || !has_contact => automatic(&cid, header),
             _ if !has_contact => LeftOut::new(&cid, Reason::OwnAddress, OWN_ADDRESS_TEXT),
-            _ if self.is_unsure && !is_exempt => {
-                return Box::pin(self.leave_out_unsure(&email, sender, own, content)).await.map(Err);
+            _ if !doubt.is_empty() => {
+                return Box::pin(self.leave_out_unsure(&email, sender, own, content, doubt)).await.map(Err);
             }
             (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             // Without threads, the conversation gets a placeholder, and the Filtered list has the original.
@@ -372,21 +379,22 @@ impl<H: Host> Intake<'_, H> {
         Box::pin(leave_out(self.host, (self.account, from), state, left_out, text)).await
     }
 
-    /// Leaves out a possible duplicate. Agents get it as private notes, unless the Filtered list keeps its original.
+    /// Leaves out an email for review. Agents get it as private notes, unless the Filtered list keeps its original.
     async fn leave_out_unsure(
         &self,
         email: &Incoming,
         sender: &Sender,
         own: &Place,
         content: Content,
+        reason: &str,
     ) -> Result<Arrival, Error> {
         let (host, raw) = (self.host, email.raw.clone());
-        let left_out = LeftOut::new(&message_cid(&email.id, 0), Reason::Other, UNSURE_TEXT);
+        let left_out = LeftOut::new(&message_cid(&email.id, 0), Reason::Other, reason);
         let mut left_out = remember_left_out(host, (self.account, sender), &own.state, left_out).await?;
         let text = host.parse(move || readable_text(&raw)).await?;
         let keeps_original = self.has_headers && passes_filters(host, own.visitor, text.as_deref()).await?;
         if left_out.session.is_some() && !keeps_original {
-            let heading = format!("A message was left out: {UNSURE_TEXT}.\n\nSubject: {}", email.thread.subject);
+            let heading = format!("A message was left out: {reason}.\n\nSubject: {}", email.thread.subject);
             let noted = note_possible_duplicate(host, own.visitor, &email.id, &heading, content);
             left_out.seq = Some(Box::pin(noted).await?);
         }

@@ -90,7 +90,7 @@ fn reply(work: &ChannelWork, from: &str, files: Vec<OutboundFile>) -> (String, S
 #[test]
 fn emails_from_before_a_restore_skip_bots_and_respect_erasures() {
     let fixture = fixture();
-    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000 };
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 1_000, dropped_ms: 0 };
     for (id, received_ms, text) in [(1, 1_000, "erased"), (2, 1_500, "answered"), (3, 2_000, "new")] {
         accept_after(&fixture, &[], Incoming { received_ms, ..email(PASS, id, text) });
     }

@@ -57,20 +57,17 @@ impl<'a> Placement<'a> {
         Placement { account, sender, cid, pins, references, bytes, received_ms: email.arrived_ms() }
     }
 
-    /// Whether the email is from before a restore, and was erased with its sender or its thread. The backup may lack
-    /// the thread's pins, so the email is pinned again: its replies follow it.
-    pub async fn skip_if_erased(&self, host: &impl Host, author: &str) -> Result<bool, Error> {
+    /// Whether the email is from before a restore, and was erased with its sender or its thread.
+    pub async fn was_erased(&self, host: &impl Host, author: &str) -> Result<bool, Error> {
         let sender = self.sender.visitor.session;
-        if !self.sender.is_pinned
-            && host.takeover(sender).follows(self.received_ms)
-            && let Some(place) = unless_final(self.locate(host, author).await)?
-            && self.is_erased(host, place.visitor.session)
-        {
-            let (email, message_id, thread) = (self.pins[0], Some(self.pins[1]), place.visitor.session);
-            put_pin(host, self.account, Pin { email, message_id, thread, parent: None, quota: None }).await?;
+        if self.is_erased(host, sender) || self.is_erased(host, SessionId(self.pins[0])) {
             return Ok(true);
         }
-        Ok(self.is_erased(host, sender))
+        if self.sender.is_pinned || !host.takeover(sender).follows(self.received_ms) {
+            return Ok(false);
+        }
+        let place = unless_final(self.locate(host, author).await)?;
+        Ok(place.is_some_and(|place| self.is_erased(host, place.visitor.session)))
     }
 
     /// Whether the email is from before both a restore and the erasure that is listed under this ID.
@@ -94,7 +91,6 @@ impl<'a> Placement<'a> {
         for (id, pin) in self.references.iter().zip(pinned) {
             let session = match pin.or_else(|| session_in(id)) {
                 Some(session) => session,
-                None if self.is_erased(host, alias_of(account, id)) => alias_of(account, id),
                 // Emails from before version 5 have no pin.
                 None if has_threads && self.is_senders_email(host, id).await? => sender.visitor.session,
                 None => continue,
@@ -103,11 +99,6 @@ impl<'a> Placement<'a> {
                 return Ok(sender.clone());
             }
             let state = host.find_message(session, &self.cid).await?;
-            let author_ids = [sender.visitor.session, participant_id(session, author)];
-            if self.is_erased(host, session) && author_ids.into_iter().any(|id| self.is_erased(host, id)) {
-                let visitor = Visitor { session, ..sender.visitor };
-                return Ok(Place { visitor, state, is_thread: true, is_pinned: false });
-            }
             let thread = state.email.as_ref().filter(|email| email.site == account.site).and_then(|email| {
                 let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
                 let is_participant = thread.participants.iter().any(|known| known == author);
@@ -231,36 +222,32 @@ pub(super) async fn relink(
         .await
 }
 
-/// The IDs to add to the cluster's erasure list with a thread, so that a restore brings back none of its replies. The
-/// parent needs none, because its own session is listed. `first_id` is the Message-ID of the thread's first email.
-pub fn erased_participant_ids(
-    account: Option<&Account>,
-    session: SessionId,
-    thread: &EmailThread,
-    first_id: Option<&str>,
-) -> Vec<SessionId> {
+/// The IDs to add to the cluster's erasure list with a thread, so that a restore brings back none of its emails. They
+/// are the pins of those emails, which depend neither on the archive nor on what an email refers to. A thread remembers
+/// only its newest pins, so a long one also lists its participants. The parent's own session is listed anyway.
+pub fn erased_thread_ids(account: Option<&Account>, thread: &EmailThread) -> Vec<SessionId> {
     let is_parent = |address: &str| account.is_some_and(|one| Some(visitor_of(one, address).session) == thread.parent);
     let others = thread.participants.iter().filter(|address| !is_parent(address.as_str()));
-    let alias = account.zip(first_id).map(|(account, id)| alias_of(account, id));
-    let mut ids = Vec::new();
-    for address in others {
-        ids.push(participant_id(session, address));
-        ids.extend(alias.map(|alias| participant_id(alias, address)));
+    let mut ids: Vec<SessionId> = others.map(|address| participant_id(&thread.mailbox, address)).collect();
+    if ids.is_empty() {
+        return ids;
     }
-    if !ids.is_empty() {
-        ids.extend(alias);
+    if thread.pins.len() < chat::limits::THREAD_PINS_MAX {
+        ids.clear();
     }
+    ids.extend(thread.pins.iter().copied().map(SessionId));
     ids
 }
 
-/// A second ID of an erased thread, which a reply can derive from its `References` without a pin. No session has it.
-fn alias_of(account: &Account, first_id: &str) -> SessionId {
-    SessionId(pin_of(account, "alias", first_id))
+/// Whether an email is from before a restore, and may have been erased although the erasure list does not name it.
+pub(super) fn may_be_erased(host: &impl Host, account: &Account, author: &str, received_ms: u64) -> bool {
+    let takeover = host.takeover(participant_id(&mailbox_of(account), author));
+    takeover.has_erased(received_ms) || takeover.may_lack_erasure(received_ms)
 }
 
 /// No session has this ID. It is stored, so it must never change.
-fn participant_id(thread: SessionId, address: &str) -> SessionId {
-    SessionId(short_hash(format!("participant\n{thread}\n{address}").as_bytes()))
+fn participant_id(mailbox: &str, address: &str) -> SessionId {
+    SessionId(short_hash(format!("participant\n{mailbox}\n{address}").as_bytes()))
 }
 
 /// A hash that identifies something at a mailbox. It is stored, so it must never change.

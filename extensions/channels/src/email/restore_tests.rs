@@ -1,7 +1,7 @@
 //! Tests the emails that a mailbox delivers again after a restore, when the backup lacks their erased thread.
 
 use super::*;
-use crate::email::erased_participant_ids;
+use crate::email::erased_thread_ids;
 
 const EVE: &str = "eve@example.org";
 
@@ -23,9 +23,19 @@ impl Desk {
         matches!(self.try_accept(email).unwrap(), Arrival::Ignored(LeftOut { code: Reason::Erased, .. }))
     }
 
-    fn participant_ids(&self, session: SessionId) -> Vec<SessionId> {
+    /// What the erasure of Mia lists for this thread of hers.
+    fn erased_ids(&self, session: SessionId) -> Vec<SessionId> {
         let thread = ready(self.host.find_message(session, "")).unwrap().email.unwrap().thread.unwrap();
-        erased_participant_ids(Some(&self.account), session, &thread, Some("1@example.org"))
+        [erased_thread_ids(Some(&self.account), &thread), vec![session, self.sender(MIA)]].concat()
+    }
+
+    /// Whether the email waits in the Filtered list until an agent releases it.
+    fn holds(&self, mut email: Incoming) -> bool {
+        let (count, arrival) = (self.filtered().len(), self.try_accept(email.clone()).unwrap());
+        let is_held = matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Other, .. }));
+        let is_listed = self.filtered().len() == count + 1;
+        email.release(None);
+        is_held && is_listed && self.texts(self.receive(email)) == ["Text"]
     }
 }
 
@@ -35,21 +45,50 @@ fn erased_thread_stays_erased_after_a_restore_whoever_wrote_in_it() {
     let emails =
         [old(MIA, 1, WITH_NOA), old(NOA, 2, &answering(1)), old(MIA, 3, &answering(2)), old(NOA, 4, &answering(3))];
     let [thread, replies @ ..] = emails.clone().map(|email| before.receive(email));
-    let participants = before.participant_ids(thread);
-    assert_eq!((replies, participants.len()), ([thread; 3], 3));
-    let desk = Desk::restored(participants.into_iter().chain([thread, before.sender(MIA)]));
-    for _ in 0..2 {
-        assert!(emails.iter().all(|email| desk.skips(email.clone())));
-    }
+    assert_eq!(replies, [thread; 3]);
+    let desk = Desk::restored(before.erased_ids(thread));
+    // In reverse order, no reply refers to an email that the restored desk has seen.
+    assert!(emails.iter().rev().chain(&emails).all(|email| desk.skips(email.clone())));
     assert!(desk.host.events(thread).is_empty() && desk.filtered().is_empty());
 
     // These were never in the thread.
     let eves = desk.receive(old(EVE, 5, &format!("{WITH_NOA}{}", answering(1))));
     assert_eq!(desk.receive(old(NOA, 6, "References: <1@example.org> <5@example.org>\r\n")), eves);
     let later = Incoming { received_ms: 600, ..old(NOA, 7, &answering(4)) };
-    for email in [later, old(NOA, 8, "")] {
+    for email in [later, old(NOA, 8, ""), old(NOA, 9, &answering(1)), old(EVE, 2, "")] {
         assert_eq!(desk.texts(desk.receive(email)), ["Text"]);
     }
+}
+
+#[test]
+fn thread_without_other_participants_lists_no_emails() {
+    let desk = Desk::new();
+    let thread = desk.receive(old(MIA, 1, ""));
+    assert_eq!(desk.erased_ids(thread), [thread, desk.sender(MIA)]);
+}
+
+#[test]
+fn unlisted_email_of_a_long_erased_threads_participant_is_held() {
+    let (before, last) = (Desk::new(), chat::limits::THREAD_PINS_MAX as u32 / 2 + 2);
+    let thread = before.receive(old(MIA, 1, WITH_NOA));
+    let reply = |id: u32| old(NOA, id, &answering(1));
+    assert!((2..=last).all(|id| before.receive(reply(id)) == thread));
+    let desk = Desk::restored(before.erased_ids(thread));
+    assert!((3..=last).all(|id| desk.skips(reply(id))));
+    assert!(desk.holds(reply(2)) && desk.holds(old(NOA, 100, "")));
+    for email in [old(EVE, 101, ""), Incoming { received_ms: 600, ..old(NOA, 102, "") }] {
+        assert_eq!(desk.texts(desk.receive(email)), ["Text"]);
+    }
+}
+
+#[test]
+fn new_email_from_before_a_dropped_erasure_is_held() {
+    let desk = Desk::restored([]);
+    let stored = desk.receive(old(MIA, 1, ""));
+    desk.host.fake.state().takeover.dropped_ms = 500;
+    assert_eq!(desk.receive(old(MIA, 1, "")), stored);
+    assert!(desk.holds(old(MIA, 2, "")));
+    assert_eq!(desk.texts(desk.receive(Incoming { received_ms: 600, ..old(MIA, 3, "") })), ["Text"]);
 }
 
 #[test]
@@ -70,18 +109,6 @@ fn erased_filtered_email_is_not_listed_again_after_a_restore() {
     let desk = Desk::restored([before.filtered()[0].session]);
     desk.try_accept(old(MIA, 1, AWAY)).unwrap();
     assert_eq!(desk.filtered(), []);
-}
-
-#[test]
-fn reply_that_arrives_before_the_first_email_of_its_erased_thread_is_skipped() {
-    let before = Desk::new();
-    let thread = before.receive(old(MIA, 1, WITH_NOA));
-    let desk = Desk::restored(before.participant_ids(thread).into_iter().chain([thread]));
-    let reply = old(NOA, 3, "References: <1@example.org> <2@example.org>\r\n");
-    for email in [reply.clone(), reply, old(NOA, 4, &answering(3))] {
-        assert!(desk.skips(email));
-    }
-    assert_eq!(desk.texts(desk.receive(old(EVE, 5, &answering(1)))), ["Text"]);
 }
 
 #[test]

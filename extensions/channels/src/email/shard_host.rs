@@ -165,6 +165,7 @@ impl Host for ShardHost {
     }
 
     fn takeover(&self, session: SessionId) -> Takeover {
-        Takeover { at_ms: self.restored_ms, erased_ms: self.erasures.lock().get(&session).copied().unwrap_or(0) }
+        let erased_ms = self.erasures.lock().get(&session).copied().unwrap_or(0);
+        Takeover { at_ms: self.restored_ms, erased_ms, ..self.fake.takeover(session) }
     }
 }

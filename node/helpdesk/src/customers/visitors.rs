@@ -7,7 +7,7 @@ use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
-use channels::email::erased_participant_ids;
+use channels::email::erased_thread_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -26,7 +26,7 @@ use node_sockets::connection::client_event;
 use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, EventBody, MetaCommand, Party, Target};
+use proto::log::command::{Command, MetaCommand, Party, Target};
 use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
@@ -277,7 +277,7 @@ pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Pro
 /// Like [`erase_all_sessions`], but stops once another node has completed the erasure that `seal` belongs to.
 pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
     let earlier = earlier_sessions(app, view).await?;
-    let mut listed = Box::pin(participant_ids(app, view)).await?;
+    let mut listed = Box::pin(thread_ids(app, view)).await?;
     listed.extend(earlier.iter().chain([view]).map(|view| view.session));
     if is_lifted(app, seal).await? {
         return Ok(());
@@ -297,29 +297,19 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
     forget_status().await
 }
 
-/// The IDs under which the erasure list names the other participants, if the session is an email thread.
-async fn participant_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
+/// The IDs under which the erasure list names the session's emails, if it is an email thread.
+async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
     let Some(link) = view.link.as_ref().filter(|_| app.cluster.version() >= THREADS_SINCE) else {
         return Ok(Vec::new());
     };
     let request = InboundRequest { session: view.session, cid: String::new() };
-    let Some(thread) = inbound::find(app, &request).await?.email.and_then(|email| email.thread) else {
+    let Some(mut thread) = inbound::find(app, &request).await?.email.and_then(|email| email.thread) else {
         return Ok(Vec::new());
     };
-    let (session, site) = (view.session, Some(view.site));
-    let call = ShardCall::History { session, page: Page::After(0), limit: HISTORY_LIMIT_MAX as u32, site };
-    // An erasure does not wait for the archive.
-    let events = match call_session(app, session, call).await {
-        Ok(ShardReply::History { events, .. }) => events,
-        _ => Vec::new(),
-    };
-    let first_id = events.iter().find_map(|event| match &event.body {
-        EventBody::Headers(email) => Some(email.headers.message_id.as_str()).filter(|id| !id.is_empty()),
-        _ => None,
-    });
+    thread.pins = inbound::find_pins(app, view.session).await?;
     let live = node_channels::channels::accounts::find(app, view.site, &link.account);
     let account = live.as_deref().map(|live| &**live);
-    Ok(erased_participant_ids(account, session, &thread, first_id))
+    Ok(erased_thread_ids(account, &thread))
 }
 
 /// Adds these IDs to the cluster's erasure list.

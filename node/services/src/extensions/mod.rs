@@ -132,6 +132,7 @@ impl Host for NodeHost {
         let known = self.0.cluster.with_meta(|state| host::Takeover {
             at_ms: state.takeover_ms(),
             erased_ms: state.erasures.get(&session).map_or(0, |row| row.at_ms),
+            dropped_ms: state.erasures_dropped_ms(),
         });
         known.unwrap_or_default()
     }

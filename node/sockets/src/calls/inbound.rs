@@ -30,6 +30,17 @@ impl PeerRequest for InboundRequest {
     type Response = InboundState;
 }
 
+/// Requests the pins of an email thread, which `InboundState` omits. Each is in the form of a session ID.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ThreadPinsRequest {
+    pub session: SessionId,
+}
+
+impl PeerRequest for ThreadPinsRequest {
+    const NAME: &str = "thread_pins";
+    type Response = Vec<SessionId>;
+}
+
 /// Sends the request to the leader of the session's shard, wherever that is.
 /// # Errors
 /// The shard has no leader.
@@ -51,6 +62,24 @@ pub async fn find(client: &ClusterClient, request: &InboundRequest) -> Result<In
 pub async fn inspect(node: &ClusterNode, request: InboundRequest) -> Result<InboundState, Problem> {
     let shard = local_shard(node, Target::Session(request.session), "session")?;
     read_as_leader(&shard, "session", |state, rows| state.inbound_state(rows, request.session, &request.cid)).await
+}
+
+/// Returns the pins of an email thread. This never reads the archive.
+/// # Errors
+/// The shard has no leader.
+pub async fn find_pins(client: &ClusterClient, session: SessionId) -> Result<Vec<u128>, Problem> {
+    let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(session)))?;
+    let pins = ask(client, leader, &ThreadPinsRequest { session }).await?;
+    Ok(pins.into_iter().map(|pin| pin.0).collect())
+}
+
+/// Answers a [`ThreadPinsRequest`].
+/// # Errors
+/// This node does not lead the session's shard.
+pub async fn inspect_pins(node: &ClusterNode, session: SessionId) -> Result<Vec<SessionId>, Problem> {
+    let state = inspect(node, InboundRequest { session, cid: String::new() }).await?;
+    let thread = state.email.and_then(|email| email.thread);
+    Ok(thread.into_iter().flat_map(|thread| thread.pins).map(SessionId).collect())
 }
 
 async fn find_once(client: &ClusterClient, request: &InboundRequest) -> Result<InboundState, Problem> {

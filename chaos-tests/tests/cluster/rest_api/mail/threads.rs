@@ -106,18 +106,24 @@ async fn erased_person_who_never_wrote_is_removed_from_cc_in_other_threads() -> 
 async fn erased_thread_takes_no_old_reply_after_a_restore(mut mail: MailSite, bearer: &str) -> anyhow::Result<()> {
     mail.cluster.command(&["backup", "create", &backup_dir(&mail.cluster)], "").await?;
     let received = json_of(&deliver(&mail, bearer, &email(2, "Cc: zoe@example.org\r\n", "Hello")).await?)?;
+    let reply = |id: u32, to: u32| {
+        let headers = format!("Date: Mon, 2 Jan 2023 09:00:00 +0000\r\nReferences: <{to}@example.org>\r\n");
+        email(id, &headers, "Hello").replacen("mia@", "zoe@", 1)
+    };
+    for raw in [reply(3, 2), reply(4, 3)] {
+        ensure!(json_of(&deliver(&mail, bearer, &raw).await?)?["session"] == received["session"]);
+    }
     let emails =
         mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&received["session"])?), None).await?;
     mail.call_ok("DELETE", &format!("/v1/customers/{}", text(&emails["thread"]["parent"])?), None).await?;
     wait_for_list(&mail.cluster, &mail.owner).await?;
     mail.cluster = restore(&mail.cluster, &["--keep-credentials"]).await?.0;
-    let headers = "Date: Mon, 2 Jan 2023 09:00:00 +0000\r\nReferences: <2@example.org>\r\n";
-    for (id, from, field) in [(3, "zoe@", "ignored"), (4, "kim@", "session")] {
-        let reply = email(id, headers, "Hello").replacen("mia@", from, 1);
+    // The first refers to no email that the restored cluster knows. The second was never stored.
+    for (raw, field) in [(reply(4, 3), "ignored"), (reply(5, 2), "session")] {
         let post =
-            async || json_of(&deliver(&mail, bearer, &reply).await.ok().filter(|answer| answer.status < 300)?).ok();
+            async || json_of(&deliver(&mail, bearer, &raw).await.ok().filter(|answer| answer.status < 300)?).ok();
         let result = wait::until("the mailbox accepts the email", DEFAULT_TIMEOUT, post).await?;
-        ensure!(result[field].is_string(), "{from}: {result}");
+        ensure!(result[field].is_string(), "{field}: {result}");
     }
     Ok(())
 }
