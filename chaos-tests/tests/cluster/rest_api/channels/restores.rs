@@ -61,6 +61,7 @@ async fn a_copy_sends_nothing_and_new_replies_get_new_ids() -> anyhow::Result<()
     let old_ids = webhook_ids(&webhook, "after the backup").await?;
     let printed = inbox.shop.restore_with(&["--copy"]).await?;
     ensure!(printed.contains("shop: secrets of the channel feishu"), "{printed}");
+    ensure!(printed.contains("Reset every webhook receiver"), "{printed}");
     ensure!(causes(&inbox.shop).await?.contains("shop: secrets of the channel feishu"));
     let connections = webhook.connections();
     inbox.shop.cluster.command(&["admin", "webhooks", "rotate", inbox.shop.site, "crm"], "").await?;
