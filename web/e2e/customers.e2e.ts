@@ -125,6 +125,12 @@ test('a supervisor adds a customer and merges them with a visitor', async () => 
   await page.getByText('No conversations yet.').waitFor()
 
   await button('Merge').click()
+  await dialog().getByRole('option', { selected: true }).waitFor()
+  // Until the search returns, Enter must not pick one of the customers who are still listed.
+  const search = (url: URL) => url.pathname.endsWith('/customers') && url.searchParams.get('q') === 'b'
+  await page.route(search, () => {})
+  await dialog().getByRole('combobox').fill('b')
+  await poll(() => dialog().getByRole('option', { selected: true }).count()).toBe(0)
   await dialog().getByRole('combobox').fill('bo')
   await dialog().getByRole('option', { name: 'Bo', exact: true }).click()
   // The visitor is kept, because their conversation is open.

@@ -13,6 +13,8 @@ export interface Option {
   avatar?: ComponentChildren
   hint?: ComponentChildren
   isDisabled?: boolean
+  /** The option was found for an earlier query. It can be clicked, but Enter does not pick it. */
+  isStale?: boolean
   /** The dialog stays open after this option is picked. */
   staysOpen?: boolean
   pick(): void
@@ -45,7 +47,8 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
   const list = useRef<HTMLDivElement>(null)
   const shown = groups.filter(({ options }) => options.length > 0)
   const all = shown.flatMap(({ options }) => options).filter(({ isDisabled }) => !isDisabled)
-  const chosen = all[Math.min(activeIndex, all.length - 1)]
+  const active = all[Math.min(activeIndex, all.length - 1)]
+  const chosen = active?.isStale ? undefined : active
   useEffect(() => setActiveIndex(0), [query])
   useLayoutEffect(() => {
     list.current?.querySelector('[aria-selected=true]')?.scrollIntoView({ block: 'nearest' })

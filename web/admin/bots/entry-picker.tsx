@@ -20,15 +20,21 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
   const first = closest === null || text.trim() ? [] : [closest]
   const found = (resource.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
   // Keys use the index because they become element IDs, and Chinese titles would all produce the same ID.
-  const options = (names: string[], group: string) =>
-    names.map((name, index) => ({ key: `${group}-${index}`, text: name, icon: bubble, pick: () => onPick(name) }))
+  const options = (names: string[], group: string, isStale = false) =>
+    names.map((name, index) => ({
+      key: `${group}-${index}`,
+      text: name,
+      icon: bubble,
+      isStale,
+      pick: () => onPick(name),
+    }))
   return (
     <Picker
       label={t('review.search')}
       icon={search}
       groups={[
         { title: t('review.closest'), options: options(first, 'closest') },
-        { title: t('tab.knowledge'), options: options(found, 'found') },
+        { title: t('tab.knowledge'), options: options(found, 'found', resource.value?.query !== text.trim()) },
       ]}
       query={text}
       onQuery={setText}

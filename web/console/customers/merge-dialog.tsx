@@ -56,7 +56,7 @@ interface PickerProps {
 export function CandidatePicker({ label, session, onPick, onClose }: PickerProps) {
   const t = useCustomerWords()
   const [query, setQuery] = useState('')
-  const { customers, status, isPartial } = useCustomers(query, null, CANDIDATES_MAX)
+  const { customers, status, isPartial, query: searched } = useCustomers(query, null, CANDIDATES_MAX)
   const { run, problem } = useAction()
   const options = customers
     .filter(customer => customer.session !== session)
@@ -65,6 +65,7 @@ export function CandidatePicker({ label, session, onPick, onClose }: PickerProps
       text: customerName(customer, t),
       icon: person,
       hint: sanitizeName(customer.email ?? customer.phone ?? ''),
+      isStale: searched !== query,
       pick: () => void run(() => onPick(customer)),
     }))
   const empty = ({ loading: 'customers.searching', done: 'empty.no_results', failed: 'empty.load_failed' } as const)[

@@ -5,13 +5,15 @@ import { type Customer, fetchCustomers } from './customer.ts'
 const TYPING_PAUSE_MS = 200
 
 export interface Results {
+  /** The query for which the customers were found. They stay visible while the next one loads. */
+  query: string
   customers: readonly Customer[]
   next: string | null
   isPartial: boolean
   status: 'loading' | 'done' | 'failed'
 }
 
-const NO_RESULTS: Results = { customers: [], next: null, isPartial: false, status: 'loading' }
+const NO_RESULTS: Results = { query: '', customers: [], next: null, isPartial: false, status: 'loading' }
 
 /** Up to `limit` customers that match `query`, from the cursor `after`. A new `revision` reloads them. */
 export function useCustomers(query: string, after: string | null, limit: number, revision = 0): Results {
@@ -29,7 +31,7 @@ export function useCustomers(query: string, after: string | null, limit: number,
         if (!page) return setResults({ ...NO_RESULTS, status: 'failed' })
         const customers = [...found.customers, ...page.customers]
         const status = page.next === null || customers.length >= limit ? 'done' : 'loading'
-        found = { customers, next: page.next, isPartial: found.isPartial || page.partial, status }
+        found = { query, customers, next: page.next, isPartial: found.isPartial || page.partial, status }
         setResults(found)
       }
     }

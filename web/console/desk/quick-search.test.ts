@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { SiteApi } from '../../api/site-api.ts'
-import { quickSearch } from './quick-search.ts'
+import { quickSearch, ticketNumberIn } from './quick-search.ts'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => {
@@ -23,6 +23,10 @@ async function search({ status = 200, delay_ms = 0, partial = false, isShardDown
   await vi.advanceTimersByTimeAsync(9000)
   return reports
 }
+
+test('a ticket number can be typed in full-width characters', () => {
+  expect(['#42', '＃４２', '42', '#4x'].map(ticketNumberIn)).toEqual(['42', '42', undefined, undefined])
+})
 
 test('a complete search is reported once', async () => {
   expect(await search({})).toEqual(['done 1 1'])

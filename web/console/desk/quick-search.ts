@@ -26,6 +26,9 @@ export interface QuickSearchResults {
 
 export const NO_RESULTS: QuickSearchResults = { status: 'done', hits: [], customers: [] }
 
+/** Returns 42 for `#42`, also in the full-width characters of a Chinese input method. */
+export const ticketNumberIn = (text: string) => /^#(\d{1,15})$/.exec(text.normalize('NFKC'))?.[1]
+
 /**
  * Reports both kinds of results together, so that the options move only once. If the search is slow, it also reports
  * the results that it has so far. It never rejects.
@@ -43,7 +46,7 @@ export async function quickSearch(
     isSlow = true
     reportProgress()
   }, SLOW_MS)
-  const number = /^[#＃](\d{1,15})$/.exec(text)?.[1]
+  const number = ticketNumberIn(text)
   const [messageStatus, ...partials] = await Promise.all([
     searchMessages(api, `limit=${RESULTS_MAX}&q=${query}`).then<QuickSearchStatus, QuickSearchStatus>(
       ({ hits, partial }) => {

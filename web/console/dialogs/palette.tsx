@@ -13,7 +13,7 @@ import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { COMMANDS, type Command } from '../commands.ts'
-import { NO_RESULTS, quickSearch } from '../desk/quick-search.ts'
+import { NO_RESULTS, quickSearch, ticketNumberIn } from '../desk/quick-search.ts'
 import { plainSnippet } from '../desk/snippet.ts'
 import { filterView } from '../desk/views.ts'
 import { SearchNotice } from '../outage/search-notice.tsx'
@@ -33,7 +33,7 @@ export function CommandPalette() {
   const { people, site, me } = useDesk()
   const { saved } = useStore(screen.lists)
   const [query, setQuery] = useState('')
-  const { hits, customers: visitors, ticket, status, retry } = useQuickSearch(query)
+  const { hits, customers: visitors, ticket, status, isStale, retry } = useQuickSearch(query)
   const searchText = query.trim()
 
   const optionOf = (command: Command): Option => ({
@@ -92,6 +92,7 @@ export function CommandPalette() {
       .join(''),
     icon: bubble,
     hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, t)} · ${timeFormats(t.locale).ago(hit.ts, t('now'))}`,
+    isStale,
     pick: () => screen.select(hit.session, hit.seq),
   }))
   if (searchText) {
@@ -99,6 +100,8 @@ export function CommandPalette() {
       key: 'all',
       text: t('palette.all_results', { text: searchText }),
       icon: search,
+      // A number means its conversation, which is still being looked up.
+      isStale: isStale && ticketNumberIn(searchText) !== undefined,
       pick: () => screen.openView(filterView({ q: searchText })),
     })
   }
@@ -115,12 +118,14 @@ export function CommandPalette() {
     text: visitorName({ session, name: name ?? email ?? phone }, session, t),
     avatar: <Avatar name={name} id={visitor} size={20} />,
     hint: [email ?? phone, timeFormats(t.locale).ago(at_ms, t('now'))].filter(Boolean).join(' · '),
+    isStale,
     pick: () => (conversations > 0 ? void openLatest(session) : screen.openPage('customers', session)),
   }))
   const numbered: Option[] = (ticket ? [ticket] : []).map(({ session, number, subject }) => ({
     key: `ticket ${session}`,
     text: [`#${number}`, subject].filter(Boolean).join(' '),
     icon: bubble,
+    isStale,
     pick: () => open(session),
   }))
   const matching = (options: readonly Option[], max = OTHERS_MAX) =>
@@ -151,17 +156,17 @@ export function CommandPalette() {
 /** Searches for the query a moment after the last keystroke. */
 function useQuickSearch(query: string) {
   const { desk, lists } = useScreen()
-  const [results, setResults] = useState(NO_RESULTS)
+  const [results, setResults] = useState({ ...NO_RESULTS, text: '' })
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
     let isCurrent = true
     const text = query.trim()
-    if (!text) return setResults(NO_RESULTS)
+    if (!text) return setResults({ ...NO_RESULTS, text })
     const search = () =>
       quickSearch(desk.api, text, next => {
         if (!isCurrent) return
         lists.requestRows(next.hits.map(({ session }) => session))
-        setResults(next)
+        setResults({ ...next, text })
       })
     const timer = setTimeout(search, DEBOUNCE_MS)
     return () => {
@@ -173,5 +178,5 @@ function useQuickSearch(query: string) {
     setResults({ ...results, status: 'slow' })
     setAttempt(attempt + 1)
   }
-  return { ...results, retry }
+  return { ...results, isStale: results.text !== query.trim(), retry }
 }
