@@ -102,6 +102,7 @@ test('an agent writes an email to a new customer', async () => {
   await site.api('PUT', 'channel-accounts/support', { platform: 'email', fields: { address: 'help@shop.example' } })
   const agent = await site.logIn('/desk/console/#customers')
   await agent.getByRole('button', { name: 'New email' }).click()
+  await agent.getByText('it opens instead and keeps its subject').waitFor()
   await agent.getByLabel('To', { exact: true }).fill('Ada@Example.org')
   await agent.getByLabel('Subject').fill('Your refund')
   await agent.getByRole('button', { name: 'Write email' }).click()
@@ -251,6 +252,11 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await ticketOf(invoice).toMatchObject({ unread: true })
   await mark(invoice, 'Mark as spam')
   await ticketOf(invoice).toMatchObject({ spam: true })
+
+  await agent.goto(`${site.base}console/#customers`)
+  await agent.getByRole('button', { name: 'New email' }).click()
+  await agent.getByRole('dialog').getByRole('combobox').selectOption('sales')
+  await agent.getByText('it opens instead').waitFor({ state: 'detached' })
   await agent.close()
 })
 

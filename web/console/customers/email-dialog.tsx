@@ -28,9 +28,10 @@ export function useMailboxes(): Mailboxes {
 export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; to?: string; onClose: () => void }) {
   const t = useCustomerWords()
   const screen = useScreen()
+  const [from, setFrom] = useState(mailboxes[0]?.name ?? '')
+  const new_thread = mailboxes.some(({ name, threads }) => threads && name === from)
   const start = async (data: FormData) => {
-    const path = `mailboxes/${encodeURIComponent(String(data.get('from')))}/sessions`
-    const new_thread = mailboxes.some(({ name, threads }) => threads && name === data.get('from'))
+    const path = `mailboxes/${encodeURIComponent(from)}/sessions`
     const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject'), new_thread }
     const { session } = await screen.desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
     await screen.desk.conversation(session).refresh()
@@ -49,7 +50,7 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
       </label>
       <label class="field">
         <span>{t('email.from')}</span>
-        <select class="input" name="from">
+        <select class="input" value={from} onChange={event => setFrom(event.currentTarget.value)}>
           {mailboxes.map(({ name, address }) => (
             <option key={name} value={name}>
               {address}
@@ -57,7 +58,7 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
           ))}
         </select>
       </label>
-      <p class="hint">{t('email.hint')}</p>
+      {!new_thread && <p class="hint">{t('email.hint')}</p>}
     </FormDialog>
   )
 }
