@@ -60,7 +60,10 @@ export function TextField(props: TextProps) {
     ...attributes
   } = props
   const t = useWords()
-  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? t('common.too_long') : undefined)
+  // The browser accepts spaces in a required field.
+  const isBlank = attributes.required && attributes.type !== 'password' && /^\s+$/.test(value)
+  const isTooLong = maxBytes && byteLength(value) > maxBytes
+  const error = ownError ?? (isBlank ? t('field.is_required') : isTooLong ? t('common.too_long') : undefined)
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
   const hintId = error || hint ? `${id}-hint` : undefined
