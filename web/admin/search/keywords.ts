@@ -1,8 +1,8 @@
 /** Other words for each section, by section ID, separated by commas. The search uses both languages at once. */
 export const keywordsBySection: Readonly<Record<string, { en: string; zh: string }>> = {
   channels: {
-    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel',
-    zh: '邮箱, 邮件, 收信, 微信, 公众号, 企业微信, 飞书, 渠道',
+    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, signature',
+    zh: '邮箱, 邮件, 收信, 微信, 公众号, 企业微信, 飞书, 渠道, 邮件签名',
   },
   appearance: {
     en: 'widget, theme, brand, color, logo, greeting, pre-chat form, help center, live chat',
@@ -17,7 +17,7 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
   },
   teams: { en: 'team, group, department', zh: '团队, 分组, 部门, 技能组' },
   routing: {
-    en: 'routing rule, rule, assign, queue, business hours, opening hours, holiday, time zone',
+    en: 'routing rule, rule, assign, queue, business hours, opening hours, working hours, holiday, time zone',
     zh: '分配规则, 规则, 路由, 排队, 工作时间, 节假日, 时区',
   },
   sla: { en: 'service level, response time, overdue, target', zh: '服务水平, 响应时间, 超时, 时限' },

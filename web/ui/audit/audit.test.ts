@@ -27,6 +27,7 @@ it.each([
     'Review the customer 1f, who may have details of an erased visitor',
     '请检查客户 1f，其资料可能含有已删除访客的信息',
   ],
+  ['POST /v1/filtered-emails/1f/release', {}, 'Fern released a filtered email', 'Fern 放行了一封已过滤的邮件'],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {
   const [method, target] = request.split(' ')
