@@ -222,7 +222,9 @@ impl<'a> Merger<'a> {
                 Some(source) => !source.hashes.contains(&hash(&field, &current.to_string())),
                 None => defaults.get(&field) != Some(current),
             };
-            if fields.get(&field).is_some_and(is_edit) {
+            // The answer decides which results of an action visitors see, so a website must not change it.
+            let is_protected = field == "answer" && !old.call.is_empty() && !self.source.is_empty();
+            if is_protected || fields.get(&field).is_some_and(is_edit) {
                 self.merged
                     .warnings
                     .push(format!("\"{name}\" keeps your edit of `{field}`, although the import differs"));

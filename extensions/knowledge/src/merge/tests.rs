@@ -47,6 +47,15 @@ fn a_corrected_sheet_keeps_what_it_has_no_column_for() {
 }
 
 #[test]
+fn a_website_cannot_change_an_answer_that_calls_an_action() {
+    let mut base = Base::new();
+    assert_eq!(refresh(&mut base, &[page("/faq", &[("Order?", "Shipped")])], Missing::Keep), [1, 0, 0, 0]);
+    base.get_mut("Order?").unwrap().call = "order".into();
+    assert_eq!(refresh(&mut base, &[page("/faq", &[("Order?", "{{result.cost}}")])], Missing::Keep), [0, 0, 0, 1]);
+    assert_eq!(base["Order?"].answer, "Shipped");
+}
+
+#[test]
 fn an_answer_without_a_record_of_an_import_is_kept() {
     for has_origin in [false, true] {
         let mut base: Base = entries(&[("Open?", "Mine")]).into_iter().collect();
