@@ -47,6 +47,9 @@ impl Chat {
 async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
+    let (viewer, _) = add_account(&cluster, SITE, "vic", "viewer").await?;
+    let newcomer = json!({ "site": SITE, "name": "ned", "password": PASSWORD });
+    let newcomer = admin_call(&cluster, "POST", "/admin/v1/agents", &newcomer).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let mut chat = Chat { cluster, token, visitor, session: new.session };
     // The reply meets the rule's own condition.
@@ -61,6 +64,13 @@ async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     chat.probe("pong").await?;
     ensure!(chat.count("value", "refund").await? == 1 && chat.count("text", "About your refund, friend").await? == 1);
 
+    // The conversation stays in the queue instead of going to a viewer, or to an agent who has never signed in.
+    // The message "handover" starts both rules.
+    chat.add_rule("hand", json!({ "transfer": { "agent": newcomer["agent"] } })).await?;
+    chat.add_rule("handover", json!({ "transfer": { "agent": viewer.to_string() } })).await?;
+    chat.probe("handover").await?;
+    ensure!(chat.count("name", "$skipped").await? >= 2 && chat.count("kind", "assigned").await? == 0);
+
     let rule =
         json!({ "trigger": "agent_silent", "after_s": 1, "include_existing": true, "actions": [{ "close": "" }] });
     let is_listed = async || {
@@ -72,7 +82,7 @@ async fn a_rule_runs_once_across_a_failover() -> anyhow::Result<()> {
     let is_closed = async || (chat.count("kind", "closed").await.ok()? == 1).then_some(());
     wait::until("the rule resolves the conversation", DEFAULT_TIMEOUT, is_closed).await?;
 
-    for number in 4..=100 {
+    for number in 6..=100 {
         chat.add_rule(&format!("rule-{number}"), json!({ "label": "a" })).await?;
     }
     ensure!(chat.add_rule("rule-101", json!({ "label": "a" })).await.is_err(), "a site has at most 100 rules");

@@ -61,8 +61,10 @@ impl Rule {
             labels.extend(on.then(|| label.clone()));
             Some(RuleAction::Label { label, on })
         };
-        let is_member = |agent: &AgentId| {
-            node.with_meta(|state| state.active_agent(*agent).map(|row| row.site)).flatten() == Some(site)
+        let is_assignable = |agent: &AgentId| {
+            node.with_meta(|state| {
+                state.is_assignable(*agent) && state.agents.get(agent).is_some_and(|row| row.site == site)
+            }) == Some(true)
         };
         let actions = self.actions.iter().filter_map(|action| match action {
             AutomationAction::Say(text) => Some(RuleAction::Say(fill(node, site, context, text))),
@@ -77,7 +79,7 @@ impl Rule {
             AutomationAction::Waiting(_) => Some(RuleAction::Wait),
             AutomationAction::Spam(_) => Some(RuleAction::Spam),
             AutomationAction::Transfer(AutomationTarget { agent: Some(agent), .. }) => {
-                (context.agent != Some(*agent)).then(|| RuleAction::Assign(Some(*agent).filter(is_member)))
+                (context.agent != Some(*agent)).then(|| RuleAction::Assign(Some(*agent).filter(is_assignable)))
             }
             AutomationAction::Transfer(AutomationTarget { team, .. }) => {
                 (team.is_none() || *team != context.team).then_some(RuleAction::Queue(*team))

@@ -5,10 +5,12 @@ use super::catalog::Catalog;
 use super::rule::Rule;
 use chat::{ApplyError, Rows};
 use cluster::shard::{Shard, now_ms};
+use node_sockets::calls::agents::SeatRequest;
+use node_sockets::calls::ask::ask_leader;
 use node_sockets::push::Hub;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Command;
-use proto::model::automation::RuleRun;
+use proto::log::command::{Command, Target};
+use proto::model::automation::{RuleAction, RuleRun};
 use proto::peer::{Refused, ShardReply};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -38,7 +40,8 @@ impl Runner {
         rules: &[Rule],
     ) -> Result<u64, TryAgain> {
         let (mut next, mut refusals, mut next_due_ms) = (0, 0, u64::MAX);
-        while let Some((at, run)) = self.next_run((site, session), anchor, &rules[next..], &mut next_due_ms)? {
+        while let Some((at, mut run)) = self.next_run((site, session), anchor, &rules[next..], &mut next_due_ms)? {
+            Box::pin(self.skip_unknown_agents(&mut run)).await?;
             match self.propose(Command::RunRule { session, site, run: Box::new(run) }).await {
                 ShardReply::Done => next += at + 1,
                 ShardReply::Refused(Refused::Changed) if refusals < REFUSALS_MAX => {
@@ -79,6 +82,21 @@ impl Runner {
             }
         }
         Ok(None)
+    }
+
+    /// An agent's shard knows them only after their first login. Before that, it would not record the conversation, so
+    /// nothing would return it to the queue.
+    async fn skip_unknown_agents(&self, run: &mut RuleRun) -> Result<(), TryAgain> {
+        for action in &mut run.actions {
+            let RuleAction::Assign(Some(agent)) = *action else { continue };
+            let node = self.hub.upgrade().and_then(|hub| hub.node()).ok_or(TryAgain)?;
+            let shard = node.router.shard_of(Target::Agent(agent));
+            let seat = ask_leader(&node, shard, &SeatRequest { agent }).await.ok_or(TryAgain)?;
+            if !seat.has_logged_in {
+                *action = RuleAction::Assign(None);
+            }
+        }
+        Ok(())
     }
 
     pub fn read<T>(&self, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, TryAgain> {

@@ -17,6 +17,9 @@ pub struct Seat {
     pub online: bool,
     /// Number of open conversations.
     pub open: usize,
+    /// Whether the agent has ever logged in. Releases before 0.4.0 do not send it.
+    #[serde(default)]
+    pub has_logged_in: bool,
 }
 
 /// Reads an agent at the leader of the agent's shard. An agent who never logged in is offline and has no conversations.
@@ -25,7 +28,9 @@ pub struct Seat {
 pub async fn seat(node: &ClusterNode, agent: AgentId) -> Result<Seat, Problem> {
     let shard = local_shard(node, Target::Agent(agent), "agent")?;
     let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
-    Ok(view.map_or(Seat { online: false, open: 0 }, |view| Seat { online: view.online, open: view.open.len() }))
+    let has_logged_in = view.is_some();
+    let (online, open) = view.map_or((false, 0), |view| (view.online, view.open.len()));
+    Ok(Seat { online, open, has_logged_in })
 }
 
 /// One of your own logins.
