@@ -319,11 +319,12 @@ upgrade-test: build-tests ## test a rolling upgrade from this build to a simulat
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --test upgrade --no-capture $(ARGS)
 
 RELEASE ?= ec086bab
+MEGABYTES ?= 40
 .PHONY: upgrade-release-test
-upgrade-release-test: setup ## test an upgrade from the commit RELEASE to this build while visitors chat (builds that commit once, unless RELEASE_BIN is its binary)
+upgrade-release-test: setup ## test an upgrade from the commit RELEASE to this build while visitors chat, with MEGABYTES of files (builds that commit once, unless RELEASE_BIN is its binary)
 	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
 	  $(MAKE) build-tests; \
-	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --test upgrade --run-ignored only --no-capture $(ARGS)
+	  EVERDESK_RELEASE_BIN=$$released EVERDESK_MEGABYTES='$(MEGABYTES)' $(NEXTEST) --test upgrade --run-ignored only --no-capture $(ARGS)
 
 ##@ Measure
 

@@ -2,20 +2,31 @@
 //! upgrade-release-test` run them.
 //! Invariant: the build that simulates the next release is never shipped.
 
+#[allow(dead_code, reason = "only the cluster tests read the server's counters")]
+#[path = "../cluster/rest_api/imap.rs"]
+mod imap;
+mod shop;
+
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE, ShardStatus, binary};
+use chaos_tests::cluster::{Cluster, SITE, ShardStatus, binary, directory};
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{http, oracle, restored, wait};
 use everdesk_client::Via;
 use proto::model::ticket::TICKETS_SINCE;
 use proto::version::{VERSION_MAX, VERSION_MIN};
 
+use crate::shop::Shop;
+
 /// The version of the build that simulates the next release.
 const NEXT: u16 = VERSION_MAX + 1;
+const KEY_FILE: &str = "--encryption-key-file";
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
+/// The number of acknowledged messages after each step.
+const STEP_ACKS: u64 = 3_000;
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The value of the setting `finalize_after_s`. It is longer than the load that follows each change of binary.
@@ -43,6 +54,7 @@ const LOAD: Shape = Shape {
 struct Upgrade {
     cluster: Cluster,
     load: Workload,
+    shop: Option<Rc<Shop>>,
     old: PathBuf,
     new: PathBuf,
 }
@@ -51,19 +63,22 @@ impl Upgrade {
     async fn start() -> anyhow::Result<Upgrade> {
         let new = std::env::var_os("EVERDESK_NEXT_BIN").map(PathBuf::from);
         let new = new.context("EVERDESK_NEXT_BIN names no binary: run `make upgrade-test`")?;
-        Self::between(binary()?, new).await
+        Self::new(Cluster::start(3).await?, new, None).await
     }
 
-    async fn between(old: PathBuf, new: PathBuf) -> anyhow::Result<Upgrade> {
-        let cluster = Cluster::start_build(old.clone(), 3, &[]).await?;
+    async fn new(cluster: Cluster, new: PathBuf, shop: Option<Rc<Shop>>) -> anyhow::Result<Upgrade> {
         let load = Workload::start(&cluster, &LOAD).await?;
-        let upgrade = Upgrade { cluster, load, old, new };
-        upgrade.send_load().await?;
-        Ok(upgrade)
+        load.wait_for_acks(STEP_ACKS, LOAD_TIMEOUT).await?;
+        let old = cluster.binary().to_path_buf();
+        Ok(Upgrade { cluster, load, shop, old, new })
     }
 
     async fn send_load(&self) -> anyhow::Result<()> {
-        self.load.wait_for_acks(3_000, LOAD_TIMEOUT).await
+        self.load.wait_for_acks(STEP_ACKS, LOAD_TIMEOUT).await?;
+        if let Some(shop) = &self.shop {
+            shop.wait_for_round().await?;
+        }
+        Ok(())
     }
 
     /// Changes a node's binary as an operator does: stops the node, replaces the binary, and starts the node again.
@@ -200,7 +215,31 @@ impl Upgrade {
 async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<()> {
     let old = std::env::var_os("EVERDESK_RELEASE_BIN").context("EVERDESK_RELEASE_BIN is not set")?;
     let (old, new) = (PathBuf::from(old), binary()?);
-    let mut upgrade = Upgrade::between(old.clone(), new.clone()).await?;
+    let help = tokio::process::Command::new(&old).args(["start", "--help"]).output().await?;
+    if !String::from_utf8_lossy(&help.stdout).contains(KEY_FILE) {
+        // Releases before 0.3.0 have no encryption, mailboxes or bots.
+        let cluster = Cluster::start_build(old, 3, &[]).await?;
+        return Box::pin(upgrade_release(&mut Upgrade::new(cluster, new, None).await?)).await;
+    }
+    let megabytes: usize = std::env::var("EVERDESK_MEGABYTES").context("EVERDESK_MEGABYTES is not set")?.parse()?;
+    let keys = directory()?;
+    let key = keys.path().join("master.key").display().to_string();
+    let keygen = tokio::process::Command::new(&old).args(["encryption", "keygen", &key]).output().await?;
+    assert!(keygen.status.success(), "{keygen:?}");
+    let cluster = Cluster::start_build(old, 3, &[KEY_FILE, &key, "--webhook-allow", "127.0.0.1/32"]).await?;
+    let shop = Rc::new(Box::pin(Shop::start(&cluster, megabytes)).await?);
+    let mut upgrade = Upgrade::new(cluster, new, Some(shop.clone())).await?;
+    let steps = async {
+        shop.wait_for_round().await?;
+        Box::pin(upgrade_release(&mut upgrade)).await
+    };
+    tokio::try_join!(Box::pin(shop.run()), steps)?;
+    shop.check().await
+}
+
+/// Upgrades every node, rolls all of them back, upgrades them again and finalizes.
+async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
+    let (old, new) = (upgrade.old.clone(), upgrade.new.clone());
     let (released, _) = upgrade.versions().await?;
     upgrade.switch_binary(1, &new).await?;
     upgrade.cluster.kill(3);
@@ -214,11 +253,14 @@ async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<
     upgrade.cluster.add_agent("tess", password).await?;
     let login = everdesk_client::http::login(&upgrade.cluster.node(1).client, SITE, "tess", password).await?;
     upgrade.wait_partial_tickets(&login.token, released < TICKETS_SINCE).await?;
+    upgrade.switch_binary(3, &new).await?;
 
     // The release must be able to read what this build has written.
-    upgrade.switch_binary(2, &old).await?;
-    upgrade.switch_binary(2, &new).await?;
-    upgrade.switch_binary(3, &new).await?;
+    for build in [&old, &new] {
+        for node in 1..=3 {
+            upgrade.switch_binary(node, build).await?;
+        }
+    }
     restored::wait_for_voters(&upgrade.cluster, TIMEOUT).await?;
     assert_eq!(upgrade.versions().await?.0, released, "the version changes only when it is finalized");
     if released < VERSION_MAX {
@@ -229,6 +271,9 @@ async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<
     upgrade.switch_binary(1, &new).await?;
 
     upgrade.load.stop().await?;
+    if let Some(shop) = &upgrade.shop {
+        shop.stop().await?;
+    }
     let tally = oracle::check(&upgrade.cluster, &upgrade.load).await?;
     let (p99, longest) = upgrade.load.ack_latencies();
     println!("upgraded from version {released} to {VERSION_MAX}: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
