@@ -138,7 +138,10 @@ pub(super) async fn note_possible_duplicate(
     mut content: Content,
 ) -> Result<u64, Error> {
     if host.version() < NOTE_FILES_SINCE && (content.original.is_some() || !content.files.is_empty()) {
-        return Err(Error::new(503, "the email's files can be stored once the upgrade is finalized: try again"));
+        // The problem type defers only this email, so that the rest of the mailbox does not wait.
+        let kind = Some("urn:everdesk:problem:upgrade-pending".to_owned());
+        let detail = "the email's files can be stored once the upgrade is finalized: try again";
+        return Err(Error { kind, ..Error::new(503, detail) });
     }
     mask(host, from, &mut content).await?;
     let (site, session, id) = (from.site, from.session, format!("{id}\nunsure"));

@@ -76,10 +76,26 @@ fn a_reply_that_may_be_a_duplicate_is_noted_once_with_its_files() {
 fn a_possible_duplicate_with_files_waits_until_notes_can_have_files() {
     let host = host_with_first_reply();
     host.state().version = Some(3);
-    assert!(deliver_from(&host, "ada@example.org").unwrap_err().is_temporary());
+    let error = deliver_from(&host, "ada@example.org").unwrap_err();
+    assert!(error.is_temporary() && !error.is_outage(), "{error}");
     assert_eq!(events(&host).len(), 1);
     deliver_body(&host, "ada@example.org", "\r\nGreen.").unwrap();
     assert!(events(&host)[1].ends_with("Green."));
+}
+
+#[test]
+fn a_possible_duplicate_in_an_encrypted_conversation_leaves_only_the_fixed_notice() {
+    let host = host_with_first_reply();
+    let refusal = || Error::new(422, Refused::PlainText.error_parts().2);
+    let history = host.state().responder.take().unwrap();
+    host.state().storage_error = Some(refusal());
+    host.state().responder = Some(Box::new(move |call| match call {
+        ShardCall::Propose(Command::Act { .. } | Command::NoteWithFiles { .. }) => Some(Err(refusal())),
+        _ => history(call),
+    }));
+    assert_eq!(deliver_from(&host, "ada@example.org"), Err(refusal()));
+    let stored = host.state().events.clone();
+    assert!(matches!(stored[1..], [Command::Notice { notice: Notice::EmailReplyRefused, .. }]), "{stored:?}");
 }
 
 #[test]
