@@ -137,6 +137,8 @@ impl ClusterNode {
         // An error means that raft has already stopped.
         let _ = running.group.raft.shutdown().await;
         self.feeds.lock().retain(|(_, to), _| *to != replica);
+        // An error means that the node is stopping.
+        let _ = crate::blocking(move || group.core.end_checkpoints()).await;
         self.destroy_rows(replica).await;
         tracing::info!(shard = %running.group.shard, %replica, "replica removed");
     }
@@ -149,11 +151,14 @@ impl ClusterNode {
         });
         // A replica of the meta group has learned of its retirement from its leader.
         let others = others.filter(|_| group.shard != META_SHARD).unwrap_or_default();
-        let requests: Vec<_> = others.iter().map(|node| self.hooks.replica_report(*node, group.shard)).collect();
+        // The reconciler must not wait for a hung node in every round.
+        let requests: Vec<_> = (others.iter().filter(|node| self.is_reachable(**node)))
+            .map(|node| self.hooks.replica_report(*node, group.shard))
+            .collect();
         let reports: Vec<_> = futures_util::future::join_all(requests).await.into_iter().flatten().collect();
         let has_diverged = (reports.iter().flat_map(|report| &report.term_starts))
             .any(|&(index, term)| group.core.contradicts(&log_id(LogPoint { term, index })));
-        if has_diverged {
+        if has_diverged || group.has_diverged() {
             group.halt_as_diverged().await;
             return false;
         }

@@ -10,7 +10,7 @@ use proto::ids::{META_SHARD, ShardId};
 use proto::log::command::{MetaBatch, MetaCommand};
 use proto::peer::LogPoint;
 use std::time::Duration;
-use storage::{Batch, Durability, Family};
+use storage::{Batch, Durability, Family, LogOptions, Opened, RaftLog};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stopped_node_starts_no_replica_and_reports_no_failure() {
@@ -38,6 +38,14 @@ async fn stale_meta_state_does_not_recreate_a_deleted_replica() {
     let retire = MetaBatch { now_ms: 1, commands: vec![MetaCommand::RetireReplica { replica }] };
     machine.apply(LogPoint { term: 1, index: 0 }, &codec::encode(&retire).into(), false).unwrap();
     until("the replica is deleted", || (!node.writer.watermarks().contains(replica)).then_some(())).await;
+
+    // A retired replica that is on the disk but does not run, as after a restart, is deleted too.
+    let (mut unmark, id) = (Batch::new(), replica.0.to_be_bytes());
+    unmark.delete_range(Family::Meta, &id, &[&id[..], &[u8::MAX]].concat());
+    node.engine.write(unmark, Durability::Synced).unwrap();
+    let opened = RaftLog::open(node.engine.clone(), node.writer.clone(), replica, LogOptions::default());
+    assert!(matches!(opened, Ok(Opened::Intact(_))));
+    until("the replica is deleted again", || (!node.writer.watermarks().contains(replica)).then_some(())).await;
 
     // The database loses the mark of the deleted replica, and the meta state returns to the checkpoint.
     let mut loss = Batch::new();

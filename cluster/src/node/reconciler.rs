@@ -127,6 +127,7 @@ impl ClusterNode {
 
     /// Runs the replicas that the meta group assigned to this node, and stops those that it retired.
     pub(super) async fn sync_replicas(self: &Arc<Self>) {
+        self.reopen_retired_replicas().await;
         let retired: Vec<ReplicaId> = {
             let running = self.running.read();
             self.with_meta(|state| {
@@ -143,6 +144,28 @@ impl ClusterNode {
         // meta state may therefore create replicas.
         if self.start_assigned_replicas(false).await && self.meta_catch_up(CATCH_UP_TIMEOUT).await {
             self.start_assigned_replicas(true).await;
+        }
+    }
+
+    /// Starts the retired replicas that were not deleted before the node stopped, so that they are checked and deleted
+    /// like any other. Erasures would never reach their rows.
+    async fn reopen_retired_replicas(self: &Arc<Self>) {
+        let retired = self.with_meta(|state| {
+            let own = state.replicas.iter().filter(|(_, row)| row.retired && row.node == self.me);
+            own.map(|(id, row)| (*id, row.shard)).collect::<Vec<_>>()
+        });
+        let mut retired = retired.unwrap_or_default();
+        // The router has one replica for each shard, so a retired one must start before its successor.
+        retired.retain(|&(replica, shard)| {
+            shard != META_SHARD && self.writer.watermarks().contains(replica) && self.running_of(shard).is_none()
+        });
+        for (replica, shard) in retired {
+            if let Err(error) = self.start_replica(replica, shard, false).await
+                && !self.stop.is_cancelled()
+            {
+                tracing::warn!(%shard, %replica, %error, "deleting a retired replica that cannot be opened");
+                self.destroy_rows(replica).await;
+            }
         }
     }
 

@@ -182,7 +182,7 @@ impl Group {
     /// Why this replica's raft stopped by itself, e.g. because a checkpoint could not be written. `None` while it runs,
     /// or after a requested shutdown.
     pub fn halted(&self) -> Option<String> {
-        if self.has_diverged.load(Ordering::Acquire) {
+        if self.has_diverged() {
             return Some(DIVERGED_TEXT.to_owned());
         }
         let metrics = self.raft.metrics();
@@ -191,6 +191,10 @@ impl Group {
             Err(openraft::error::Fatal::Stopped) | Ok(()) => None,
             Err(fatal) => Some(fatal.to_string()),
         }
+    }
+
+    pub(crate) fn has_diverged(&self) -> bool {
+        self.has_diverged.load(Ordering::Acquire)
     }
 
     /// Stops this replica because it has applied entries that its leader lacks. Its data stays on the disk.

@@ -49,6 +49,11 @@ impl LogFloor {
         if let Some((floor_term, _)) = self.floor.get() {
             return term >= *floor_term;
         }
+        let is_learner = self.is_learner.load(Ordering::Relaxed);
+        // A probe carries no commit position, so the next heartbeat would look like progress.
+        if committed.is_none() && !is_learner {
+            return false;
+        }
         let committed = position(committed.map(point));
         let mut first = self.first_commit.lock();
         let has_advanced = match *first {
@@ -58,7 +63,7 @@ impl LogFloor {
                 false
             }
         };
-        (has_advanced || self.is_learner.load(Ordering::Relaxed)) && self.floor.set(committed).is_ok()
+        (has_advanced || is_learner) && self.floor.set(committed).is_ok()
     }
 }
 
@@ -125,6 +130,7 @@ mod tests {
         let floor = LogFloor::new(true);
         let admits =
             |term, index| floor.admits_leader(&Vote::new_committed(term, 1), at(term, index).map(log_id).as_ref());
+        assert!(!floor.admits_leader(&Vote::new_committed(3, 1), None), "a probe");
         assert!(!admits(3, 10) && !admits(3, 10), "a leader that was replaced commits nothing");
         assert!(!admits(4, 20) && !floor.admits_candidate(at(9, 99)));
         assert!(admits(4, 21));
@@ -222,6 +228,8 @@ mod tests {
         let group = cluster.group(1).unwrap();
         assert_eq!((group.core.table.generation(), group.core.applied_term()), (0, acknowledged.term));
 
+        let starts = cluster.node(2).replica_report(SHARD).unwrap().term_starts;
+        assert!(starts.iter().any(|&(index, term)| group.core.contradicts(&log_id(LogPoint { term, index }))));
         cluster.node(1).stop_replica(group.replica).await;
         assert!(cluster.group(1).is_some(), "the replica was deleted");
     }

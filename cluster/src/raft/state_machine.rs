@@ -82,6 +82,8 @@ pub struct ReplicaCore {
     /// Whether an entry failed, possibly after some of its commands had changed the state. Set and read under
     /// `applied`.
     has_halted: AtomicBool,
+    /// See [`ReplicaCore::end_checkpoints`]. Set and read under `checkpointing`.
+    has_ended: AtomicBool,
     /// See [`ReplicaCore::reuse_checkpoint`].
     reuses_checkpoint: AtomicBool,
     /// The term of the newest blank entry that was applied. A leader serves once its own blank entry is applied.
@@ -117,6 +119,7 @@ impl ReplicaCore {
             checkpointed: AtomicU64::new(checkpointed),
             checkpointing: Mutex::new(()),
             has_halted: AtomicBool::new(false),
+            has_ended: AtomicBool::new(false),
             reuses_checkpoint: AtomicBool::new(false),
             blank_term: watch::channel(0).0,
             history: ApplyHistory::new(index),
@@ -166,6 +169,12 @@ impl ReplicaCore {
         (applied.0.as_ref().map_or(0, |id| id.index), read())
     }
 
+    /// Waits for a running checkpoint and prevents further ones, which would write rows of a deleted replica again.
+    pub fn end_checkpoints(&self) {
+        let _no_checkpoint = self.checkpointing.lock();
+        self.has_ended.store(true, Ordering::Relaxed);
+    }
+
     /// Writes the changes since the last checkpoint. It waits for the disk: never call it on an async thread.
     /// # Errors
     /// `StorageError` from the table; the next checkpoint includes the changes again. `Invalid` once the replica has
@@ -175,7 +184,7 @@ impl ReplicaCore {
         let (rows, row, next) = {
             let applied = self.applied.lock();
             let next = next_index(applied.0.as_ref());
-            if next == self.checkpointed.load(Ordering::Acquire) {
+            if next == self.checkpointed.load(Ordering::Acquire) || self.has_ended.load(Ordering::Relaxed) {
                 return Ok(());
             }
             if self.has_halted.load(Ordering::Relaxed) {
@@ -369,6 +378,18 @@ mod tests {
 
     fn open(id: u128) -> Command {
         Command::OpenSession { session: SessionId(id), site: SiteId(1), visitor: VisitorId(id), token: [7; 32] }
+    }
+
+    #[test]
+    fn late_checkpoint_writes_no_rows_of_a_deleted_replica() {
+        let engine = storage::MemEngine::new();
+        let (table, _) = StateTable::open(engine.clone(), ReplicaId(1)).unwrap();
+        let machine = ShardMachine::open(ShardId(1), 1, table.clone()).unwrap();
+        let core = ReplicaCore::new(machine, engine, table.clone(), None).unwrap();
+        StateMachine::new(core.clone()).apply_one(entry(1, vec![open(1)]), false).unwrap();
+        core.end_checkpoints();
+        core.checkpoint().unwrap();
+        assert!(table.snapshot().unwrap().header().is_none() && table.term_starts().unwrap().is_empty());
     }
 
     #[test]
