@@ -116,6 +116,18 @@ fn a_last_line_with_our_address_is_kept() {
 }
 
 #[test]
+fn lines_that_only_resemble_an_attribution_reach_the_agent() {
+    let quotation = format!("\n\n{ATTRIBUTION}\n{}", with_quote_markers(&sent_email_text()));
+    for own in ["Email: desk@shop.example\nOrder: 5512\nReason: wrong size", "I sent it to <desk@shop.example>:"] {
+        for below in ["", "\n\nThanks", quotation.as_str()] {
+            let found = plain(&format!("Please help\n{own}{below}"));
+            let shown = format!("{}\n{}", found.text, found.omissions.join("\n"));
+            assert!(own.lines().all(|line| shown.contains(line)) && !shown.contains(ATTRIBUTION), "{shown}");
+        }
+    }
+}
+
+#[test]
 fn a_changed_subject_is_shown() {
     let notes = |subject: &str| content(format!("Subject: {subject}\r\n\r\nHello")).omissions;
     for prefix in ["Re: ", "AW: Re[2]: ", "回复：", "[EXTERNAL] RE : ", "【外部邮件】答复: "] {

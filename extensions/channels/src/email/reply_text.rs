@@ -51,7 +51,7 @@ pub struct SentText {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ReplyText {
     pub text: String,
-    /// The signature, and quoted lines that we did not write.
+    /// The signature, quoted lines that we did not write, and attributions without a quotation.
     pub left_out: String,
 }
 
@@ -71,6 +71,7 @@ struct Line<'a> {
     /// The line without `>` markers and surrounding spaces.
     text: &'a str,
     has_quote_marker: bool,
+    starts_attribution: bool,
     kind: Kind,
 }
 
@@ -81,13 +82,14 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     while at < lines.len() {
         let found = attribution(&lines, at, sent).unwrap_or(at..at);
         at = found.end.max(at + 1);
-        lines[found]
-            .iter_mut()
-            .filter(|line| line.kind == Kind::Visitor)
-            .for_each(|line| line.kind = Kind::Attribution);
+        for (number, line) in lines[found].iter_mut().filter(|line| line.kind == Kind::Visitor).enumerate() {
+            (line.kind, line.starts_attribution) = (Kind::Attribution, number == 0);
+        }
     }
     keep_above_quotation(&mut lines, sent);
+    let doubtful = doubtful_attributions(&lines);
     mark_left_out(&mut lines, sent);
+    doubtful.into_iter().for_each(|at| lines[at].kind = Kind::LeftOut);
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
     if text.is_empty() { ReplyText { text: left_out, left_out: text } } else { ReplyText { text, left_out } }
 }
@@ -100,6 +102,7 @@ impl<'a> Line<'a> {
             raw,
             text: text.trim_end(),
             has_quote_marker,
+            starts_attribution: false,
             kind: if text.is_empty() { Kind::Blank } else { Kind::Visitor },
         }
     }
@@ -238,6 +241,27 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
         start = above;
     }
     Some(start..end)
+}
+
+/// The positions of attribution lines that no quotation follows. The visitor may have written them, as in a form with
+/// our address in one of its fields.
+fn doubtful_attributions(lines: &[Line<'_>]) -> Vec<usize> {
+    let (mut doubtful, mut is_above_quotation, mut is_above_marker) = (Vec::new(), false, false);
+    for (at, line) in lines.iter().enumerate().rev().filter(|(_, line)| line.kind != Kind::Blank) {
+        if line.kind != Kind::Attribution {
+            is_above_quotation |= line.kind == Kind::Sent;
+            is_above_marker = line.has_quote_marker;
+            continue;
+        }
+        if !(is_above_quotation || is_above_marker || line.has_quote_marker) {
+            doubtful.push(at);
+        }
+        // A quotation has one attribution, so it proves nothing about those further up.
+        if line.starts_attribution {
+            (is_above_quotation, is_above_marker) = (false, false);
+        }
+    }
+    doubtful
 }
 
 /// Marks the signature, and lines inside the quotation of our email that we did not write.
