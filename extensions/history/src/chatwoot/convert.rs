@@ -127,8 +127,8 @@ pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message
     let content = texts.into_iter().map(text).find(|text| !text.is_empty());
     // Chatwoot keeps the replies that a channel refused. They must not read as if the customer got them.
     let failure = (one["status"] == "failed").then(|| "[not delivered]".to_owned());
-    let lines: Vec<String> =
-        failure.into_iter().chain(content).chain(interactive(&one["content_attributes"])).collect();
+    let lines = failure.into_iter().chain(content).chain(super::embedded::quoted_lines(email));
+    let lines: Vec<String> = lines.chain(interactive(&one["content_attributes"])).collect();
     Some(Message {
         id: one["id"].to_string(),
         conversation: conversation.to_string(),

@@ -2,13 +2,14 @@
 //! Invariant: it only reads from Chatwoot, and warns if it got fewer contacts or conversations than Chatwoot counts.
 
 mod convert;
+mod embedded;
 
 use crate::api::{Api, items, text};
 use crate::format::{Line, Message};
 use crate::writer::Writer;
 use anyhow::Context;
 use percent_encoding::percent_decode_str;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -19,6 +20,8 @@ const BEFORE_PAGE_SIZE: usize = 20;
 const MESSAGE_ID_MAX: u64 = i32::MAX as u64;
 /// The start of the paths of the files that Chatwoot stores.
 const STORAGE_PATH: &str = "/rails/active_storage/";
+/// With a message's attachments, this stays within the files of one line.
+const EMBEDDED_FILES_MAX: usize = 64;
 
 struct Download<'a> {
     api: &'a Api,
@@ -116,6 +119,7 @@ impl Download<'_> {
                 self.agent(&raw["sender"])?;
             }
             items(&raw["attachments"]).iter().try_for_each(|file| self.attach(&mut message, file))?;
+            self.attach_embedded(&mut message, raw)?;
             if message.text.is_empty() && message.files.is_empty() {
                 message.text = "[message without text]".to_owned();
             }
@@ -133,6 +137,18 @@ impl Download<'_> {
         conversation.agent = self.agent(&one["meta"]["assignee"])?;
         self.out.write(&Line::Conversation(conversation))?;
         lines.iter().try_for_each(|line| self.out.write(line))
+    }
+
+    fn attach_embedded(&mut self, message: &mut Message, raw: &Value) -> anyhow::Result<()> {
+        let paths = embedded::files(raw);
+        if paths.len() > EMBEDDED_FILES_MAX {
+            self.out.warn(&format!("only {EMBEDDED_FILES_MAX} images of message {} were downloaded", message.id));
+        }
+        for (number, path) in paths.into_iter().take(EMBEDDED_FILES_MAX).enumerate() {
+            let id = format!("image {} in message {}", number + 1, message.id);
+            self.attach(message, &json!({ "id": id, "data_url": path }))?;
+        }
+        Ok(())
     }
 
     /// Downloads a file from Chatwoot. Links to other servers, locations and contact cards become text.
@@ -178,7 +194,6 @@ fn messages(get: impl Fn(u64, u64) -> anyhow::Result<Value>) -> anyhow::Result<V
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
     use std::io::{BufRead, BufReader, Write};
 
     fn page(ids: impl Iterator<Item = u64>) -> anyhow::Result<Value> {

@@ -21,9 +21,11 @@ fn conversation(id: u64) -> Value {
 
 fn messages() -> Value {
     let file = json!({ "id": 1, "file_type": "file", "data_url": format!("https://chatwoot.example{FILE}") });
+    let html = json!({ "full": format!("Where is it?<img src=\"https://chatwoot.example{FILE}\">") });
+    let email = json!({ "message_id": "1@home.example", "html_content": html });
     json!([
         { "id": 1, "message_type": 0, "content": "Where is it?", "created_at": 1_700_000_000, "private": false,
-          "content_attributes": { "email": { "message_id": "1@home.example" } }, "sender": { "id": 1, "type": "contact" } },
+          "content_attributes": { "email": email }, "sender": { "id": 1, "type": "contact" } },
         { "id": 2, "message_type": 2, "content": "Assigned to Ann", "created_at": 1_700_000_001, "private": false },
         { "id": 3, "message_type": 1, "content": null, "created_at": 1_700_000_002, "private": false,
           "sender": { "id": 5, "type": "user", "name": "Ann" }, "attachments": [file] },
@@ -96,6 +98,7 @@ async fn chatwoot_account_is_imported_with_labels_and_canned_replies() -> anyhow
         ensure!(question["text"] == "Where is it?" && question["at_ms"] == 1_700_000_000_000_u64, "{one}");
         let files = json!([{ "path": "total: 5", "name": "my invoice.txt" }]);
         ensure!(answer["from"] == "ann" && answer["files"] == files, "{one}");
+        ensure!(question["files"] == files, "an embedded file is missing: {one}");
     }
     Ok(())
 }
