@@ -41,7 +41,10 @@ struct Writer {
     is_text: bool,
     is_bold: bool,
     is_hidden: bool,
+    is_struck: bool,
     has_open_bold: bool,
+    /// The number of references to footnotes and endnotes.
+    notes: usize,
 }
 
 pub fn read(mut archive: Archive<'_>, stem: &str, out: &mut Collector) -> Result {
@@ -56,6 +59,9 @@ pub fn read(mut archive: Archive<'_>, stem: &str, out: &mut Collector) -> Result
         let is_too_large = writer.html.len() + writer.paragraph.len() > EXPANDED_BYTES_MAX;
         if is_too_large { Err(too_large(EXPANDED_BYTES_MAX >> 20, "MiB of text")) } else { Ok(()) }
     })?;
+    if writer.notes > 0 {
+        out.warn("", format_args!("footnotes and endnotes that were left out: {}", writer.notes));
+    }
     out.unit = Some("paragraph");
     let mut parts = html::parts(&writer.html, out)?;
     if parts.is_empty() {
@@ -107,7 +113,7 @@ impl Writer {
                 if std::mem::replace(&mut self.has_open_bold, self.is_bold) != self.is_bold {
                     self.paragraph.push_str(if self.is_bold { "<b>" } else { "</b>" });
                 }
-                self.paragraph.push_str(&escape(text));
+                self.write(text);
             }
             Node::Close("t") => self.is_text = false,
             Node::Close("hyperlink") => self.paragraph.push_str("</a>"),
@@ -117,16 +123,29 @@ impl Writer {
         }
     }
 
+    fn write(&mut self, text: &str) {
+        // Word splits a text into several runs, which get one pair of marks.
+        match self.paragraph.strip_suffix("</s>").map(str::len) {
+            Some(length) if self.is_struck => self.paragraph.truncate(length),
+            None if self.is_struck => self.paragraph.push_str("<s>"),
+            _ => {}
+        }
+        self.paragraph.push_str(&escape(text));
+        self.paragraph.push_str(if self.is_struck { "</s>" } else { "" });
+    }
+
     fn open(&mut self, name: &str, tag: &BytesStart<'_>) {
         let is_on = || !matches!(&*attribute(tag, "val"), "0" | "false" | "off");
         match name {
             // A text box has paragraphs within a paragraph.
             "p" if !self.paragraph.is_empty() => self.end_paragraph(),
             "pStyle" => self.format = self.styles.get(&attribute(tag, "val")).cloned().unwrap_or_default(),
-            "r" => (self.is_bold, self.is_hidden) = (false, false),
+            "r" => (self.is_bold, self.is_hidden, self.is_struck) = (false, false, false),
             "b" => self.is_bold = is_on(),
             "rStyle" => self.is_bold |= attribute(tag, "val") == "Strong",
             "vanish" => self.is_hidden = is_on(),
+            "strike" | "dstrike" => self.is_struck |= is_on(),
+            "footnoteReference" | "endnoteReference" => self.notes += 1,
             "t" => self.is_text = true,
             "tab" => self.paragraph.push(' '),
             "noBreakHyphen" => self.paragraph.push('-'),

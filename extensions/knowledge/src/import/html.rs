@@ -113,9 +113,10 @@ struct Writer {
     number: usize,
     line: String,
     has_space: bool,
+    starts_superscript: bool,
     /// The marker of a list item that has no text yet.
     marker: String,
-    /// Bold, code and link, if their elements are open, and how many of them the current line has opened.
+    /// The styles whose elements are open, and how many of them the current line has opened.
     styles: Vec<Style>,
     open_styles: usize,
     /// The level of the heading that is being read, or 0 for a question.
@@ -137,6 +138,7 @@ struct Writer {
 #[derive(PartialEq)]
 enum Style {
     Bold,
+    Struck,
     Code,
     Link(String),
 }
@@ -188,6 +190,8 @@ impl Writer {
             }
             "link" if attribute("rel") == "canonical" && self.base.is_empty() => self.base = attribute("href").into(),
             "b" | "strong" => self.start_style(Style::Bold),
+            "s" | "del" | "strike" => self.start_style(Style::Struck),
+            "sup" => self.starts_superscript = true,
             "code" | "kbd" => self.start_style(Style::Code),
             "a" => {
                 if let Some(url) = links::resolve(&self.base, &attribute("href"), out) {
@@ -271,6 +275,7 @@ impl Writer {
                 self.parts.push((self.number, Part::End));
             }
             "b" | "strong" => self.end_style(|style| *style == Style::Bold),
+            "s" | "del" | "strike" => self.end_style(|style| *style == Style::Struck),
             "code" | "kbd" => self.end_style(|style| *style == Style::Code),
             "a" => self.end_style(|style| matches!(style, Style::Link(_))),
             _ if self.title.is_some() => self.has_space |= list_contains(BLOCKS, name),
@@ -314,6 +319,10 @@ impl Writer {
             }
             if std::mem::take(&mut self.has_space) && !self.line.is_empty() {
                 self.line.push(' ');
+            }
+            // Raised cents must not turn $19 into $1999.
+            if std::mem::take(&mut self.starts_superscript) && c.is_numeric() && self.line.ends_with(char::is_numeric) {
+                self.line.push('^');
             }
             // Styles open at the first character, because Markdown allows no space after `**`.
             for style in self.styles.iter().skip(self.open_styles).filter(|_| self.title.is_none()) {
@@ -434,6 +443,7 @@ impl Style {
     fn marks(&self) -> (&'static str, &'static str) {
         match self {
             Self::Bold => ("**", "**"),
+            Self::Struck => ("~~", "~~"),
             Self::Code => ("`", "`"),
             Self::Link(_) => ("[", "]("),
         }

@@ -109,3 +109,12 @@ fn bold_lines_are_the_headings_of_a_word_file_without_styles() {
     assert_eq!(read_fetched(docx(&body.concat())).1, entries);
     check_refused("a.docx", docx("<w:p><w:r><w:drawing/></w:r></w:p>"), "text recognition");
 }
+
+#[test]
+fn struck_text_of_a_word_file_is_marked_and_footnotes_are_reported() {
+    let struck = |text: &str| format!("<w:r><w:rPr><w:strike/></w:rPr><w:t>{text}</w:t></w:r>");
+    let rest = "<w:r><w:t> $15</w:t></w:r><w:r><w:footnoteReference w:id='1'/></w:r>";
+    let question = "<w:p><w:pPr><w:pStyle w:val='1'/></w:pPr><w:r><w:t>Cost?</w:t></w:r></w:p>";
+    let body = format!("{question}<w:p>{}{}{rest}</w:p>", struck("$2"), struck("0"));
+    check("a.docx", docx(&body), &["Cost? [Cost?] ~~$20~~ $15"], &["footnotes and endnotes that were left out: 1"]);
+}

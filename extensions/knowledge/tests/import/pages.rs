@@ -67,3 +67,9 @@ fn sitemaps_list_pages_but_not_their_images() {
     assert_eq!(read_fetched(packed.finish().unwrap()).0, expected);
     assert_eq!(read_fetched(SITEMAP).0, expected);
 }
+
+#[test]
+fn struck_and_raised_prices_keep_their_meaning() {
+    let page = "<html><h2>Cost?</h2><p><s></s><del>$20</del> $15<sup>99</sup> from May 1<sup>st</sup></p>";
+    check("a.html", page, &["Cost? [Cost?] ~~$20~~ $15^99 from May 1st"], &[]);
+}
