@@ -111,7 +111,9 @@ async fn plugin_cannot_call_unlisted_hosts() -> anyhow::Result<()> {
     shop.add_plugin("crm", module_with_request(&unlisted.url(), json!([]))?, settings).await?;
     let visitor = shop.visitor().await?;
     visitor.send("Hello").await?;
-    shop.wait_for_text("/v1/plugins/crm/dead", "was blocked").await?;
+    let dead = shop.wait_for_text("/v1/plugins/crm/dead", "see its errors").await?;
+    ensure!(!dead.to_string().contains("was blocked"), "{dead}");
+    shop.wait_for_text("/v1/plugins/crm", "was blocked").await?;
 
     shop.add_plugin("crm", module_with_request(&listed.url(), json!([{ "note": "redirected" }]))?, json!({})).await?;
     shop.post("/v1/plugins/crm/replay", json!({})).await?;
@@ -120,6 +122,11 @@ async fn plugin_cannot_call_unlisted_hosts() -> anyhow::Result<()> {
     let widened =
         shop.request(&shop.owner.token, "PUT", "/v1/plugins/crm", json!({ "hosts": [unlisted.address] })).await?;
     ensure!(widened.status == 422 && !shop.get("/v1/plugins/crm").await?.to_string().contains("s3cret"));
+
+    // An error can quote its visitor.
+    shop.delete(&format!("/v1/customers/{}", visitor.session)).await?;
+    let status = shop.get("/v1/plugins/crm").await?;
+    ensure!(status["errors"] == json!([]) && status["failures"] != 0, "{status}");
     Ok(())
 }
 

@@ -20,6 +20,7 @@ use std::sync::Arc;
 /// The prefix of the device name under which a plug-in writes.
 const DEVICE_PREFIX: &str = "plugin:";
 const UNAVAILABLE: &str = "the conversation's shard is unavailable";
+const FAILED: &str = "the plug-in failed: see its errors";
 
 /// Applies the actions for one event.
 struct Writer<'a> {
@@ -33,7 +34,7 @@ struct Writer<'a> {
 
 impl Plugin {
     /// # Errors
-    /// The event must be retried.
+    /// The event must be retried. The reason is stored and outlasts an erasure, so it has no text of the plug-in.
     pub async fn handle_event(&self, hub: &Arc<Hub>, session: SessionId, event: &Event) -> Result<(), String> {
         // Skip events that plug-ins wrote. Otherwise a plug-in that replies to messages would reply to itself forever.
         if matches!(event.body.sent_by(), Some((Party::System, device, _)) if device.starts_with(DEVICE_PREFIX)) {
@@ -48,7 +49,7 @@ impl Plugin {
         let id = node.outgoing_ids().event(session, event.seq, event.ts_ms);
         let input = Input { id, hook, session: self.session(session, Some(&view)) };
         let writer = Writer { plugin: self, node, hub, session, view, seq: event.seq };
-        for (number, action) in (1..).zip(self.run(&input).await?) {
+        for (number, action) in (1..).zip(self.run(&input).await.map_err(|_| FAILED)?) {
             match done(writer.apply(number, action).await).map_err(host::Error::from) {
                 Ok(_) => {}
                 Err(error) if error.is_temporary() => return Err(UNAVAILABLE.into()),

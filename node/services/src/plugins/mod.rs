@@ -45,11 +45,15 @@ impl Plugins {
         self.of_site(node, site).into_iter().find(|plugin| chat::text::is_same(&plugin.key.name, name))
     }
 
-    /// The plug-ins of all sites. Removed ones are unloaded.
+    /// The plug-ins of all sites. Removed ones are unloaded, and the errors of erased sessions are deleted.
     pub fn refresh(&self, node: &ClusterNode) -> Vec<Arc<Plugin>> {
         let read = |state: &MetaState| {
             self.loaded.lock().retain(|id, plugin| state.plugins.get(&plugin.key).is_some_and(|row| row.id == *id));
-            state.plugins.keys().filter_map(|key| self.load(state, key)).collect()
+            let all: Vec<Arc<Plugin>> = state.plugins.keys().filter_map(|key| self.load(state, key)).collect();
+            for plugin in &all {
+                plugin.health.forget_erased(|session| state.erasures.get(&session).map(|row| row.at_ms));
+            }
+            all
         };
         node.with_meta(read).unwrap_or_default()
     }
@@ -58,6 +62,7 @@ impl Plugins {
     /// acknowledged change.
     pub async fn activity(&self, node: &ClusterNode, site: SiteId, name: &str) -> Activity {
         node.meta_catch_up(std::time::Duration::from_secs(2)).await;
+        self.refresh(node);
         self.named(node, site, name).map(|plugin| plugin.health.activity()).unwrap_or_default()
     }
 
