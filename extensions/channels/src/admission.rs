@@ -3,7 +3,7 @@
 //! erased when it is delivered again.
 
 use crate::inbound::{derive_cid, derive_visitor_id, open, propose};
-use crate::{Account, LeftOut, Sender};
+use crate::{Account, Content, InboundEvent, LeftOut, Reason, Sender};
 use host::{Error, Host, Visitor};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -13,6 +13,8 @@ use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
 use proto::peer::ShardReply;
 
 const DAY_MS: u64 = 86_400_000;
+pub(crate) const MAYBE_ERASED_TEXT: &str =
+    "it arrived before a restore, and may belong to a conversation that was erased (to delete it, erase its sender)";
 
 /// The content of a visitor's message.
 #[derive(Debug, Default)]
@@ -88,6 +90,30 @@ pub(crate) async fn leave_out(
         _ => None,
     };
     Ok(LeftOut { seq, ..left_out })
+}
+
+/// Leaves out a platform's message that may have been erased before a restore. Agents review its text in a note.
+/// # Errors
+/// A temporary failure: the message must be delivered again.
+pub(crate) async fn leave_out_for_review(
+    host: &impl Host,
+    account: &Account,
+    state: &InboundState,
+    event: &InboundEvent,
+) -> Result<LeftOut, Error> {
+    let text = match &event.content {
+        Content::Message { text, files } if !files.is_empty() => {
+            format!("[Files that were not stored: {}]\n{text}", files.len())
+        }
+        Content::Message { text, .. }
+        | Content::Described(text)
+        | Content::Remark(text)
+        | Content::Edit { text, .. } => text.clone(),
+        Content::Echo(text) => format!("[Reply from staff] {text}"),
+        _ => "[Unsupported message]".to_owned(),
+    };
+    let left_out = LeftOut::new(&derive_cid(&event.id), Reason::Other, MAYBE_ERASED_TEXT);
+    leave_out(host, (account, &event.from), state, left_out, Some(text.trim_end())).await
 }
 
 /// Like [`leave_out`], without a note.

@@ -2,7 +2,7 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
+use crate::admission::{Written, add_note, admit, leave_out, leave_out_for_review, remember, visitor_of};
 use crate::context::Referred;
 use crate::describe::shortened;
 pub use crate::event::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
@@ -167,7 +167,7 @@ async fn store_message(
     let (visitor, age_ms) = (visitor_of(account, &from.user), host.now_ms().saturating_sub(event.at_ms));
     let last_delivery_ms = account.platform.spec().last_delivery_ms.filter(|_| !is_held);
     let to_hold = last_delivery_ms.map(|_| event.clone());
-    let may_be_answered = host.takeover(visitor.session).follows(event.at_ms);
+    let (takeover, at_ms) = (host.takeover(visitor.session), event.at_ms);
     let mut state = host.find_message(visitor.session, &cid).await?;
     // Only erasure removes the link of a held message.
     if is_held && !state.is_linked {
@@ -195,20 +195,23 @@ async fn store_message(
         if !is_admitted {
             return Ok(Outcome::Duplicate);
         }
+        if !is_held && state.earlier.is_none() && takeover.may_lack_erasure(at_ms) {
+            return Box::pin(leave_out_for_review(host, account, &state, &event)).await.map(Outcome::LeftOut);
+        }
         if !is_held {
             open(host, account, &from).await?;
         }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
-        let late = window::is_late(host, account, event.at_ms).then(|| (all_cids(&event.id), event.at_ms));
+        let late = window::is_late(host, account, at_ms).then(|| all_cids(&event.id));
         let outcome = Box::pin(try_store(host, client, event, earlier)).await?;
-        if let (Outcome::Stored(session), Some((cids, at_ms))) = (&outcome, late) {
+        if let (Outcome::Stored(session), Some(cids)) = (&outcome, late) {
             Box::pin(window::backdate(host, (account, *session), &state, cids, at_ms)).await?;
         }
         Ok(outcome)
     };
     let stored: Result<Outcome, Error> = stored.await;
     let error = match stored {
-        Ok(Outcome::Stored(_)) if may_be_answered => return Ok(Outcome::StoredWithoutReply),
+        Ok(Outcome::Stored(_)) if takeover.follows(at_ms) => return Ok(Outcome::StoredWithoutReply),
         Err(error) if !error.is_temporary() || must_hold && !error.is_outage() => error,
         result => return result,
     };

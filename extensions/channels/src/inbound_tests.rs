@@ -126,6 +126,25 @@ fn messages_from_before_a_restore_skip_bots_and_respect_erasures() {
 }
 
 #[test]
+fn new_message_from_before_a_dropped_erasure_becomes_only_a_note() {
+    let fixture = fixture();
+    deliver(&fixture, "m1", 500, Content::text("stored")).unwrap();
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 1_000 };
+    assert_eq!(deliver(&fixture, "m1", 500, Content::text("stored")), Ok(Outcome::Duplicate));
+    for (id, content) in [("m2", photo("mine")), ("m2", photo("mine")), ("m3", Content::Echo("ours".into()))] {
+        let outcome = deliver(&fixture, id, 1_000, content).unwrap();
+        assert!(matches!(outcome, Outcome::LeftOut(LeftOut { session: Some(_), seq: Some(_), .. })), "{outcome:?}");
+    }
+    deliver(&fixture, "m4", 1_001, Content::text("later")).unwrap();
+    let lines = messages(&fixture);
+    assert_eq!((lines.len(), lines[3].as_str()), (4, "channel-direct later 0"));
+    for (line, text) in lines[1..].iter().zip(["mine", "ours"]) {
+        assert!(["Note", "erase its sender", text].iter().all(|part| line.contains(*part)), "{line}");
+    }
+    assert!(fixture.host.state().files.is_empty());
+}
+
+#[test]
 fn edit_received_before_original_replaces_it() {
     let fixture = fixture();
     fixture.host.state().responder = Some(Box::new(|call| {

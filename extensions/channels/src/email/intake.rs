@@ -21,7 +21,7 @@ use super::placement::{
 };
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
-use crate::admission::{leave_out, remember_left_out, visitor_of};
+use crate::admission::{MAYBE_ERASED_TEXT, leave_out, remember_left_out, visitor_of};
 use crate::inbound::{self, Outcome};
 use crate::{Account, LeftOut, Reason, Sender};
 use host::{Error, Host, Visitor};
@@ -33,7 +33,6 @@ use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
-const MAYBE_ERASED_TEXT: &str = "it arrived before a restore, and may belong to a conversation that was erased";
 
 /// The result of processing an email.
 #[derive(Debug, PartialEq, Eq)]
