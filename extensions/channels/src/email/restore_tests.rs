@@ -29,6 +29,11 @@ impl Desk {
         [erased_thread_ids(Some(&self.account), &thread), vec![session, self.sender(MIA)]].concat()
     }
 
+    fn erase_thread(&self, session: SessionId) {
+        let change = Box::new(CustomerChange::Erase { sealed_ms: 500, reason: String::new() });
+        self.host.apply(Command::Customer { session, site: self.account.site, change }).unwrap();
+    }
+
     /// Whether the email waits in the Filtered list until an agent releases it.
     fn holds(&self, mut email: Incoming) -> bool {
         let (count, arrival) = (self.filtered().len(), self.try_accept(email.clone()).unwrap());
@@ -89,6 +94,21 @@ fn new_email_from_before_a_dropped_erasure_is_held() {
     assert_eq!(desk.receive(old(MIA, 1, "")), stored);
     assert!(desk.holds(old(MIA, 2, "")));
     assert_eq!(desk.texts(desk.receive(Incoming { received_ms: 600, ..old(MIA, 3, "") })), ["Text"]);
+}
+
+#[test]
+fn held_email_belongs_to_its_sender_and_says_how_to_delete_it() {
+    let desk = Desk::restored([]);
+    desk.host.fake.state().takeover.dropped_ms = 500;
+    desk.try_accept(old(NOA, 1, "")).unwrap();
+    let (line, parent) = (desk.filtered().remove(0), desk.sender(NOA));
+    assert!(line.filtered.reason.contains("erase its sender"), "{line:?}");
+    // Erasing a customer erases the sessions that this query returns.
+    let query = DirectoryQuery::Threads { parent, after: None };
+    let threads = desk.host.read(|shard, rows| shard.query_directory(rows, desk.account.site, &query)).unwrap();
+    assert!(matches!(threads, DirectoryAnswer::Sessions(found) if found == [line.session]));
+    desk.erase_thread(line.session);
+    assert_eq!(desk.filtered(), []);
 }
 
 #[test]

@@ -104,6 +104,7 @@ async fn erased_person_who_never_wrote_is_removed_from_cc_in_other_threads() -> 
 }
 
 async fn erased_thread_takes_no_old_reply_after_a_restore(mut mail: MailSite, bearer: &str) -> anyhow::Result<()> {
+    filtered_email_is_erased_through_its_session(&mail, bearer).await?;
     mail.cluster.command(&["backup", "create", &backup_dir(&mail.cluster)], "").await?;
     let received = json_of(&deliver(&mail, bearer, &email(2, "Cc: zoe@example.org\r\n", "Hello")).await?)?;
     let reply = |id: u32, to: u32| {
@@ -153,5 +154,15 @@ async fn spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
             .await?;
     }
     ensure!(mail.server.received().is_empty());
+    Ok(())
+}
+
+async fn filtered_email_is_erased_through_its_session(mail: &MailSite, bearer: &str) -> anyhow::Result<()> {
+    deliver(mail, bearer, &email(9, "Precedence: bulk\r\n", "News").replacen("mia@", "kim@", 1)).await?;
+    let list = mail.call_ok("GET", "/v1/filtered-emails", None).await?;
+    ensure!(list["emails"][0]["author"] == "kim@example.org", "{list}");
+    mail.call_ok("DELETE", &format!("/v1/customers/{}", text(&list["emails"][0]["session"])?), None).await?;
+    let list = mail.call_ok("GET", "/v1/filtered-emails", None).await?;
+    ensure!(!list.to_string().contains("kim@"), "{list}");
     Ok(())
 }
