@@ -66,6 +66,32 @@ fn erased_thread_stays_erased_after_a_restore_whoever_wrote_in_it() {
 }
 
 #[test]
+fn email_stored_during_an_erasure_is_restored_like_one_from_after_it() {
+    let (first, reply) = (|| old(MIA, 1, WITH_NOA), || old(NOA, 2, &answering(1)));
+    let after = Desk::new();
+    let thread = after.receive(first());
+    after.erase_thread(thread);
+    let own = after.receive(reply());
+    assert!(own != thread && after.texts(own) == ["Text"]);
+
+    // The reply is stored after the erasure has listed the thread's emails.
+    let during = Desk::new();
+    let listed = during.erased_ids(during.receive(first()));
+    assert_eq!(during.receive(reply()), thread);
+    for is_in_backup in [false, true] {
+        let mut desk = Desk::new();
+        if is_in_backup {
+            desk.erase_thread(desk.receive(first()));
+        }
+        desk.host.restored_ms = 900;
+        desk.host.erasures.lock().extend(listed.iter().map(|id| (*id, 500)));
+        assert!(desk.skips(first()));
+        assert_eq!((desk.receive(reply()), desk.texts(own)), (own, after.texts(own)));
+        assert!(desk.texts(thread).is_empty() && desk.filtered().is_empty());
+    }
+}
+
+#[test]
 fn thread_without_other_participants_lists_no_emails() {
     let desk = Desk::new();
     let thread = desk.receive(old(MIA, 1, ""));
