@@ -1,0 +1,45 @@
+// Checks the warning about http:// in the admin page's fields. The tests call components as functions, without a DOM.
+import { type ComponentChildren, toChildArray, type VNode } from 'preact'
+import { beforeAll, expect, it, vi } from 'vitest'
+import { setTranslator } from '../../ui/translator.ts'
+import { sharedEn } from '../../ui/words/shared-en.ts'
+import { PairFields } from '../plugins/pair-fields.tsx'
+import { loadAdminTranslator } from '../words.ts'
+import { TextField } from './form.tsx'
+
+vi.mock('preact/hooks', () => ({ useId: () => 'field', useLayoutEffect: () => {}, useRef: () => ({ current: null }) }))
+beforeAll(async () => setTranslator(await loadAdminTranslator('en')))
+
+type Element = VNode<{ id?: string; 'aria-describedby'?: string }>
+const WARNING = sharedEn['url.unencrypted']
+
+function elementsOf(children: ComponentChildren): Element[] {
+  return toChildArray(children).flatMap(child => {
+    if (typeof child !== 'object') return []
+    const { type, props } = child as Element
+    if (typeof type === 'function') return elementsOf((type as (props: object) => ComponentChildren)(props))
+    return [child as Element, ...elementsOf(props.children)]
+  })
+}
+
+/** The texts that describe the inputs, as a screen reader finds them. */
+function descriptions(field: ComponentChildren): ComponentChildren[] {
+  const all = elementsOf(field)
+  const ids = all.flatMap(({ props }) => props['aria-describedby']?.split(' ') ?? [])
+  return all.filter(({ props }) => ids.some(id => id === props.id)).flatMap(({ props }) => toChildArray(props.children))
+}
+
+it.each([
+  ['http://llm.example/v1', true, [WARNING, 'Hint']],
+  ['https://llm.example/v1', true, ['Hint']],
+  ['http://localhost:11434', true, ['Hint']],
+  ['http://shop.example', false, ['Hint']],
+])('warns about %s only if secrets would cross the internet unencrypted', (value, receivesSecrets, expected) => {
+  const field = <TextField label="URL" hint="Hint" value={value} receivesSecrets={receivesSecrets} onText={vi.fn()} />
+  expect(descriptions(field)).toEqual(expected)
+})
+
+it("warns about an http:// URL in a plug-in's settings", () => {
+  const pairs = ['http://crm.example', 'https://crm.example'].map(value => ({ name: value, value }))
+  expect(descriptions(<PairFields kind="config" pairs={pairs} onChange={vi.fn()} />)).toEqual([WARNING])
+})
