@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest'
+import { fetchCustomerExport } from './customer-export.ts'
+
+it('combines the events and the email headers of all pages', async () => {
+  const sessions = { session: { session: 's1' }, earlier: [] }
+  const pages: Record<string, object> = {
+    'customers/s1/export': { ...sessions, events: [{ seq: 1 }], emails: [{ of: 1 }], next: '0-1' },
+    'customers/s1/export?after=0-1': { ...sessions, events: [{ seq: 2 }], next: '0-2' },
+    'customers/s1/export?after=0-2': { ...sessions, events: [{ seq: 3 }], emails: [{ of: 3 }], next: null },
+  }
+  const get = async <T>(path: string) => pages[path] as T
+  expect(JSON.parse(await fetchCustomerExport({ get }, 's1'))).toEqual({
+    ...sessions,
+    events: [{ seq: 1 }, { seq: 2 }, { seq: 3 }],
+    emails: [{ of: 1 }, { of: 3 }],
+  })
+})
