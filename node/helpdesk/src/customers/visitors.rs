@@ -150,14 +150,21 @@ pub struct Export {
 #[serde(deny_unknown_fields)]
 pub struct ExportQuery {
     /// The pagination cursor: the `next` value of the previous page.
-    #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})$", nullable = false)]
+    #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})(-[0-9a-f]{32})?$", nullable = false)]
     after: Option<String>,
 }
 
-/// Reads a cursor: the number of a session, and a `seq` in it.
-fn parse_cursor(text: &str) -> Option<(usize, u64)> {
-    let (number, seq) = text.split_once('-')?;
-    Some((number.parse().ok()?, seq.parse().ok()?))
+/// Returns the position in `sessions` and the `seq` at which a cursor continues. From version 5, a cursor ends with the
+/// session's ID, because email threads come and go between two pages, which moves the other sessions.
+fn parse_cursor(text: &str, mut sessions: impl Iterator<Item = SessionId>) -> Result<(usize, u64), Problem> {
+    let invalid = || Problem::bad_request("after: must be the `next` value of an export");
+    let mut parts = text.splitn(3, '-');
+    let number: usize = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
+    let seq: u64 = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
+    let Some(id) = parts.next() else { return Ok((number, seq)) };
+    let id: SessionId = id.parse().map_err(|_| invalid())?;
+    let gone = || Problem::bad_request("after: this session no longer belongs to the customer: start the export again");
+    Ok((sessions.position(|session| session == id).ok_or_else(gone)?, seq))
 }
 
 pub async fn export(
@@ -177,9 +184,10 @@ pub(super) async fn export_sessions(
     mut views: Vec<SessionView>,
     query: &ExportQuery,
 ) -> Answer<Export> {
-    let invalid = || Problem::bad_request("after: must be the `next` value of an export");
-    let cursor = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(invalid));
-    let (mut number, mut after) = cursor?;
+    let (mut number, mut after) = match &query.after {
+        Some(text) => parse_cursor(text, views.iter().map(|view| view.shown.session))?,
+        None => (0, 0),
+    };
     let mut events: Vec<client::Event<'static>> = Vec::new();
     let mut emails = Vec::new();
     while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
@@ -198,7 +206,10 @@ pub(super) async fn export_sessions(
         emails.extend(Box::pin(emails_among(app, site, session, &found, false)).await?);
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
-    let next = (number < views.len()).then(|| format!("{number}-{after}"));
+    let next = views.get(number).map(|view| match app.cluster.version() >= THREADS_SINCE {
+        true => format!("{number}-{after}-{}", view.shown.session),
+        false => format!("{number}-{after}"),
+    });
     let session = views.pop().ok_or_else(node_sockets::calls::meta::unexpected)?.shown;
     let earlier = views.into_iter().map(|view| view.shown).collect();
     Ok(Json(Export { session, earlier, events, emails, next }))
@@ -359,6 +370,27 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
             ShardReply::Done if seal.is_some() => return Ok(()),
             ShardReply::Sent { seq, .. } if seal.is_none() && seq >= upto => return Ok(()),
             other => drop(done(other)?),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn export_continues_in_the_same_session_when_threads_come_and_go() {
+        let read = |text: &str, ids: &[u128]| {
+            parse_cursor(text, ids.iter().copied().map(SessionId)).map_err(|problem| problem.status)
+        };
+        let cursor = format!("1-200-{}", SessionId(5));
+        assert_eq!(read(&cursor, &[3, 5, 9]), Ok((1, 200)));
+        assert_eq!(read(&cursor, &[3, 4, 5, 9]), Ok((2, 200)));
+        assert_eq!(read(&cursor, &[5, 9]), Ok((0, 200)));
+        assert_eq!(read(&cursor, &[3, 9]), Err(400));
+        assert_eq!(read("1-200", &[3, 5, 9]), Ok((1, 200)));
+        for invalid in ["", "1", "1-x", "1-200-", "1-200-x"] {
+            assert_eq!(read(invalid, &[3, 5, 9]), Err(400), "{invalid}");
         }
     }
 }
