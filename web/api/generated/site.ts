@@ -699,6 +699,7 @@ export interface components {
             readonly identities: readonly components["schemas"]["CustomerIdentity"][];
             readonly reach: readonly components["schemas"]["CustomerReach"][];
             readonly suggestions: readonly components["schemas"]["Customer"][];
+            readonly unverified: readonly string[];
         };
         readonly CustomerReach: {
             readonly address?: string | null;

@@ -76,6 +76,8 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     visitor.send("my secret question").await?;
     let shown = shop.wait_for(&profile, |shown| count(shown, "suggestions") == 1).await?;
     ensure!(count(&shown, "identities") == 3, "a typed address was linked: {shown}");
+    let typed = shop.get(&format!("/v1/customers/{}/profile", visitor.session)).await?;
+    ensure!(typed["unverified"] == json!(["email"]) && shown["unverified"] == json!([]), "{typed} {shown}");
     let parent = format!("/v1/customers/{}/parent", visitor.session);
     shop.put(&parent, json!({ "parent": dee["session"] })).await?;
     shop.delete(&parent).await?;

@@ -147,23 +147,7 @@ impl Exporter<'_> {
             Err(refusal) if refusal.status == 404 => return Ok(String::new()),
             answer => crate::api::required("/v1/customers", Ok(answer))?,
         };
-        let one = &profile["customer"];
-        let list = |name: &str| -> Vec<String> { one[name].as_str().map(str::to_owned).into_iter().collect() };
-        let mut customer = Customer {
-            id: text(&one["session"]),
-            user: text(&one["user"]),
-            name: text(&one["name"]),
-            emails: list("email"),
-            phones: list("phone"),
-            attributes: attributes(&one["attributes"]),
-            unverified: items(&profile["identities"]).iter().all(|identity| identity["source"] == "anonymous"),
-        };
-        customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
-        // A visitor can type anything into a form.
-        if let Some(typed) = customer.emails.pop_if(|email| !crate::check::is_address(email)) {
-            customer.attributes.insert("typed_email".to_owned(), typed);
-        }
-        customer.unverified &= !customer.emails.is_empty() || !customer.phones.is_empty();
+        let customer = customer_of(&profile);
         if customer.details().is_empty() {
             return Ok(String::new());
         }
@@ -213,6 +197,33 @@ impl Exporter<'_> {
     }
 }
 
+/// An import links customers by their details, so only verified ones may look verified.
+fn customer_of(profile: &Value) -> Customer {
+    let one = &profile["customer"];
+    let mut customer = Customer {
+        id: text(&one["session"]),
+        user: text(&one["user"]),
+        name: text(&one["name"]),
+        attributes: attributes(&one["attributes"]),
+        ..Customer::default()
+    };
+    customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
+    let is_unverified = |name: &str| items(&profile["unverified"]).iter().any(|listed| *listed == name);
+    let has_verified = items(&profile["identities"]).iter().any(|identity| identity["source"] == "user")
+        || ["email", "phone"].into_iter().any(|name| one[name].is_string() && !is_unverified(name));
+    for (name, list) in [("email", &mut customer.emails), ("phone", &mut customer.phones)] {
+        let Some(value) = one[name].as_str() else { continue };
+        // The format marks only a whole customer as unverified, and a visitor can type anything into a form.
+        if (has_verified && is_unverified(name)) || (name == "email" && !crate::check::is_address(value)) {
+            customer.attributes.insert(format!("typed_{name}"), value.to_owned());
+        } else {
+            list.push(value.to_owned());
+        }
+    }
+    customer.unverified = !(has_verified || (customer.emails.is_empty() && customer.phones.is_empty()));
+    customer
+}
+
 /// Adds what a session keeps only for its last conversation.
 fn add_current_state(conversation: &mut Conversation, view: &Value, ticket: &Value) {
     conversation.number = ticket["number"].as_u64();
@@ -246,6 +257,29 @@ fn attributes(object: &Value) -> BTreeMap<String, String> {
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn unverified_details_are_never_exported_as_verified() {
+        let exported = |source: &str, unverified: &[&str]| {
+            let customer = json!({ "session": "1", "email": "mia@home.example", "phone": "555" });
+            let identities = json!([{ "source": source }]);
+            json!(customer_of(&json!({ "customer": customer, "identities": identities, "unverified": unverified })))
+        };
+        let (emails, phones) = (["mia@home.example"], ["555"]);
+        assert_eq!(exported("added", &[]), json!({ "id": "1", "emails": emails, "phones": phones }));
+        assert_eq!(
+            exported("channel", &["email", "phone"]),
+            json!({ "id": "1", "emails": emails, "phones": phones, "unverified": true })
+        );
+        assert_eq!(
+            exported("channel", &["email"]),
+            json!({ "id": "1", "phones": phones, "attributes": { "typed_email": "mia@home.example" } })
+        );
+        assert_eq!(
+            exported("user", &["email", "phone"]),
+            json!({ "id": "1", "attributes": { "typed_email": "mia@home.example", "typed_phone": "555" } })
+        );
+    }
 
     #[test]
     fn attributes_with_a_dollar_sign_are_kept_and_lost_marks_are_counted() {

@@ -13,8 +13,8 @@ use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{SessionPath, SessionView, parse_session_id, read_session};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
-use proto::ids::SessionId;
-use proto::model::directory::{DirectoryQuery, LinkKind, Member, Source};
+use proto::ids::{SessionId, SiteId};
+use proto::model::directory::{DirectoryQuery, Identifier, IdentifierKind, LinkKind, Member, Source, Tree};
 use proto::model::import::UNVERIFIED_FACT;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -26,6 +26,8 @@ pub struct CustomerProfile {
     identities: Vec<CustomerIdentity>,
     /// Other customers with one of the same email addresses or phone numbers. Nothing proves that they are this person.
     suggestions: Vec<Customer>,
+    /// Which of the customer's `email` and `phone` link no sessions, such as an address that a visitor typed.
+    unverified: Vec<String>,
     /// The ways to contact the customer. If there is none, a message reaches nobody.
     reach: Vec<CustomerReach>,
     /// Whether the customer is being erased.
@@ -85,6 +87,20 @@ fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIden
     CustomerIdentity { details, source, link }
 }
 
+fn unverified(site: SiteId, customer: &Customer, tree: &Tree) -> Vec<String> {
+    let mut names = Vec::new();
+    let details =
+        [("email", IdentifierKind::Email, &customer.email), ("phone", IdentifierKind::Phone, &customer.phone)];
+    for (name, kind, value) in details {
+        let Some(value) = value else { continue };
+        let trusted = chat::identifier_hash(site, kind, value).map(|hash| Identifier { kind, hash, is_trusted: true });
+        if !trusted.is_some_and(|one| tree.members.iter().any(|member| member.identifiers.list.contains(&one))) {
+            names.push(name.to_owned());
+        }
+    }
+    names
+}
+
 /// A web session reaches its visitor when they come back. One that no page has ever opened reaches nobody.
 fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerReach> {
     let is_reachable = match &view.link {
@@ -122,5 +138,13 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>)
     let roots = sessions(&app, site, DirectoryQuery::Suggestions(tree.root())).await?;
     let roots: Vec<Customer> = view::read_all(&app, site, roots).await?.into_iter().map(|(root, _)| root).collect();
     let suggestions = view::listed(&app, site, &roots, None).await?;
-    Ok(Json(CustomerProfile { customer, identities, suggestions, reach, erasing: tree.sealed_ms.is_some() }))
+    let unverified = unverified(site, &customer, &tree);
+    Ok(Json(CustomerProfile {
+        customer,
+        identities,
+        suggestions,
+        unverified,
+        reach,
+        erasing: tree.sealed_ms.is_some(),
+    }))
 }
