@@ -88,6 +88,9 @@ pub struct Conversation {
     pub channel: String,
     #[serde(default, skip_serializing_if = "is_default")]
     pub state: State,
+    /// The address that gets the replies of an email conversation, if it is not the customer's first one.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub reply_to: String,
     #[serde(default, skip_serializing_if = "is_default")]
     pub subject: String,
     #[serde(default, skip_serializing_if = "is_default")]

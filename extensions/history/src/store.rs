@@ -165,7 +165,7 @@ impl<H: Host> Destination<'_, H> {
         })
     }
 
-    /// The email thread of a conversation, if the mailbox can write to its customer.
+    /// The email thread of a conversation, if the mailbox can write to its recipient.
     fn thread(
         &self,
         item: &Item,
@@ -174,7 +174,8 @@ impl<H: Host> Destination<'_, H> {
         messages: &[ImportMessage],
     ) -> Option<ImportMailbox> {
         let mailbox = self.mailbox.as_ref()?;
-        let contact = item.customer.as_ref()?.emails.first()?.to_ascii_lowercase();
+        let reply_to = item.conversation.as_ref().map(|one| &one.reply_to).filter(|address| !address.is_empty());
+        let contact = reply_to.or(item.customer.as_ref()?.emails.first())?.to_ascii_lowercase();
         let headers = messages.iter().filter_map(|message| message.headers.as_ref());
         let ids: Vec<&str> = headers.map(|headers| headers.message_id.as_str()).filter(|id| !id.is_empty()).collect();
         let newest = &ids[ids.len().saturating_sub(REFERENCES_MAX)..];

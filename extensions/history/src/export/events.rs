@@ -14,7 +14,7 @@ pub struct Segment<'a> {
     pub messages: Vec<(u64, Message, &'a [Value])>,
 }
 
-/// Returns 1 to `count` conversations. A visitor's message after a close begins the next one.
+/// Returns up to `count` conversations, but at least one. A visitor's message after a close begins the next one.
 pub fn split(events: &[Value], count: u64) -> Vec<Segment<'_>> {
     let edits = events.iter().filter(|event| event["kind"] == "edited" && event["text"] != "");
     let edits: BTreeMap<Option<u64>, &Value> = edits.map(|edit| (edit["of"].as_u64(), &edit["text"])).collect();

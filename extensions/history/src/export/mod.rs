@@ -101,14 +101,16 @@ impl Exporter<'_> {
     fn session(&mut self, session: &str) -> anyhow::Result<()> {
         let view = self.api.get(&format!("/v1/conversations/{session}"))?;
         let count = view["conversations"].as_u64().unwrap_or(0);
-        if count == 0 && attributes(&view["attributes"]["visitor"]).is_empty() {
+        let events = self.events(session)?;
+        // An API key can send a message without opening a conversation.
+        let has_history = count > 0 || events.iter().any(|event| event["kind"] == "message");
+        if !has_history && attributes(&view["attributes"]["visitor"]).is_empty() {
             return Ok(());
         }
         let customer = self.customer(session)?;
-        if count == 0 {
+        if !has_history {
             return Ok(());
         }
-        let events = self.events(session)?;
         let mut headers =
             if events.iter().any(|event| event["kind"] == "hidden") { self.headers(session)? } else { BTreeMap::new() };
         let mut segments = events::split(&events, count);
@@ -123,7 +125,8 @@ impl Exporter<'_> {
             self.former_agent(&conversation.agent)?;
             self.out.write(&Line::Conversation(Conversation {
                 id: id.clone(),
-                customer: customer.clone(),
+                customer: customer.id.clone(),
+                reply_to: reply_to(&view, &customer),
                 channel,
                 ..conversation
             }))?;
@@ -141,21 +144,20 @@ impl Exporter<'_> {
         Ok(())
     }
 
-    /// Writes the session's customer once. Returns their ID, or nothing if the site knows nothing about them.
-    fn customer(&mut self, session: &str) -> anyhow::Result<String> {
+    /// Writes the session's customer once. Returns an empty one if the site knows nothing about them.
+    fn customer(&mut self, session: &str) -> anyhow::Result<Customer> {
         let profile = match self.api.try_get(&format!("/v1/customers/{session}/profile"))? {
-            Err(refusal) if refusal.status == 404 => return Ok(String::new()),
+            Err(refusal) if refusal.status == 404 => return Ok(Customer::default()),
             answer => crate::api::required("/v1/customers", Ok(answer))?,
         };
         let customer = customer_of(&profile);
         if customer.details().is_empty() {
-            return Ok(String::new());
+            return Ok(Customer::default());
         }
-        let id = customer.id.clone();
-        if self.out.is_new("customer", &id) {
-            self.out.write(&Line::Customer(customer))?;
+        if self.out.is_new("customer", &customer.id) {
+            self.out.write(&Line::Customer(customer.clone()))?;
         }
-        Ok(id)
+        Ok(customer)
     }
 
     fn events(&self, session: &str) -> anyhow::Result<Vec<Value>> {
@@ -224,10 +226,18 @@ fn customer_of(profile: &Value) -> Customer {
     customer
 }
 
+/// The recipient of an email conversation, unless that is the customer's address. A forward has another one.
+fn reply_to(view: &Value, customer: &Customer) -> String {
+    let address = text(&view["link"]["address"]);
+    let is_own = customer.emails.first().is_some_and(|own| own.eq_ignore_ascii_case(&address));
+    if view["channel"] == "email" && !is_own { address } else { String::new() }
+}
+
 /// Adds what a session keeps only for its last conversation.
 fn add_current_state(conversation: &mut Conversation, view: &Value, ticket: &Value) {
     conversation.number = ticket["number"].as_u64();
-    conversation.subject = text(&ticket["subject"]);
+    // A session without a conversation has no ticket.
+    conversation.subject = text(if ticket.is_null() { &view["link"]["subject"] } else { &ticket["subject"] });
     conversation.priority = serde_json::from_value(ticket["priority"].clone()).unwrap_or_default();
     conversation.state = if view["state"] == "closed" { State::Closed } else { State::Open };
     conversation.labels = items(&view["labels"]).iter().map(text).collect();

@@ -202,3 +202,28 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
     ensure!(events.contains("zebra") && events.contains("It arrived"), "{events}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unanswered_forward_is_exported_and_keeps_its_recipient() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &[]).await?;
+    let (site, dir) = (Site::add(&cluster, "shop").await?, tempfile::tempdir()?);
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let email = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nMessage-ID: <1@home.example>\r\n\r\nIt broke\r\n");
+    let received = json_of(&deliver(&cluster, &bearer, &email).await?)?;
+    let forward = json!({ "to": "lawyer@firm.example", "subject": "Advice", "forward_of": received["session"] });
+    let opened = call_ok(&cluster, &site.admin, "POST", "/v1/mailboxes/support/sessions", Some(forward)).await?;
+    let events = format!("/v1/conversations/{}/events", opened["session"].as_str().context("no session")?);
+    call_ok(&cluster, &site.importer, "POST", &events, Some(json!({ "text": "Are we liable?" }))).await?;
+
+    site.succeed(&["export"], dir.path()).await?;
+    site.succeed(&["import", "--mailbox", "support"], dir.path()).await?;
+    let mut recipients = Vec::new();
+    for line in site.get("/v1/conversations").await?["conversations"].as_array().context("no list")? {
+        let path = format!("/v1/conversations/{}", line["session"].as_str().context("no session")?);
+        if site.get(&format!("{path}/events")).await?.to_string().contains("Are we liable?") {
+            recipients.push(site.get(&path).await?["link"]["address"].take());
+        }
+    }
+    ensure!(recipients == ["lawyer@firm.example"; 2], "the original and its copy go to {recipients:?}");
+    Ok(())
+}
