@@ -19,6 +19,7 @@ use bytes::Bytes;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::ClientWriteError;
 use openraft::raft::ClientWriteResult;
+use openraft::storage::RaftStateMachine;
 use openraft::{Config, Instant as _, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId, ReplicaId, ShardId};
@@ -106,8 +107,10 @@ impl Group {
             followers,
             snapshots: snapshots.clone(),
         };
-        let store = LogStore::new(log.clone());
-        let machine = StateMachine::new(core.clone());
+        let mut store = LogStore::new(log.clone());
+        let mut machine = StateMachine::new(core.clone());
+        let (last_applied, _) = machine.applied_state().await.map_err(|error| error.to_string())?;
+        store.purge_if_behind(last_applied).await.map_err(|error| error.to_string())?;
         let raft = Raft::new(u64::from(replica.0), raft_config, networks, store, machine)
             .await
             .map_err(|error| error.to_string())?;

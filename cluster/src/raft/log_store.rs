@@ -31,6 +31,16 @@ impl LogStore {
         LogStore { log }
     }
 
+    /// Purges a log that ends before the `applied` entry, as after a crash that followed a snapshot's installation.
+    /// openraft compares terms first, so it would keep a stale log of a later term, and the next append would fail.
+    pub(super) async fn purge_if_behind(&mut self, applied: Option<LogId>) -> io::Result<()> {
+        let last = self.log.state().last;
+        match applied {
+            Some(applied) if last.is_some_and(|(index, _)| index < applied.index) => self.purge(applied).await,
+            _ => Ok(()),
+        }
+    }
+
     async fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<Vec<Entry>> {
         if range.is_empty() {
             return Ok(Vec::new());

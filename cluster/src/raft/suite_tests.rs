@@ -5,7 +5,8 @@ use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, log
 use crate::raft::state_machine::{ReplicaCore, SnapshotBuilder, SnapshotData, StateMachine};
 use crate::shard::ShardMachine;
 use futures_util::Stream;
-use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
+use openraft::StorageHelper;
+use openraft::storage::{EntryResponder, RaftLogStorage, RaftLogStorageExt, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::type_config::alias::SnapshotOf;
 use proto::ids::{ReplicaId, ShardId};
@@ -143,5 +144,24 @@ async fn snapshot_from_a_reused_checkpoint_reports_only_the_entries_it_has() {
     for wanted in [1, 2] {
         let snapshot = machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
         assert_eq!((snapshot.meta.last_log_id.unwrap().index, machine.core.checkpoint_index()), (wanted, wanted));
+    }
+}
+
+#[tokio::test]
+async fn log_continues_after_a_crash_between_snapshot_and_purge() {
+    let id = |term, index| log_id(LogPoint { term, index });
+    let blank = |term, index| Entry { log_id: id(term, index), payload: openraft::EntryPayload::Blank };
+    for stale_term in [1, 3] {
+        let (_guard, mut log, mut machine) = Builder::Memory.open().unwrap();
+        log.blocking_append([blank(1, 0), blank(stale_term, 1)]).await.unwrap();
+        machine.apply(futures_util::stream::iter([Ok((blank(2, 10), None))])).await.unwrap();
+        machine.core.checkpoint().unwrap();
+
+        log.purge_if_behind(Some(id(2, 10))).await.unwrap();
+        StorageHelper::<TypeConfig, _, _>::new(&mut log, &mut machine).with_id(1).get_initial_state().await.unwrap();
+        log.blocking_append([blank(4, 11)]).await.unwrap();
+
+        log.purge_if_behind(Some(id(4, 11))).await.unwrap();
+        assert_eq!(log.get_log_state().await.unwrap().last_purged_log_id, Some(id(2, 10)), "a current log is kept");
     }
 }
