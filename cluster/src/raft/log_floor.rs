@@ -23,8 +23,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Default)]
 pub(super) struct LogFloor {
     floor: OnceLock<Position>,
-    /// The replica is not a voter according to its own log, so it has no voters to ask.
-    is_learner: AtomicBool,
+    /// The replica's log is empty, so it has no voters to ask.
+    is_new: AtomicBool,
     /// The latest leader, and what it had committed when this replica first heard from it.
     first_commit: Mutex<Option<(u64, Position)>>,
     /// The replica and the node of the leader whose append was refused last.
@@ -49,9 +49,9 @@ impl LogFloor {
         if let Some((floor_term, _)) = self.floor.get() {
             return term >= *floor_term;
         }
-        let is_learner = self.is_learner.load(Ordering::Relaxed);
-        // A probe carries no commit position, so the next heartbeat would look like progress.
-        if committed.is_none() && !is_learner {
+        // A probe carries no commit position. It would give a floor of zero, or make the next heartbeat look like
+        // progress.
+        if committed.is_none() {
             return false;
         }
         let committed = position(committed.map(point));
@@ -63,7 +63,7 @@ impl LogFloor {
                 false
             }
         };
-        (has_advanced || is_learner) && self.floor.set(committed).is_ok()
+        (has_advanced || self.is_new.load(Ordering::Relaxed)) && self.floor.set(committed).is_ok()
     }
 }
 
@@ -81,7 +81,7 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
     // The call fails once Raft has stopped. Before its first answer, the members may not be published yet.
     while floor.floor.get().is_none() && group.raft.is_initialized().await.is_ok() {
         let (voters, members) = group.members();
-        floor.is_learner.store(!voters.contains(&me), Ordering::Relaxed);
+        floor.is_new.store(voters.is_empty(), Ordering::Relaxed);
         let others = members.iter().filter(|(id, _)| **id != me && voters.contains(id));
         let polls = others.map(|(id, node)| async {
             let reply = poll_voter(&group, &transport, 0, (*id, *node), POLL_TIMEOUT).await;
@@ -89,7 +89,8 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
         });
         let answers = futures_util::future::join_all(polls).await;
         let silent: Vec<_> = answers.iter().filter_map(|answer| answer.err()).collect();
-        if silent.is_empty() && voters.contains(&me) {
+        // A learner asks too, because it may have forgotten that it became a voter.
+        if silent.is_empty() && !voters.is_empty() {
             floor.floor.get_or_init(|| answers.into_iter().flatten().max().unwrap_or_default());
             return;
         }
@@ -136,6 +137,16 @@ mod tests {
         assert!(admits(4, 21));
         assert!(!admits(3, 10));
         assert!(floor.admits_candidate(at(4, 21)) && !floor.admits_candidate(at(4, 20)));
+    }
+
+    #[test]
+    fn new_learner_takes_no_floor_from_a_probe() {
+        let (floor, leader) = (LogFloor::new(true), Vote::new_committed(3, 1));
+        floor.is_new.store(true, Ordering::Relaxed);
+        assert!(!floor.admits_leader(&leader, None) && !floor.admits_candidate(at(9, 99)));
+        assert!(floor.admits_leader(&leader, at(3, 10).map(log_id).as_ref()));
+        assert!(floor.admits_candidate(at(3, 10)) && !floor.admits_candidate(at(3, 9)));
+        assert!(floor.admits_leader(&leader, None), "a probe is answered once the floor is known");
     }
 
     /// Node 3 forgets entries that only it and node 1 had, and keeps its generation, as with a snapshot from its last
