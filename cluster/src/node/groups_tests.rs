@@ -61,6 +61,16 @@ async fn stale_meta_state_does_not_recreate_a_deleted_replica() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn retirement_keeps_a_replica_that_has_halted_as_diverged() {
+    // With one node, no report of another replica can show the divergence again.
+    let cluster = TestCluster::start(1).await;
+    let (node, group) = (cluster.node(1), cluster.group(1).unwrap());
+    group.halt_as_diverged().await;
+    node.stop_replica(group.replica).await;
+    assert!(cluster.group(1).is_some() && node.writer.watermarks().contains(group.replica));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn panic_in_any_raft_task_shuts_down_the_node() {
     for is_in_core in [true, false] {
         let cluster = TestCluster::start(1).await;
