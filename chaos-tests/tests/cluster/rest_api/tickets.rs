@@ -34,5 +34,13 @@ async fn tickets_are_numbered_marked_and_counted_by_channel() -> anyhow::Result<
     ensure!(found == get(&by_session).await?, "{found}");
     ensure!(found["tickets"][0]["priority"] == "urgent" && found["tickets"][0]["spam"] == true, "{found}");
     ensure!(get("/v1/tickets?number=2").await?["tickets"] == json!([]));
+
+    ensure!(get("/v1/filtered-emails").await?["emails"][0]["preview"] == "Where is my parcel?");
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let key = create_key(&cluster.node(1).client, &owner, "replies", &["messages:write"]).await?;
+    let events = format!("/v1/conversations/{}/events", new.session);
+    call_ok(&cluster, &key, "POST", &events, Some(json!({ "text": "Which parcel?" }))).await?;
+    let listed = get("/v1/filtered-emails").await?;
+    ensure!(listed["emails"][0]["preview"] == "", "a reply must not appear as the sender's text: {listed}");
     Ok(())
 }

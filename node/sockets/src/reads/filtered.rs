@@ -8,6 +8,7 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::model::thread::FilteredLine;
+use proto::peer::search::SaidBy;
 use serde::{Deserialize, Serialize};
 
 /// The number of filtered emails on a page.
@@ -45,7 +46,13 @@ pub async fn inspect(node: &ClusterNode, request: FilteredRequest) -> Result<Vec
     read_as_leader(&shard, "list", |state, rows| {
         let mut lines = state.filtered_emails(rows, site, after, FILTERED_PAGE_MAX)?;
         if has_spam {
-            lines.extend(state.spam_lines(rows, site, after, FILTERED_PAGE_MAX)?);
+            for mut line in state.spam_lines(rows, site, after, FILTERED_PAGE_MAX)? {
+                // The preview appears under the sender's address, so it must not be a reply.
+                if state.inbox_summary(rows, line.session)?.and_then(|summary| summary.by) != Some(SaidBy::Visitor) {
+                    line.preview.clear();
+                }
+                lines.push(line);
+            }
         }
         Ok(lines)
     })
