@@ -258,6 +258,16 @@ fn replies_within_30s_are_batched_into_one_threaded_email() {
 }
 
 #[test]
+fn reply_to_an_email_without_a_subject_invents_none() {
+    for (thread, expected) in [("\n1@example.org", "Re:"), ("", "Shop")] {
+        let mut work = work(&[(Party::Agent(AgentId(1)), 0, "Hi")]);
+        work.link.to.thread = thread.into();
+        let (raw, _) = reply(&work, MAILBOX, vec![]);
+        assert_eq!(MessageParser::default().parse(&raw).unwrap().subject(), Some(expected));
+    }
+}
+
+#[test]
 fn email_reply_has_an_agents_text_as_typed() {
     for typed in TYPED_TEXTS {
         let (raw, _) = reply(&work(&[(Party::Agent(AgentId(1)), 0, typed)]), MAILBOX, vec![]);

@@ -166,10 +166,15 @@ impl Batch {
         let id = format!("{reference}.{}@{}", hex::encode(&hash[..8]), from.domain());
         let header = |name, value: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned());
         // An email that starts a new thread gets no `Re:` prefix.
-        let prefix = if thread.references.is_empty() { "" } else { "Re: " };
+        let subject = match (thread.references.is_empty(), thread.subject.as_str()) {
+            (true, "") => name.clone(),
+            (true, subject) => subject.to_owned(),
+            (false, "") => "Re:".to_owned(),
+            (false, subject) => format!("Re: {subject}"),
+        };
         let mut builder = Message::builder()
             .from(Mailbox::new(Some(name.clone()).filter(|name| !name.is_empty()), from.clone()))
-            .subject(format!("{prefix}{}", if thread.subject.is_empty() { &name } else { &thread.subject }))
+            .subject(subject)
             .message_id(Some(format!("<{id}>")))
             .raw_header(header(ID_HEADER, &id));
         if *from != mailbox {
