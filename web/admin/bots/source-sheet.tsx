@@ -2,11 +2,13 @@ import { useState } from 'preact/hooks'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { Warning } from '../components/warning.tsx'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { isTaken, suggestName, withScheme } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
+import { overlaps } from './source.ts'
 import type { Source, SourcePreview } from './types.ts'
 
 export const SOURCES_PATH = 'knowledge-sources'
@@ -16,12 +18,12 @@ const NEW_SOURCE = { name: '', url: '', prefixes: [], refresh_h: 24, headings: t
 
 interface Props {
   source: Source | null
-  taken: readonly string[]
+  all: readonly Source[]
   onClose: () => void
 }
 
 /** The form of a knowledge source, with a preview of its first pages. */
-export function SourceSheet({ source, taken, onClose }: Props) {
+export function SourceSheet({ source, all, onClose }: Props) {
   const t = useWords()
   const site = useSite()
   const [initial] = useState(() => {
@@ -35,9 +37,11 @@ export function SourceSheet({ source, taken, onClose }: Props) {
   const { headings, on } = draft
   const url = withScheme(draft.url)
   const host = /\/\/(?:www\.)?([^/:?#]+)/.exec(url)?.[1] ?? ''
+  const taken = all.map(each => each.name)
   const defaultName = suggestName(/[a-z0-9]/i.test(host) ? host : 'website', taken)
   const name = draft.name || defaultName
   const prefixes = draft.prefixes.split(/\s+/).filter(Boolean)
+  const duplicate = all.find(each => each.name !== source?.name && overlaps(each, { url, prefixes }))
   // A preview applies only to the settings with which it was read.
   const key = JSON.stringify([url, prefixes, headings])
   const preview = read?.key === key ? read.preview : null
@@ -64,6 +68,7 @@ export function SourceSheet({ source, taken, onClose }: Props) {
         value={draft.url}
         onText={url => change({ url })}
       />
+      {duplicate && <Warning>{t('sources.duplicate', { name: duplicate.name })}</Warning>}
       <TextField
         label={t('sources.prefixes')}
         hint={t('sources.prefixes_hint')}

@@ -46,9 +46,7 @@ export function Sources() {
       )}
       renderRow={source => <SourceRow source={source} />}
       // Polling replaces the rows, so the list cannot tell which one is open.
-      edit={(source, onClose, all) => (
-        <SourceSheet source={source} taken={all.map(({ name }) => name)} onClose={onClose} />
-      )}
+      edit={(source, onClose, all) => <SourceSheet source={source} all={all} onClose={onClose} />}
     />
   )
 }

@@ -336,6 +336,7 @@ export const adminBotsEn = {
   'sources.remove_warning': 'Its entries stay in the knowledge base, but are no longer updated.',
   'sources.url': 'Web address',
   'sources.url_hint': 'A sitemap with up to 500 pages, a single page, or a PDF or Word file.',
+  'sources.duplicate': '“{name}” already reads this address. Pages that both read become duplicate entries.',
   'sources.prefixes': 'Only these paths',
   'sources.prefixes_hint': 'One per line. Leave empty to read every page of the sitemap.',
   'sources.hours': 'Refresh interval (hours)',

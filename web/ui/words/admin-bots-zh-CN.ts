@@ -304,6 +304,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'sources.remove_warning': '已导入的条目会保留在知识库中，但不再更新',
   'sources.url': '网址',
   'sources.url_hint': '站点地图（最多 500 个页面）、单个页面、PDF 或 Word 文件',
+  'sources.duplicate': '“{name}”已在读取此网址，两者都读取的页面会产生重复条目',
   'sources.prefixes': '仅限这些路径',
   'sources.prefixes_hint': '每行一个。留空则读取站点地图中的全部页面',
   'sources.hours': '同步间隔（小时）',
