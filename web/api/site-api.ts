@@ -1,6 +1,7 @@
 // A client for the site API. It authenticates as an agent and fails over between nodes.
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
 import { randomId } from '../protocol/outbox.ts'
+import { refuseDotName } from './dot-name.ts'
 
 const BACKOFF_MS = 400
 const BACKOFF_MS_MAX = 5000
@@ -100,6 +101,7 @@ export class SiteApi {
 
   async #request(path: string, init: RequestInit): Promise<Response> {
     if (this.isStopped) throw new ApiError(0)
+    refuseDotName(path)
     const { token } = this
     const headers = { ...init.headers, Authorization: `Bearer ${token}` }
     try {

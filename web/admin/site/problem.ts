@@ -24,6 +24,7 @@ const TEXTS: Record<number, AdminKey> = {
 }
 /** Problems that have their own translated message, by the last part of their `type`. */
 const KINDS: Readonly<Record<string, AdminKey>> = {
+  'dot-name': 'error.dot_name',
   'invalid-email': 'error.invalid_email',
   'no-email': 'error.no_email',
   'email-unavailable': 'error.email_off',

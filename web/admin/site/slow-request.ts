@@ -1,3 +1,4 @@
+import { refuseDotName } from '../../api/dot-name.ts'
 import { ApiError } from '../../protocol/api.ts'
 import type { Site } from './site.ts'
 
@@ -8,6 +9,7 @@ const TIMEOUT_MS = 10 * 60_000
  * It is sent once, to the node that served the page. Rejects with `ApiError`.
  */
 export async function slowFetch(site: Site, method: string, path: string, body?: Blob | object): Promise<Response> {
+  refuseDotName(path)
   const isFile = body instanceof Blob
   const response = await fetch(`${site.api.nodes[0]}v1/${path}`, {
     method,

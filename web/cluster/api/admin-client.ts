@@ -1,5 +1,6 @@
 // The client for the admin API.
 // Invariant: a password or token is sent only to the node that served the page, and to nodes that it listed.
+import { DOT_NAME, hasDotName } from '../../api/dot-name.ts'
 import type { ProblemBody } from '../../protocol/api.ts'
 import type { FallbackNode } from './fallback-nodes.ts'
 
@@ -106,6 +107,7 @@ export class AdminClient {
     path: string,
     { method = 'GET', body, headers: extraHeaders, timeout_ms = TIMEOUT_MS }: RequestOptions,
   ): Promise<Result> {
+    if (hasDotName(path)) throw new AdminApiError(422, DOT_NAME.detail, DOT_NAME)
     const headers: Record<string, string> = { ...extraHeaders, Authorization: this.#authorization }
     if (body !== undefined) headers['Content-Type'] = 'application/json'
     // The key prevents a write from being applied twice when it is retried on another node.

@@ -83,6 +83,7 @@ export const adminEn = {
   'error.load_failed': "Couldn't load this content.",
   'error.load_latest': 'Load latest version',
   'error.sso_provider': "Couldn't use this provider. Check the issuer URL and try again.",
+  'error.dot_name': "A name can't be only periods.",
   'error.invalid_email': 'Enter a valid email address.',
   'error.no_email': 'This teammate has no email address. Add one, then try again.',
   'error.linking_customers':

@@ -80,6 +80,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'error.load_failed': '加载失败',
   'error.load_latest': '加载最新版本',
   'error.sso_provider': '无法使用此身份提供商，请检查 Issuer URL 后重试',
+  'error.dot_name': '名称不能只有句点',
   'error.invalid_email': '请输入有效的邮箱地址',
   'error.no_email': '该成员没有邮箱，请先添加',
   'error.linking_customers': '升级或恢复后仍在关联客户，请几分钟后重试',
