@@ -6,13 +6,13 @@ import { sanitizeName, truncate } from './text.ts'
 
 const NAME_CHARS_MAX = 80
 
-/** Returns the visitor's name, or else a label with the start of the session ID. */
+/** Returns the visitor's name or email address, or else a label with the start of the session ID. */
 export function visitorName(
-  line: { session: string; name: string | null } | undefined,
+  line: { session: string; name: string | null; email?: string | null } | undefined,
   session: string,
   t: ConsoleTranslator,
 ) {
-  const name = truncate(sanitizeName(line?.name ?? ''), NAME_CHARS_MAX)
+  const name = truncate(sanitizeName(line?.name ?? line?.email ?? ''), NAME_CHARS_MAX)
   return name || t('inbox.visitor', { id: session.slice(0, 4).toUpperCase() })
 }
 

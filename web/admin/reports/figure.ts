@@ -32,7 +32,7 @@ export interface Figure {
 
 type Entry = Override<
   SiteResponse<'DrilldownEntry'>,
-  { line: SiteResponse<'InboxLine', 'session' | 'name' | 'text'> | null }
+  { line: SiteResponse<'InboxLine', 'session' | 'name' | 'email' | 'text'> | null }
 >
 
 export type Found = Override<SiteResponse<'DrilldownView'>, { entries: readonly Entry[] }>

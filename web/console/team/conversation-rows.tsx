@@ -48,7 +48,7 @@ function Row({ line, now }: { line: Line; now: number }) {
   const actions = useContext(RowActionsContext)
   const { people, site } = useDesk()
   const { session, waits_since_ms: since, sla } = line
-  const name = visitorName({ session, name: line.name ?? line.email }, session, t)
+  const name = visitorName(line, session, t)
   const facts = [
     line.state === 'waiting' ? t('team_overview.unassigned') : personName(people, line.agent),
     site?.teams.find(({ team }) => team === line.team)?.name,
