@@ -149,7 +149,12 @@ function timeOf(
   return row?.at ? formatTimestamp(row.at, now, t) : ''
 }
 
-function previewText({ row, mention }: ListEntry, people: readonly Person[], me: string, t: ConsoleTranslator): string {
+export function previewText(
+  { row, mention }: ListEntry,
+  people: readonly Person[],
+  me: string,
+  t: ConsoleTranslator,
+): string {
   const note = mention?.note
   if (note?.from?.kind === 'agent') {
     return t('inbox.preview_other', {
@@ -162,7 +167,8 @@ function previewText({ row, mention }: ListEntry, people: readonly Person[], me:
   // Lists do not distinguish bots from other system authors.
   if (row.by === 'system') return toPlainText(closeOpenMarks(text))
   if (row.by !== 'agent') return text
-  const plain = toPlainText(text, true)
+  // Only a message that was unsent has neither text nor a file name.
+  const plain = text ? toPlainText(text, true) : t('chat.recalled')
   if (row.author === me) return t('inbox.preview_own', { text: plain })
   return t('inbox.preview_other', { name: personName(people, row.author), text: plain })
 }
