@@ -38,6 +38,8 @@ test('a published entry appears in the help center and in its widget', async () 
   await page.getByRole('link', { name: 'Start a chat' }).click()
   const panel = page.frameLocator('iframe')
   await panel.getByRole('button', { name: 'Search for help' }).click()
+  // The second click of a double click opens no article, so the row is still there for the next click.
+  await panel.getByRole('button', { name: 'Returns' }).dispatchEvent('click', { detail: 2 })
   await panel.getByRole('button', { name: 'Returns' }).click()
   await panel.getByRole('article').getByText(ANSWER).waitFor()
   await panel.getByRole('button', { name: 'Start a chat' }).click()

@@ -1,4 +1,4 @@
-// Checks the warning about http:// in the admin page's fields. The tests call components as functions, without a DOM.
+// Checks the warnings and errors of the admin page's fields. The tests call components as functions, without a DOM.
 import { type ComponentChildren, toChildArray, type VNode } from 'preact'
 import { beforeAll, expect, it, vi } from 'vitest'
 import { setTranslator } from '../../ui/translator.ts'
@@ -7,7 +7,13 @@ import { PairFields } from '../plugins/pair-fields.tsx'
 import { loadAdminTranslator } from '../words.ts'
 import { TextField } from './form.tsx'
 
-vi.mock('preact/hooks', () => ({ useId: () => 'field', useLayoutEffect: () => {}, useRef: () => ({ current: null }) }))
+const setCustomValidity = vi.hoisted(() => vi.fn<(error: string) => void>())
+
+vi.mock('preact/hooks', () => ({
+  useId: () => 'field',
+  useLayoutEffect: (effect: () => void) => effect(),
+  useRef: () => ({ current: { setCustomValidity } }),
+}))
 beforeAll(async () => setTranslator(await loadAdminTranslator('en')))
 
 type Element = VNode<{ id?: string; 'aria-describedby'?: string }>
@@ -42,4 +48,16 @@ it.each([
 it("warns about an http:// URL in a plug-in's settings", () => {
   const pairs = ['http://crm.example', 'https://crm.example'].map(value => ({ name: value, value }))
   expect(descriptions(<PairFields kind="config" pairs={pairs} onChange={vi.fn()} />)).toEqual([WARNING])
+})
+
+it.each([
+  [{ value: '   ', required: true }, true],
+  [{ value: '\u3000', required: true }, true],
+  [{ value: ' Tidy up ', required: true }, false],
+  [{ value: '   ' }, false],
+  [{ value: '   ', required: true, type: 'password' }, false],
+] as const)('the field %j blocks its form: %s', (props, isBlocked) => {
+  setCustomValidity.mockClear()
+  TextField({ label: 'Name', onText() {}, ...props })
+  expect(setCustomValidity.mock.calls.map(([error]) => error !== '')).toEqual([isBlocked])
 })
