@@ -114,7 +114,7 @@ export const TICKET_COMMANDS: readonly Command[] = [
     icon: shield,
     group: 'conversation',
     can: s => s.can('note') && activeMarks(s)?.spam === true,
-    run: s => s.mark({ spam: false }),
+    run: s => s.clearSpam(),
   },
 ]
 

@@ -121,6 +121,25 @@ test('a second click cannot hit another button of the next conversation', async 
   expect(screen.state).toBe(before)
 })
 
+test.each([
+  ['waitForCustomer', 'waiting'],
+  ['markAsSpam', 'spam'],
+] as const)('the undo row names the outcome of %s', async (action, outcome) => {
+  await showFirstOfThree()
+  screen[action]()
+  expect(screen.state.undo?.outcome).toBe(outcome)
+})
+
+test('"Not spam" reopens a closed conversation, even if it is not shown', async () => {
+  for (const session of ['closed', 'open']) site.visitor(session, 'Hello')
+  site.append('closed', { kind: 'closed' })
+  const reopen = vi.spyOn(screen.desk, 'reopen')
+  for (const session of ['closed', 'open']) void screen.desk.clearSpam(session)
+  await vi.advanceTimersByTimeAsync(2000)
+  expect(reopen.mock.calls).toEqual([['closed', 1]])
+  expect(site.sessions.get('closed')?.events).toContainEqual(expect.objectContaining({ kind: 'reopened' }))
+})
+
 test('undo, and a conversation that the agent opens, need no pause', async () => {
   await showFirstOfThree()
   screen.resolve()

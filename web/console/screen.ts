@@ -44,7 +44,7 @@ export interface ScreenState {
 export interface Undo {
   session: string
   conversation: number
-  outcome: 'resolved' | 'snoozed'
+  outcome: 'resolved' | 'snoozed' | 'waiting' | 'spam'
   name: string | null
   /** The view that listed the conversation. */
   view: ViewId
@@ -318,11 +318,18 @@ export class Screen extends Observable<ScreenState> {
   }
 
   waitForCustomer(): void {
-    this.#actAndAdvance('snooze', 'snoozed', session => this.desk.mark(session, { waiting: true }))
+    this.#actAndAdvance('snooze', 'waiting', session => this.desk.mark(session, { waiting: true }))
   }
 
   markAsSpam(): void {
-    this.#actAndAdvance('resolve', 'resolved', session => this.desk.mark(session, { spam: true }))
+    this.#actAndAdvance('resolve', 'spam', session => this.desk.mark(session, { spam: true }))
+  }
+
+  clearSpam(): void {
+    const session = this.#state.activeSession
+    if (!session) return
+    this.select(session)
+    this.desk.clearSpam(session).catch(() => this.#set({ actionError: 'failed' }))
   }
 
   /** A conversation that is marked as unread is also left, because showing it marks it as read. */

@@ -219,6 +219,7 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await agent.getByRole('button', { name: 'Filtered', exact: true }).click()
   const entry = agent.getByRole('article', { name: 'Price list' })
   await entry.getByText('Automatic email').waitFor()
+  await entry.getByText('→ sales@shop.example').waitFor()
   await expectAccessible(agent, 'filtered')
   await entry.getByRole('button', { name: 'Release' }).click()
   await entry.getByRole('button', { name: 'Open conversation' }).click()
@@ -252,6 +253,9 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await ticketOf(invoice).toMatchObject({ unread: true })
   await mark(invoice, 'Mark as spam')
   await ticketOf(invoice).toMatchObject({ spam: true })
+  await agent.goto(`${site.base}console/#filtered-emails`)
+  await agent.getByRole('article', { name: 'Invoice 4471' }).getByRole('button', { name: 'Not spam' }).click()
+  await expect.poll(() => site.api('GET', `conversations/${invoice}`)).not.toMatchObject({ state: 'closed' })
 
   await agent.goto(`${site.base}console/#customers`)
   await agent.getByRole('button', { name: 'New email' }).click()

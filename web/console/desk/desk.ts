@@ -491,6 +491,14 @@ export class Desk extends Observable<DeskState> {
     await this.#change(session, 'ticket', { ...mark, seen })
   }
 
+  /** Removes the spam mark and reopens the conversation, because marking it as spam closed it. */
+  async clearSpam(session: string): Promise<void> {
+    await this.mark(session, { spam: false })
+    const conversation = this.conversation(session)
+    const last = await conversation.lastConversation()
+    if (last && conversation.state.view?.state === 'closed') await this.reopen(session, last)
+  }
+
   /** Rejects with `ApiError` if this agent may not make the change. */
   async #change(session: string, route: 'close' | 'transfer' | 'ticket', body: object): Promise<void> {
     const method = route === 'ticket' ? 'PUT' : 'POST'

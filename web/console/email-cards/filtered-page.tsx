@@ -2,6 +2,8 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
+import { resolveLanguage } from '../../ui/words.ts'
+import { useMailboxes } from '../customers/email-dialog.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { useAction } from '../visitor/use-action.ts'
 import { type EmailPage, urlOf } from './emails.ts'
@@ -27,6 +29,8 @@ const CODES = [
 export function FilteredPage({ onOpenConversation }: { onOpenConversation(session: string): void }) {
   const t = useCardWords()
   const { api } = useScreen().desk
+  const mailboxes = useMailboxes()
+  const addressOf = (mailbox: string) => mailboxes.find(({ name }) => name === mailbox)?.address ?? mailbox
   const [list, setList] = useState<List | null>(null)
   const { run, problem } = useAction()
   const load = (earlier?: List) =>
@@ -59,7 +63,7 @@ export function FilteredPage({ onOpenConversation }: { onOpenConversation(sessio
           </div>
         )}
         {list?.emails.map(entry => (
-          <FilteredEntry key={entry.session} entry={entry} onOpen={onOpenConversation} />
+          <FilteredEntry key={entry.session} entry={entry} to={addressOf(entry.mailbox)} onOpen={onOpenConversation} />
         ))}
         {list?.next && (
           <button type="button" class="btn small" onClick={() => load(list)}>
@@ -76,7 +80,7 @@ interface EntryProps {
   onOpen(session: string): void
 }
 
-function FilteredEntry({ entry, onOpen }: EntryProps) {
+function FilteredEntry({ entry, to, onOpen }: EntryProps & { to: string }) {
   const t = useCardWords()
   const code = CODES.find(each => each === entry.code) ?? 'other'
   const { day, clock } = timeFormats(t.locale)
@@ -90,13 +94,14 @@ function FilteredEntry({ entry, onOpen }: EntryProps) {
       </div>
       <p class="hint">
         <bdi>{author}</bdi>
-        {entry.mailbox && ` → ${entry.mailbox}`} · {day(entry.at_ms)} {clock(entry.at_ms)}
+        {to && ` → ${to}`} · {day(entry.at_ms)} {clock(entry.at_ms)}
       </p>
       {entry.preview && <p dir="auto">{entry.preview}</p>}
       {code !== 'spam' && (
-        <p class="hint" lang="en">
-          {entry.reason.charAt(0).toUpperCase() + entry.reason.slice(1)}
-        </p>
+        <details class="hint" open={resolveLanguage(t.locale) === 'en'}>
+          <summary>{t('filtered.details')}</summary>
+          <p lang="en">{entry.reason.charAt(0).toUpperCase() + entry.reason.slice(1)}</p>
+        </details>
       )}
       {code !== 'spam' && !entry.has_original && (
         <p class="hint">{t(entry.original_dropped ? 'filtered.original_dropped' : 'filtered.no_original')}</p>
@@ -109,7 +114,8 @@ function FilteredEntry({ entry, onOpen }: EntryProps) {
 /** A handled entry stays in place, so that a second click cannot hit the next one. */
 function Actions({ entry: { session, code, author, has_original: hasOriginal }, onOpen }: EntryProps) {
   const t = useCardWords()
-  const { api } = useScreen().desk
+  const { desk } = useScreen()
+  const { api } = desk
   const canChange = useDesk().me.role !== 'viewer'
   const { run, problem } = useAction()
   const [movedTo, setMovedTo] = useState<string | null>(null)
@@ -122,7 +128,7 @@ function Actions({ entry: { session, code, author, has_original: hasOriginal }, 
     setMovedTo((await api.write<SiteResponse<'ReleasedEmail'>>('POST', path, { always_allow })).session)
   }
   const clearSpam = async () => {
-    await api.write('PUT', `conversations/${session}/ticket`, { spam: false })
+    await desk.clearSpam(session)
     setMovedTo(session)
   }
   const download = async () => {

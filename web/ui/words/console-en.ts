@@ -341,6 +341,8 @@ export const consoleEn = {
   'action.undo': 'Undo',
   'action.resolved': 'Resolved',
   'action.snoozed': 'Snoozed',
+  'action.waiting': 'Waiting for customer',
+  'action.spam': 'Marked as spam',
   'action.more': 'More',
   'action.transcript': 'Transcript',
   'action.dark_mode': 'Dark mode',

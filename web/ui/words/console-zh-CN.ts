@@ -333,6 +333,8 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'action.undo': '撤销',
   'action.resolved': '对话已结束',
   'action.snoozed': '已设为稍后处理',
+  'action.waiting': '等待客户回复',
+  'action.spam': '已标为垃圾信息',
   'action.more': '更多',
   'action.transcript': '聊天记录',
   'action.dark_mode': '深色模式',

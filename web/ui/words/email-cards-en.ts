@@ -19,6 +19,7 @@ export const emailCardsEn = {
   'filtered.load_failed': 'The list could not be loaded.',
   'filtered.refresh': 'Refresh',
   'filtered.more': 'Show more',
+  'filtered.details': 'Details',
   'filtered.release': 'Release',
   'filtered.always_allow': 'Always allow',
   'filtered.released': 'The email is now in a conversation.',

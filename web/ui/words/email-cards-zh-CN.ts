@@ -21,6 +21,7 @@ export const emailCardsZhCN: Record<keyof typeof emailCardsEn, string> = {
   'filtered.load_failed': '无法加载列表。',
   'filtered.refresh': '刷新',
   'filtered.more': '显示更多',
+  'filtered.details': '技术详情（英文）',
   'filtered.release': '放行',
   'filtered.always_allow': '始终放行',
   'filtered.released': '邮件已放入对话。',
