@@ -2,7 +2,7 @@
 //! their URL.
 //! Invariant: time and memory are linear in the input, because no tree is built.
 
-use html5gum::{DefaultEmitter, Token, Tokenizer};
+use html5gum::{DefaultEmitter, State, Token, Tokenizer, naive_next_state};
 
 /// Elements that begin and end a line.
 const BLOCKS: [&str; 18] = [
@@ -28,11 +28,25 @@ const BLOCKS: [&str; 18] = [
 /// Elements whose content is not shown.
 const HIDDEN: [&str; 3] = ["script", "style", "title"];
 
-pub fn html_to_text(html: &str) -> String {
+/// Skips tags such as `<script/>` and `<title/>`. They are empty in XHTML, but would hide the rest of the email in HTML.
+pub fn tokens(html: &str) -> impl Iterator<Item = Token> {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
+    let mut tokenizer = Tokenizer::new_with_emitter(html, emitter);
+    std::iter::from_fn(move || {
+        loop {
+            let Ok(token) = tokenizer.next()?;
+            if !matches!(&token, Token::StartTag(tag) if tag.self_closing && naive_next_state(&tag.name).is_some()) {
+                return Some(token);
+            }
+            tokenizer.set_state(State::Data);
+        }
+    })
+}
+
+pub fn html_to_text(html: &str) -> String {
     let mut writer = Writer::default();
-    for Ok(token) in Tokenizer::new_with_emitter(html, emitter) {
+    for token in tokens(html) {
         match token {
             Token::StartTag(tag) => {
                 let attribute = |name: &str| {
@@ -59,6 +73,8 @@ struct Writer {
     is_preformatted: bool,
     is_plain_paragraph: bool,
     quote_depth: usize,
+    /// The next number of each open list, or `None` if it has bullets.
+    lists: Vec<Option<u32>>,
     /// The URL of the open link, and where its text begins.
     link: Option<(String, usize)>,
 }
@@ -68,13 +84,23 @@ impl Writer {
         if BLOCKS.contains(&name) || name == "p" {
             self.end_line();
         }
+        let number = |name: &str| attribute(name).and_then(|value| value.trim().parse::<u32>().ok());
         match name {
             "br" => self.break_line(),
             // Outlook makes a paragraph of every line.
             "p" => self.is_plain_paragraph = attribute("class").is_none_or(|class| !class.contains("Mso")),
             "blockquote" => self.quote_depth += 1,
             "pre" => self.is_preformatted = true,
-            "li" => self.write("- "),
+            "ul" => self.lists.push(None),
+            "ol" => self.lists.push(Some(number("start").unwrap_or(1))),
+            "li" => match self.lists.last_mut() {
+                Some(Some(next)) => {
+                    let own = number("value").unwrap_or(*next);
+                    *next = own.saturating_add(1);
+                    self.write(&format!("{own}. "));
+                }
+                _ => self.write("- "),
+            },
             "td" | "th" if self.is_in_line => self.write(" | "),
             "s" | "del" | "strike" => self.write("~~"),
             "sup" => self.write("^"),
@@ -98,6 +124,7 @@ impl Writer {
             "p" if self.is_plain_paragraph => self.break_line(),
             "blockquote" => self.quote_depth = self.quote_depth.saturating_sub(1),
             "pre" => self.is_preformatted = false,
+            "ol" | "ul" => self.lists.truncate(self.lists.len().saturating_sub(1)),
             "s" | "del" | "strike" => self.write("~~"),
             "a" => {
                 let Some((url, start)) = self.link.take() else { return };

@@ -133,7 +133,11 @@ impl Content {
         {
             return;
         }
-        let default = if part.media_type().0 == "message" { "message.eml" } else { "file" };
+        let default = match part.media_type() {
+            ("message", _) => "message.eml",
+            ("text", "calendar") | ("application", "ics") => "invite.ics",
+            _ => "file",
+        };
         let name = part.headers.attachment_name().unwrap_or(default);
         if bytes.is_empty() {
             self.omit_file(name, "it is empty");

@@ -128,6 +128,40 @@ fn lines_that_only_resemble_an_attribution_reach_the_agent() {
 }
 
 #[test]
+fn own_fields_next_to_a_quoted_header_reach_the_agent() {
+    let header = "*From:* Shop <desk@shop.example>\nSent: Monday\nTo: ada@example.org\nSubject: New messages from Shop";
+    for (above, below) in [("", "Order: 5512\nSize: XL"), ("", "Date: 3 May"), ("Contact: desk@shop.example", "")] {
+        let found = plain(&format!("See below\n\n{above}\n{header}\n{below}\n\n{}", sent_email_text()));
+        let note = format!("This text was left out as a signature or quotation:\n{above}{below}");
+        let shown = (found.text.as_str(), found.omissions);
+        assert_eq!(shown, ("See below", vec![note]));
+    }
+}
+
+#[test]
+fn self_closing_tags_hide_no_text() {
+    assert_eq!(html("<title/>One <script src='a'/><b>two</b><script>x</script> <style />three"), "One two three");
+}
+
+#[test]
+fn numbered_lists_keep_their_numbers() {
+    let lists = "<ol start=3><li>a<ul><li>b</ul><li>c<li value=9>d</ol><ol><li>e</ol><li>f";
+    assert_eq!(html(lists), "3. a\n- b\n4. c\n9. d\n1. e\n- f");
+}
+
+#[test]
+fn unnamed_parts_of_other_types_become_files() {
+    for (kind, name) in [("X-BE2; 12", "file"), ("text/x-odd", "file"), ("text/Calendar; method=REQUEST", "invite.ics")]
+    {
+        let part = format!("Content-Type: {kind}\n\nData");
+        let both = format!("Content-Type: multipart/alternative; boundary=b\n\n--b\n\nHi\n--b\n{part}\n--b--\n");
+        for found in [content(part), content(both)] {
+            assert_eq!((found.files[0].name.as_str(), found.files[0].bytes.as_slice()), (name, &b"Data"[..]), "{kind}");
+        }
+    }
+}
+
+#[test]
 fn a_changed_subject_is_shown() {
     let notes = |subject: &str| content(format!("Subject: {subject}\r\n\r\nHello")).omissions;
     for prefix in ["Re: ", "AW: Re[2]: ", "回复：", "[EXTERNAL] RE : ", "【外部邮件】答复: "] {

@@ -13,6 +13,16 @@ const MATCH_BYTES_MIN: usize = 12;
 const HEADER_LINES_MAX: usize = 8;
 /// Length of the name of such a line, in characters.
 const HEADER_NAME_CHARS_MAX: usize = 20;
+/// The names of each field of a quoted header, in lower case and without spaces. Lines with other names are reported.
+const HEADER_NAMES: [&str; 6] = [
+    "from von de da van od från fra от 发件人 寄件者 寄件人 差出人 보낸사람 من",
+    "sent date gesendet datum envoyé envoyéle enviado enviadoel enviadaem fecha data inviato verzonden wysłano skickat \
+     sendt отправлено дата 发送时间 发件时间 发送日期 时间 日期 寄件日期 送信日時 日付 보낸날짜 날짜 التاريخ",
+    "to an à pour para a aan do till til кому 收件人 收件者 宛先 받는사람 إلى",
+    "subject betreff objet sujet asunto assunto oggetto onderwerp temat ämne emne тема 主题 主旨 件名 제목 الموضوع",
+    "cc kopie копия 抄送 抄送人 副本 참조",
+    "reply-to antwortan répondreà respondera 回复",
+];
 /// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
 /// Paths of the links in our emails.
@@ -51,7 +61,7 @@ pub struct SentText {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ReplyText {
     pub text: String,
-    /// The signature, quoted lines that we did not write, and attributions without a quotation.
+    /// The signature, quoted lines that we did not write, and lines that may not belong to an attribution.
     pub left_out: String,
 }
 
@@ -78,16 +88,17 @@ struct Line<'a> {
 pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     let mut lines: Vec<Line<'_>> = text.lines().take(LINES_MAX).map(Line::new).collect();
     mark_sent(&mut lines, sent);
-    let mut at = 0;
+    let (mut at, mut doubtful) = (0, Vec::new());
     while at < lines.len() {
         let found = attribution(&lines, at, sent).unwrap_or(at..at);
         at = found.end.max(at + 1);
+        doubtful.extend(unknown_fields(&lines, found.clone()));
         for (number, line) in lines[found].iter_mut().filter(|line| line.kind == Kind::Visitor).enumerate() {
             (line.kind, line.starts_attribution) = (Kind::Attribution, number == 0);
         }
     }
     keep_above_quotation(&mut lines, sent);
-    let doubtful = doubtful_attributions(&lines);
+    doubtful.extend(doubtful_attributions(&lines));
     mark_left_out(&mut lines, sent);
     doubtful.into_iter().for_each(|at| lines[at].kind = Kind::LeftOut);
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
@@ -241,6 +252,24 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
         start = above;
     }
     Some(start..end)
+}
+
+/// The positions of the lines in a quoted header whose field is unknown or repeated. The visitor may have typed them
+/// next to the header.
+fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>) -> Vec<usize> {
+    let mut fields: Vec<usize> = attribution.filter(|at| lines[*at].is_header()).collect();
+    if fields.len() < 2 {
+        return Vec::new();
+    }
+    let mut is_seen = [false; HEADER_NAMES.len()];
+    fields.retain(|at| {
+        let mut pieces = lines[*at].text.split([':', '：', '|']);
+        let Some(name) = pieces.find(|piece| piece.contains(char::is_alphanumeric)) else { return false };
+        let name = name.to_lowercase().replace(|c: char| c == '*' || c.is_whitespace(), "");
+        let field = HEADER_NAMES.iter().position(|names| names.split(' ').any(|known| known == name));
+        field.is_none_or(|field| std::mem::replace(&mut is_seen[field], true))
+    });
+    fields
 }
 
 /// The positions of attribution lines that no quotation follows. The visitor may have written them, as in a form with

@@ -1,8 +1,9 @@
 //! Rewrites the HTML of an email so that it can run nothing, and fetches nothing but the images that the reader allows.
 //! Invariant: `ammonia` writes the output, which has only listed elements and attributes.
 
+use super::html_text::tokens;
 use ammonia::{Builder, UrlRelative};
-use html5gum::{DefaultEmitter, Token, Tokenizer};
+use html5gum::Token;
 use proto::ids::AttachmentId;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -62,12 +63,10 @@ pub fn sanitize(html: &str, inline: &BTreeMap<AttachmentId, String>, allows_remo
 /// Nests the listed elements strictly and within the limits. `ammonia` has no limits of its own, and a small email
 /// could otherwise cost it minutes or gigabytes.
 fn limit_tree(html: &str) -> String {
-    let mut emitter = DefaultEmitter::default();
-    emitter.naively_switch_states(true);
     let (mut out, mut is_hidden, mut tree_bytes) = (String::new(), false, 0);
     // Each open element, with the bytes that the parser may copy for it and its ancestors.
     let mut open: Vec<(String, usize)> = Vec::new();
-    for Ok(token) in Tokenizer::new_with_emitter(html, emitter) {
+    for token in tokens(html) {
         match token {
             Token::StartTag(tag) => {
                 let element = String::from_utf8_lossy(&tag.name);
@@ -188,6 +187,7 @@ mod tests {
     fn formatting_stays_and_remote_images_need_permission() {
         let styled = "<p style=\"color: rgb(1, 2, 3)\"><b>1 &lt; 2</b></p>";
         assert_eq!(body(styled, false), styled);
+        assert_eq!(body(&format!("<title/>{styled}"), false), styled);
         let images = format!("<img src=\"cid:{}\"><img src=\"https://shop.example/a.png\">", AttachmentId(7));
         assert_eq!(inline_images(&images), BTreeSet::from([AttachmentId(7)]));
         assert_eq!(body(&images, false), "<img src=\"data:image/png;base64,AA\"><img>");
