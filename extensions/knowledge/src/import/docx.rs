@@ -42,6 +42,7 @@ struct Writer {
     is_bold: bool,
     is_hidden: bool,
     is_struck: bool,
+    is_raised: bool,
     has_open_bold: bool,
     /// The number of references to footnotes and endnotes.
     notes: usize,
@@ -125,13 +126,16 @@ impl Writer {
 
     fn write(&mut self, text: &str) {
         // Word splits a text into several runs, which get one pair of marks.
-        match self.paragraph.strip_suffix("</s>").map(str::len) {
-            Some(length) if self.is_struck => self.paragraph.truncate(length),
-            None if self.is_struck => self.paragraph.push_str("<s>"),
-            _ => {}
+        let styles = [(self.is_struck, "<s>", "</s>"), (self.is_raised, "<sup>", "</sup>")];
+        let styles = styles.into_iter().filter(|(is_on, ..)| *is_on);
+        for (_, start, end) in styles.clone() {
+            match self.paragraph.strip_suffix(end).map(str::len) {
+                Some(length) => self.paragraph.truncate(length),
+                None => self.paragraph.push_str(start),
+            }
         }
         self.paragraph.push_str(&escape(text));
-        self.paragraph.push_str(if self.is_struck { "</s>" } else { "" });
+        self.paragraph.extend(styles.rev().map(|(_, _, end)| end));
     }
 
     fn open(&mut self, name: &str, tag: &BytesStart<'_>) {
@@ -140,11 +144,12 @@ impl Writer {
             // A text box has paragraphs within a paragraph.
             "p" if !self.paragraph.is_empty() => self.end_paragraph(),
             "pStyle" => self.format = self.styles.get(&attribute(tag, "val")).cloned().unwrap_or_default(),
-            "r" => (self.is_bold, self.is_hidden, self.is_struck) = (false, false, false),
+            "r" => (self.is_bold, self.is_hidden, self.is_struck, self.is_raised) = (false, false, false, false),
             "b" => self.is_bold = is_on(),
             "rStyle" => self.is_bold |= attribute(tag, "val") == "Strong",
             "vanish" => self.is_hidden = is_on(),
             "strike" | "dstrike" => self.is_struck |= is_on(),
+            "vertAlign" => self.is_raised = attribute(tag, "val") == "superscript",
             "footnoteReference" | "endnoteReference" => self.notes += 1,
             "t" => self.is_text = true,
             "tab" => self.paragraph.push(' '),

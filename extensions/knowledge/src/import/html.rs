@@ -321,7 +321,8 @@ impl Writer {
                 self.line.push(' ');
             }
             // Raised cents must not turn $19 into $1999.
-            if std::mem::take(&mut self.starts_superscript) && c.is_numeric() && self.line.ends_with(char::is_numeric) {
+            let starts_number = c.is_numeric() || matches!(c, '-' | '−');
+            if std::mem::take(&mut self.starts_superscript) && starts_number && self.line.ends_with(char::is_numeric) {
                 self.line.push('^');
             }
             // Styles open at the first character, because Markdown allows no space after `**`.

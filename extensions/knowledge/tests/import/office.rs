@@ -118,3 +118,18 @@ fn struck_text_of_a_word_file_is_marked_and_footnotes_are_reported() {
     let body = format!("{question}<w:p>{}{}{rest}</w:p>", struck("$2"), struck("0"));
     check("a.docx", docx(&body), &["Cost? [Cost?] ~~$20~~ $15"], &["footnotes and endnotes that were left out: 1"]);
 }
+
+#[test]
+fn raised_digits_of_a_word_file_stay_apart() {
+    let run =
+        |align: &str, text: &str| format!("<w:r><w:rPr><w:vertAlign w:val='{align}'/></w:rPr><w:t>{text}</w:t></w:r>");
+    let runs = [
+        run("baseline", "10"),
+        run("superscript", "2"),
+        run("superscript", "4"),
+        run("baseline", " or 10"),
+        run("superscript", "-3"),
+    ];
+    let question = "<w:p><w:pPr><w:pStyle w:val='1'/></w:pPr><w:r><w:t>Size?</w:t></w:r></w:p>";
+    check("a.docx", docx(&format!("{question}<w:p>{}</w:p>", runs.concat())), &["Size? [Size?] 10^24 or 10^-3"], &[]);
+}
