@@ -14,7 +14,8 @@ use proto::log::command::{Command, Party};
 use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::import::{
-    IMPORT_MESSAGES_MAX, ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart,
+    IMPORT_MESSAGES_MAX, IMPORT_NUMBER_MAX, ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage,
+    ImportPart,
 };
 use proto::model::thread::{EmailAddress, EmailHeaders};
 use proto::model::ticket::{self, PRIORITY};
@@ -53,6 +54,9 @@ impl<H: Host> Destination<'_, H> {
         check::source(&batch.source).map_err(invalid)?;
         if batch.items.len() > ITEMS_MAX || batch.items.iter().any(|item| item.messages.len() > IMPORT_MESSAGES_MAX) {
             return Err(Error::new(422, "a batch can have 500 items, each with 500 messages"));
+        }
+        if batch.number_max > IMPORT_NUMBER_MAX {
+            return Err(invalid(format!("number_max: must not exceed {IMPORT_NUMBER_MAX}")));
         }
         let results = stream::iter(&batch.items).map(|item| Box::pin(self.store_item(batch, item)));
         let results: Vec<_> = results.buffered(ITEMS_IN_FLIGHT).collect().await;
@@ -315,6 +319,8 @@ mod tests {
             agent_names: HashMap::new(),
             mailbox: None,
         };
+        let oversized = Batch { number_max: IMPORT_NUMBER_MAX + 1, ..batch.clone() };
+        assert_eq!(destination.store(&oversized).now_or_never().unwrap().unwrap_err().status, 422);
         let stored = destination.store(&batch).now_or_never().unwrap().unwrap();
         assert_eq!(stored.rejected, [Rejected { line: 3, cause: "a filter rejected it".into() }]);
         let part: ImportPart = parts.try_recv().unwrap();

@@ -124,7 +124,7 @@ pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message
         _ => "system".to_owned(),
     };
     let texts = [&one["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
-    let content = texts.into_iter().map(text).find(|text| !text.is_empty());
+    let content = texts.into_iter().map(text).find(|text| !text.is_empty()).map(|text| plain_mentions(&text));
     // Chatwoot keeps the replies that a channel refused. They must not read as if the customer got them.
     let failure = (one["status"] == "failed").then(|| "[not delivered]".to_owned());
     let lines = failure.into_iter().chain(content).chain(super::embedded::quoted_lines(email));
@@ -142,6 +142,23 @@ pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message
             .then(|| Box::new(headers(one)))
             .filter(|headers| **headers != Headers::default()),
     })
+}
+
+/// Turns `[@Ann](mention://user/1/Ann)` into `@Ann`.
+fn plain_mentions(mut rest: &str) -> String {
+    let mut plain = String::new();
+    while let Some((before, target)) = rest.split_once("](mention://") {
+        // The name in the target can have parentheses of its own.
+        let mut depth = 1;
+        let end = target.find(|one: char| {
+            depth += i32::from(one == '(') - i32::from(one == ')');
+            depth == 0
+        });
+        let (Some((start, name)), Some(end)) = (before.rsplit_once("[@"), end) else { break };
+        plain.extend([start, "@", name]);
+        rest = &target[end + 1..];
+    }
+    plain + rest
 }
 
 /// Returns a line for each card, option or form field of a message, and for each answer that the customer gave to it.
@@ -225,6 +242,12 @@ mod tests {
         ] {
             assert_eq!(message(&one, 1, false).unwrap().text, expected);
         }
+    }
+
+    #[test]
+    fn mentions_become_names() {
+        let content = "[@Ann (EU)](mention://user/1/Ann%20(EU)), ask [@Sales](mention://team/2/Sales) [a](b)";
+        assert_eq!(message(&json!({ "content": content }), 1, false).unwrap().text, "@Ann (EU), ask @Sales [a](b)");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Finds the content that Chatwoot shows in a message, but lists neither in its text nor in its attachments.
 
 use crate::api::text;
-use html5gum::{DefaultEmitter, Token, Tokenizer};
+use html5gum::{DefaultEmitter, State, Token, Tokenizer};
 use serde_json::Value;
 
 /// The start of the path of an image that is pasted into a message.
@@ -30,8 +30,14 @@ pub fn quoted_lines(email: &Value) -> Vec<String> {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
     let (mut quoted, mut depth, mut is_hidden) = (String::new(), 0_usize, false);
-    for Ok(token) in Tokenizer::new_with_emitter(email["html_content"]["full"].as_str().unwrap_or_default(), emitter) {
+    let mut tokens = Tokenizer::new_with_emitter(email["html_content"]["full"].as_str().unwrap_or_default(), emitter);
+    while let Some(Ok(token)) = tokens.next() {
         let (name, is_start) = match &token {
+            // `<script/>` has no content to hide.
+            Token::StartTag(tag) if tag.self_closing && html5gum::naive_next_state(&tag.name).is_some() => {
+                tokens.set_state(State::Data);
+                continue;
+            }
             Token::StartTag(tag) => (String::from_utf8_lossy(&tag.name), true),
             Token::EndTag(tag) => (String::from_utf8_lossy(&tag.name), false),
             Token::String(words) if depth > 0 && !is_hidden => {
@@ -71,8 +77,7 @@ mod tests {
 
     #[test]
     fn quotations_are_recovered_only_without_a_plain_text() {
-        let html =
-            json!({ "full": "It says<blockquote><style>p{}</style>Disk <b>full</b><br>1 &lt; 2</blockquote>Help" });
+        let html = json!({ "full": "It says<script/><blockquote><style>p{}</style>Disk <b>full</b><br>1 &lt; 2</blockquote>Help" });
         assert_eq!(quoted_lines(&json!({ "html_content": html, "text_content": {} })), ["> Disk full", "> 1 < 2"]);
         assert!(quoted_lines(&json!({ "html_content": html, "text_content": { "full": "It says" } })).is_empty());
     }

@@ -66,14 +66,19 @@ impl Download<'_> {
             let page = self.get(&format!("{name}?{query}&page={number}"))?;
             let entries = page.pointer(entries).with_context(|| format!("the list of {name} has an unknown format"))?;
             total = total.max(page.pointer(count).and_then(Value::as_u64).unwrap_or(0));
-            if items(entries).is_empty() {
-                break;
-            }
+            let seen_before = seen;
             for entry in items(entries) {
                 if self.out.is_new(name, &entry["id"].to_string()) {
                     seen += 1;
                     visit(self, entry)?;
                 }
+            }
+            // A server that ignores `page` never sends an empty one.
+            if seen == seen_before {
+                if total == 0 && !items(entries).is_empty() {
+                    self.out.warn(&format!("page {number} of the {name} repeats earlier ones, so some may be missing"));
+                }
+                break;
             }
         }
         if seen < total {
@@ -228,11 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_is_shorter_than_its_count_causes_a_warning() {
-        for (second, warnings) in [(2, 0), (1, 1)] {
-            // A contact that moves to the next page appears twice, and hides another.
-            let pages = [json!([{ "id": 1 }]), json!([{ "id": second }]), json!([])];
-            let url = serve(pages.iter().map(|list| json!({ "count": 2, "payload": list })).collect());
+    fn a_short_or_repeating_list_ends_with_a_warning() {
+        // A server that ignores `page` repeats the first one, and is not asked for a third.
+        for (ids, count, warnings) in
+            [(vec![vec![1], vec![2], vec![]], 2, 0), (vec![vec![1]; 2], 2, 1), (vec![vec![1]; 2], 0, 1)]
+        {
+            let entries = |ids: &[u64]| ids.iter().map(|id| json!({ "id": id })).collect::<Vec<_>>();
+            let url =
+                serve(ids.iter().map(|ids: &Vec<u64>| json!({ "count": count, "payload": entries(ids) })).collect());
             let agent = ureq::Agent::config_builder().proxy(None).build().into();
             let (api, dir) = (Api::new(agent, &url, Vec::new()), tempfile::tempdir().unwrap());
             let mut download = Download { api: &api, account: 1, out: Writer::create(dir.path(), "test").unwrap() };
