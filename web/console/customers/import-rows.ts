@@ -42,6 +42,9 @@ const EMAIL = /^[^\s@<>,;:]+@[^\s@<>,;.]+(\.[^\s@<>,;.]+)+$/
 /** Matches scientific notation, which spreadsheets use for long numbers and which drops the last digits. */
 const ROUNDED = /^\d([.,]\d+)?e\+\d+$/i
 const HAN = /^\p{Script=Han}+$/u
+/** Google Contacts joins the email addresses or phone numbers that have the same label. */
+const VALUE_SEPARATOR = ' ::: '
+const LIST_FIELDS: readonly string[] = ['email', 'phone']
 const SHOWN_CHARS_MAX = 60
 
 export type NewCustomer = { [Field in (typeof FIELDS)[number]]?: string } & { attributes?: Record<string, string> }
@@ -140,6 +143,10 @@ const singleLine = (text = '') => text.replace(/\s+/g, ' ')
 const encoder = new TextEncoder()
 const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder.encode(text).length > VALUE_BYTES_MAX
 
+/** Whether the row has further email addresses or phone numbers, which are not imported. */
+export const hasExtraValues = ({ cells }: Row) =>
+  LIST_FIELDS.some(field => singleLine(cells[field]).includes(VALUE_SEPARATOR))
+
 function toCustomer(cells: Row['cells'], { headers, attributes }: Layout): NewCustomer | RowError {
   const rowError = (text: CustomerKey, key: string): RowError => ({
     text,
@@ -147,7 +154,9 @@ function toCustomer(cells: Row['cells'], { headers, attributes }: Layout): NewCu
   })
   const customer: NewCustomer = {}
   for (const field of FIELDS) {
-    const value = expandExponent(normalizeContact(field, singleLine(field === 'name' ? fullName(cells) : cells[field])))
+    const cell = singleLine(field === 'name' ? fullName(cells) : cells[field])
+    const [first = ''] = LIST_FIELDS.includes(field) ? cell.split(VALUE_SEPARATOR) : [cell]
+    const value = expandExponent(normalizeContact(field, first))
     if (!value) continue
     if (isTooLong(value)) return rowError('import.too_long', field)
     if (ROUNDED.test(value)) return rowError('import.rounded', field)

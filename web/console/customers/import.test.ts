@@ -10,7 +10,7 @@ import { visitorZhCN } from '../../ui/words/visitor-zh-CN.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { Customer } from './customer.ts'
 import { collectCustomers, customersCsv } from './export.ts'
-import { type ImportRow, type NewCustomer, readCustomers } from './import-rows.ts'
+import { hasExtraValues, type ImportRow, type NewCustomer, readCustomers } from './import-rows.ts'
 import { parseAttribute } from './import-values.ts'
 import { Importer } from './importer.ts'
 import type { CustomerTranslator } from './words.ts'
@@ -64,6 +64,17 @@ describe('reading a file', () => {
       rejected: [],
       ignored: ['Fax'],
     })
+  })
+
+  it('takes the first of several values in a cell of Google Contacts, and says so', async () => {
+    const text = 'E-mail 1 - Value,Phone 1 - Value\na@home.example ::: b@home.example,\n,5550100 ::: 5550101\n,5550102'
+    const { rows } = await readCustomers(text, [], key => key)
+    expect(rows.map(row => row.customer)).toEqual([
+      { email: 'a@home.example' },
+      { phone: '5550100' },
+      { phone: '5550102' },
+    ])
+    expect(rows.map(hasExtraValues)).toEqual([true, true, false])
   })
 
   it('rejects each bad row with its cause and keeps the others', async () => {
