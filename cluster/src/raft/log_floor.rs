@@ -13,7 +13,6 @@ use crate::transport::Transport;
 use parking_lot::Mutex;
 use proto::ids::NodeId;
 use proto::peer::{LeaderLostCall, LogPoint};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -23,8 +22,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 #[derive(Default)]
 pub(super) struct LogFloor {
     floor: OnceLock<Position>,
-    /// The replica's log is empty, so it has no voters to ask.
-    is_new: AtomicBool,
     /// The latest leader, and what it had committed when this replica first heard from it.
     first_commit: Mutex<Option<(u64, Position)>>,
     /// The replica and the node of the leader whose append was refused last.
@@ -63,7 +60,7 @@ impl LogFloor {
                 false
             }
         };
-        (has_advanced || self.is_new.load(Ordering::Relaxed)) && self.floor.set(committed).is_ok()
+        has_advanced && self.floor.set(committed).is_ok()
     }
 }
 
@@ -81,7 +78,6 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
     // The call fails once Raft has stopped. Before its first answer, the members may not be published yet.
     while floor.floor.get().is_none() && group.raft.is_initialized().await.is_ok() {
         let (voters, members) = group.members();
-        floor.is_new.store(voters.is_empty(), Ordering::Relaxed);
         let others = members.iter().filter(|(id, _)| **id != me && voters.contains(id));
         let polls = others.map(|(id, node)| async {
             let reply = poll_voter(&group, &transport, 0, (*id, *node), POLL_TIMEOUT).await;
@@ -94,8 +90,8 @@ pub(super) async fn find_floor(group: Arc<Group>, transport: Arc<Transport>) {
             floor.floor.get_or_init(|| answers.into_iter().flatten().max().unwrap_or_default());
             return;
         }
-        // A silent voter may have been replaced, and an idle leader commits nothing. A quorum that confirms the leader
-        // proves as much as a commit, because this replica is not part of it.
+        // A silent voter may have been replaced, an empty log names no voters, and an idle leader commits nothing. A
+        // quorum that confirms the leader proves as much as a commit, because this replica is not part of it.
         let leader = floor.refused_leader.lock().take();
         if let Some(leader) = leader
             && let Some(reply) =
@@ -140,10 +136,10 @@ mod tests {
     }
 
     #[test]
-    fn new_learner_takes_no_floor_from_a_probe() {
+    fn probe_provides_no_floor_and_is_answered_once_there_is_one() {
         let (floor, leader) = (LogFloor::new(true), Vote::new_committed(3, 1));
-        floor.is_new.store(true, Ordering::Relaxed);
         assert!(!floor.admits_leader(&leader, None) && !floor.admits_candidate(at(9, 99)));
+        assert!(!floor.admits_leader(&leader, at(3, 9).map(log_id).as_ref()));
         assert!(floor.admits_leader(&leader, at(3, 10).map(log_id).as_ref()));
         assert!(floor.admits_candidate(at(3, 10)) && !floor.admits_candidate(at(3, 9)));
         assert!(floor.admits_leader(&leader, None), "a probe is answered once the floor is known");
