@@ -108,6 +108,10 @@ fn erased_customer_is_not_imported_again() {
     world.apply(Command::Erase { session: session(2), upto: 1, forget: true });
     world.checkpoint_and_evict();
     assert_eq!(world.reply(customer), Reply::Rejected(Rejection::UnknownSession));
+    let changes = world.shard.begin_checkpoint();
+    assert!(!world.shard.erased_prefixes(true).is_empty(), "the refused command must leave the log");
+    world.rows.write(changes);
+    world.shard.end_checkpoint(true);
 }
 
 #[test]
