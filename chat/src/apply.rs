@@ -223,7 +223,13 @@ impl Shard {
         self.begin(now_ms);
         self.record_implied_use(rows, &command)?;
         let watched = self.watch_identifiers(rows, &command)?;
+        let target = command.target();
+        let may_ignore_text =
+            matches!(command, Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. });
         let reply = self.dispatch(rows, command)?;
+        if let Some(Target::Session(id)) = target {
+            self.mark_late_command(rows, id, &reply, may_ignore_text)?;
+        }
         if let Some(watched) = watched {
             self.report_changed(rows, watched, &reply)?;
         }

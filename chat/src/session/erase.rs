@@ -123,6 +123,33 @@ impl Shard {
         Ok(())
     }
 
+    /// Schedules another scrub if a command that stored nothing has put erased data into the log again. A quiet shard
+    /// would keep that entry indefinitely. With `may_ignore_text`, `Reply::Done` can also mean that nothing was stored.
+    pub(crate) fn mark_late_command(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        reply: &Reply,
+        may_ignore_text: bool,
+    ) -> Result<(), ApplyError> {
+        let is_late = match reply {
+            Reply::Sent { seq, dup: true, .. } => self.with_session(rows, id, |one| *seq <= one.erased)?,
+            Reply::Rejected(Rejection::UnknownSession) => {
+                self.with_session(rows, id, |one| one.erased > 0 || one.is_forgotten())?
+            }
+            Reply::Rejected(_) => self.with_session(rows, id, session::Session::is_forgotten)?,
+            Reply::Done if may_ignore_text => self.with_session(rows, id, session::Session::is_forgotten)?,
+            _ => None,
+        };
+        match is_late {
+            Some(true) => self.work.erased.add_session(id, true),
+            // An erased session without events may be deleted, and then looks like one that never existed.
+            None if *reply == Reply::Rejected(Rejection::UnknownSession) => self.work.erased.add_session(id, false),
+            _ => {}
+        }
+        Ok(())
+    }
+
     /// Schedules a second scrub once another shard has acknowledged an erasure. Until then, messages to that shard stay
     /// in the outbox, so the first scrub may have missed the visitor's details in them. This applies to routing
     /// requests for the desk, and to messages for the session that the visitor was merged into.

@@ -54,10 +54,6 @@ impl Shard {
             }
             ImportChange::Part(part) => self.import_part(rows, id, site, *part)?,
         };
-        if refusal == Some(Rejection::UnknownSession) {
-            // The refused command has put the erased data into the log again.
-            self.work.erased.add_session(id, true);
-        }
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))
     }
 

@@ -171,3 +171,17 @@ fn experiment_and_last_use_rows_hold_no_visitor_text_and_are_erased() {
     assert_eq!(kinds.map(|kind| world.rows.count(kind)), [0, 0]);
     assert!(kinds.iter().all(|kind| urgent.iter().any(|prefix| prefix[0] == *kind)));
 }
+
+#[test]
+fn late_commands_for_an_erased_session_are_scrubbed_from_the_log() {
+    let retry = say(1, Party::Visitor, 1, "secret");
+    for late in [retry, say(1, Party::Visitor, 9, "secret"), chunk(1, 8, Party::Visitor, 0, b"secret".to_vec())] {
+        let mut world = with_secrets();
+        world.apply(late.clone());
+        assert!(checkpoint(&mut world, true)[0].is_empty(), "nothing is erased yet: {late:?}");
+        world.apply(erase(9, true));
+        world.checkpoint_and_evict();
+        world.apply(late.clone());
+        assert!(!checkpoint(&mut world, true)[0].is_empty(), "{late:?}");
+    }
+}
