@@ -36,6 +36,13 @@ pub fn identifier_hash(site: SiteId, kind: IdentifierKind, value: &str) -> Optio
     hash.first_chunk::<16>().map(|bytes| u128::from_be_bytes(*bytes))
 }
 
+/// The kind of identifier in an attribute such as `email_2` or `phone_3`, which holds a further address or number.
+pub fn further_identifier(name: &str) -> Option<IdentifierKind> {
+    let (base, number) = name.split_once('_')?;
+    let (kind, _) = NAMES.into_iter().find(|(kind, known)| *known == base && *kind != IdentifierKind::User)?;
+    number.parse::<u8>().is_ok_and(|number| number >= 2).then_some(kind)
+}
+
 impl Session {
     /// `entered`: the identifiers that an agent or an import has just set.
     fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
@@ -64,6 +71,15 @@ impl Session {
                 if (is_trusted || !is_user) && list.iter().all(|known| known.hash != hash) {
                     list.push(Identifier { kind, hash, is_trusted });
                 }
+            }
+        }
+        for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor && self.tokens.is_empty()) {
+            if let Some(kind) = further_identifier(&row.name)
+                && let Some(hash) = identifier_hash(self.site, kind, &row.value)
+                && list.iter().all(|known| known.hash != hash)
+            {
+                // A merge copies attributes that a visitor typed.
+                list.push(Identifier { kind, hash, is_trusted: is_unused && !is_channel && self.merged.is_empty() });
             }
         }
         let source = match () {

@@ -321,9 +321,9 @@ impl Session {
     }
 
     /// Reopens the last conversation of a thread with its labels and number. Returns false if a new one must begin: a
-    /// bot may take a thread that no agent has had.
+    /// bot may take a thread that no agent has had, unless it was imported.
     pub(super) fn resume_thread(&mut self, id: SessionId, work: &mut Work, first_seq: u64, opening: &Opening) -> bool {
-        let is_for_agents = self.last_agent.is_some() || *opening == Opening::default();
+        let is_for_agents = self.last_agent.is_some() || self.is_imported() || *opening == Opening::default();
         if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
             return false;
         }

@@ -2,6 +2,7 @@
 
 use super::world::*;
 use crate::directory::store::{DirectoryRow, Reader, Section};
+use crate::session::message::{SendContent, Sender};
 use crate::state::kinds::Kind;
 use crate::{NumberKey, Rejection, Reply};
 use proto::ids::{AgentId, AttachmentId, VisitorId};
@@ -10,6 +11,7 @@ use proto::model::action::Act;
 use proto::model::attachment::Variant;
 use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
+use proto::model::experiment::{Assignment, Opening};
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
 use proto::model::ticket::Priority;
 
@@ -114,15 +116,10 @@ fn erased_customer_is_not_imported_again() {
     world.shard.end_checkpoint(true);
 }
 
-#[test]
-fn reopened_thread_reaches_an_agent_and_sends_nothing() {
-    let mut world = world();
-    world.apply(login(4));
-    world.apply(presence(4, true));
+fn email_thread() -> ImportPart {
     let mut thread = part(&[10, 20], true);
     thread.messages[1].from = Party::System;
     thread.about.channel = Channel::EMAIL;
-    thread.end.as_mut().unwrap().reopen = true;
     thread.mailbox = Some(ImportMailbox {
         account: "help".into(),
         address: "help@shop.example".into(),
@@ -131,6 +128,44 @@ fn reopened_thread_reaches_an_agent_and_sends_nothing() {
         thread: "Parcel".into(),
         pins: vec![5],
     });
+    thread
+}
+
+#[test]
+fn reply_continues_an_imported_conversation_on_a_site_with_bots_or_experiments() {
+    let (mut world, mut thread) = (world(), email_thread());
+    thread.end.as_mut().unwrap().attributes = vec![("order".into(), "7".into())];
+    world.apply(import(thread));
+    let opening = Opening { assignments: [Assignment::default()].into(), ..Opening::default() };
+    let sender = Sender { from: Party::Visitor, site: None, device: "d".into(), n: 0, cid: "reply".into() };
+    let content = SendContent::Message { text: "again".into(), reply_to: None, attachments: Vec::new(), opening };
+    assert!(matches!(world.shard.send(&world.rows, session(1), sender, content).unwrap(), Reply::Sent { .. }));
+    let state = world.shard.with_session(&world.rows, session(1), |one| {
+        (one.open.map(|open| open.number), one.labels.len(), one.attributes.iter().any(|row| row.name == "order"))
+    });
+    assert_eq!(state.unwrap(), Some((Some(1), 1, true)));
+}
+
+#[test]
+fn further_addresses_link_only_a_verified_customer() {
+    for is_verified in [true, false] {
+        let mut world = world();
+        let details = vec![("email".into(), "mia@home.example".into()), ("email_2".into(), "mia@work.example".into())];
+        let change = Box::new(ImportChange::Customer { visitor: VisitorId(2), details, is_verified });
+        world.apply(Command::Import { session: session(2), site: SITE, change });
+        world.apply(super::directory::on_channel(3, "email", ("email", "mia@work.example")));
+        world.deliver_all();
+        let reader = Reader { directory: &world.shard.directory, rows: &world.rows, site: SITE };
+        assert_eq!(reader.root(session(3)).unwrap(), session(if is_verified { 2 } else { 3 }));
+    }
+}
+
+#[test]
+fn reopened_thread_reaches_an_agent_and_sends_nothing() {
+    let (mut world, mut thread) = (world(), email_thread());
+    world.apply(login(4));
+    world.apply(presence(4, true));
+    thread.end.as_mut().unwrap().reopen = true;
     for _ in 0..2 {
         assert_eq!(world.reply(import(thread.clone())), Reply::Done);
         world.deliver_all();
