@@ -2,7 +2,7 @@
 //! their URL.
 //! Invariant: time and memory are linear in the input, because no tree is built.
 
-use html5gum::{DefaultEmitter, State, Token, Tokenizer, naive_next_state};
+use html5gum::{DefaultEmitter, Error, State, Token, Tokenizer, naive_next_state};
 
 /// Elements that begin and end a line.
 const BLOCKS: [&str; 18] = [
@@ -45,7 +45,12 @@ pub fn tokens(html: &str) -> impl Iterator<Item = Token> {
 }
 
 pub fn html_to_text(html: &str) -> String {
-    let mut writer = Writer::default();
+    read_html(html).0
+}
+
+/// Returns the text, and whether an unclosed element, tag or comment hides the end of the HTML.
+pub fn read_html(html: &str) -> (String, bool) {
+    let (mut writer, mut is_unclosed) = (Writer::default(), false);
     for token in tokens(html) {
         match token {
             Token::StartTag(tag) => {
@@ -56,10 +61,11 @@ pub fn html_to_text(html: &str) -> String {
             }
             Token::EndTag(tag) => writer.close(&String::from_utf8_lossy(&tag.name)),
             Token::String(text) if !writer.is_hidden => writer.write(&String::from_utf8_lossy(&text)),
+            Token::Error(error) => is_unclosed |= matches!(error.value, Error::EofInComment | Error::EofInTag),
             _ => {}
         }
     }
-    writer.text
+    (writer.text, is_unclosed || writer.is_hidden)
 }
 
 #[derive(Default)]

@@ -2,7 +2,7 @@
 //! Invariant: if any text other than our own email is left out, the original is kept.
 
 use super::headers::{one_line, subject_line};
-use super::html_text::html_to_text;
+use super::html_text::{html_to_text, read_html};
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
 use super::reply_text::{LINES_MAX, ReplyText, SentText, decode_format_flowed, extract_reply_text, is_subject_changed};
@@ -170,7 +170,7 @@ fn is_mostly_missing(html: &str, plain: &ReplyText) -> bool {
 /// Returns the visitor's text, and the reasons why it may be incomplete.
 fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &SentText) -> (ReplyText, Vec<String>) {
     let (mut all, mut room) = (String::new(), READ_BYTES_MAX);
-    let (mut is_cut, mut is_guessed, mut has_image) = (false, false, false);
+    let (mut is_cut, mut is_guessed, mut has_image, mut is_unclosed) = (false, false, false, false);
     for Text { part, bytes } in
         texts.iter().filter(|text| !text.part.is_alternative || text.part.is_html() == prefers_html)
     {
@@ -187,7 +187,11 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         is_guessed |= guessed;
         has_image |= part.is_html() && text.contains("data:image/");
         all.push_str(&match () {
-            () if part.is_html() => html_to_text(&text),
+            () if part.is_html() => {
+                let (shown, hides_end) = read_html(&text);
+                is_unclosed |= hides_end;
+                shown
+            }
             () if has("format", "flowed") => decode_format_flowed(&text, has("delsp", "yes")),
             () if has_entities => ENTITIES.iter().fold(text, |text, (entity, plain)| text.replace(entity, plain)),
             () => text,
@@ -198,6 +202,7 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         (is_cut || all.lines().nth(LINES_MAX).is_some(), "Only the beginning of a very long email was read."),
         (is_guessed, "The character encoding was missing or wrong, and was guessed."),
         (has_image, "An image embedded in the HTML was left out."),
+        (is_unclosed && !is_cut, "An unclosed tag hides the end of the HTML."),
     ];
     (
         extract_reply_text(&all, sent),

@@ -139,6 +139,26 @@ fn own_fields_next_to_a_quoted_header_reach_the_agent() {
 }
 
 #[test]
+fn fields_that_a_quoted_header_lacks_reach_the_agent() {
+    let notes = |rest: &str| {
+        plain(&format!("Hi\n\nFrom: Shop <desk@shop.example>\nSent: Monday\n{rest}\n\n{}", sent_email_text())).omissions
+    };
+    for own in ["Cc: Bob", "Reply-To: bob@example.org", "To: my office", "Subject: a refund\nCc: bob@example.org"] {
+        assert_eq!(notes(own), [format!("This text was left out as a signature or quotation:\n{own}")]);
+    }
+    assert!(notes("To: Ada\nCc: Bob\nSubject: New messages from Shop").is_empty());
+}
+
+#[test]
+fn unclosed_tags_are_reported_and_keep_the_original() {
+    for start in ["<script>", "<style>", "<title>", "<!--", "<a href='"] {
+        let found = content(format!("Content-Type: text/html\n\nOne {start} two"));
+        assert_eq!(found.omissions, ["An unclosed tag hides the end of the HTML."], "{start}");
+        assert!(String::from_utf8(found.original.unwrap()).unwrap().contains(" two"));
+    }
+}
+
+#[test]
 fn self_closing_tags_hide_no_text() {
     assert_eq!(html("<title/>One <script src='a'/><b>two</b><script>x</script> <style />three"), "One two three");
 }

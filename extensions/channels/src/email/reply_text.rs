@@ -92,7 +92,7 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     while at < lines.len() {
         let found = attribution(&lines, at, sent).unwrap_or(at..at);
         at = found.end.max(at + 1);
-        doubtful.extend(unknown_fields(&lines, found.clone()));
+        doubtful.extend(unknown_fields(&lines, found.clone(), sent));
         for (number, line) in lines[found].iter_mut().filter(|line| line.kind == Kind::Visitor).enumerate() {
             (line.kind, line.starts_attribution) = (Kind::Attribution, number == 0);
         }
@@ -254,22 +254,43 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     Some(start..end)
 }
 
-/// The positions of the lines in a quoted header whose field is unknown or repeated. The visitor may have typed them
-/// next to the header.
-fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>) -> Vec<usize> {
+/// The positions of the lines in a quoted header whose field is unknown or repeated, and of its last lines if they may
+/// not describe our email. The visitor may have typed them next to the header.
+fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText) -> Vec<usize> {
     let mut fields: Vec<usize> = attribution.filter(|at| lines[*at].is_header()).collect();
     if fields.len() < 2 {
         return Vec::new();
     }
-    let mut is_seen = [false; HEADER_NAMES.len()];
+    let (mut is_seen, mut trailing) = ([false; HEADER_NAMES.len()], Vec::new());
     fields.retain(|at| {
         let mut pieces = lines[*at].text.split([':', '：', '|']);
         let Some(name) = pieces.find(|piece| piece.contains(char::is_alphanumeric)) else { return false };
         let name = name.to_lowercase().replace(|c: char| c == '*' || c.is_whitespace(), "");
         let field = HEADER_NAMES.iter().position(|names| names.split(' ').any(|known| known == name));
-        field.is_none_or(|field| std::mem::replace(&mut is_seen[field], true))
+        let Some(field) = field.filter(|field| !std::mem::replace(&mut is_seen[*field], true)) else { return true };
+        if fits_our_email(field, lines[*at].text, sent) {
+            trailing.clear();
+        } else {
+            trailing.push(*at);
+        }
+        false
     });
+    fields.extend(trailing);
     fields
+}
+
+/// Whether the line of a quoted header has a value that our emails have. `field` is a position in `HEADER_NAMES`.
+fn fits_our_email(field: usize, text: &str, sent: &SentText) -> bool {
+    match HEADER_NAMES[field].split(' ').next() {
+        Some("to") => text.contains('@'),
+        // A mailbox lists no subjects, because its emails can have any.
+        Some("subject") => {
+            sent.subjects.is_empty() || sent.subjects.iter().any(|subject| text.contains(subject.as_str()))
+        }
+        Some("cc") => false,
+        Some("reply-to") => sent.address.find('@').is_some_and(|at| text.contains(&sent.address[at..])),
+        _ => true,
+    }
 }
 
 /// The positions of attribution lines that no quotation follows. The visitor may have written them, as in a form with
