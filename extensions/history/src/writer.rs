@@ -19,7 +19,7 @@ const PARTIAL_FILE: &str = "file.partial";
 pub struct Writer {
     dir: PathBuf,
     out: BufWriter<std::fs::File>,
-    /// The hashes of the agents and customers that are written.
+    /// The hashes of the agents, customers and files that are written.
     written: HashSet<u128>,
     /// The numbers of customers, conversations and messages.
     counts: [u64; 3],
@@ -82,6 +82,7 @@ impl Writer {
             file.sync_all()?;
             std::fs::rename(self.dir.join(PARTIAL_FILE), self.dir.join(&path))?;
         }
+        self.is_new("file", &path);
         let name = Some(one_line(name, HEADER_BYTES_MAX)).filter(|name| !name.is_empty());
         Ok(Some(File { path, name: name.unwrap_or_else(|| "file".to_owned()) }))
     }
@@ -96,8 +97,23 @@ impl Writer {
         self.out.flush()?;
         self.out.get_ref().sync_all()?;
         std::fs::rename(self.dir.join(PARTIAL_LINES), self.dir.join(FILE_NAME))?;
+        self.remove_unused_files().context("cannot remove the files of an earlier run")?;
         println!("wrote {} to {}", self.summary(), self.dir.display());
         Ok(self.warnings)
+    }
+
+    /// Removes the downloads of earlier runs that no line refers to, such as those of erased customers.
+    fn remove_unused_files(&mut self) -> std::io::Result<()> {
+        for entry in std::fs::read_dir(self.dir.join(FILES_DIR))? {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let is_download = u128::from_str_radix(&name, 16).is_ok_and(|id| format!("{id:032x}") == name);
+            if is_download && self.is_new("file", &format!("{FILES_DIR}/{name}")) {
+                std::fs::remove_file(entry.path())?;
+            }
+        }
+        let partial = self.dir.join(PARTIAL_FILE);
+        if partial.exists() { std::fs::remove_file(partial) } else { Ok(()) }
     }
 
     fn summary(&self) -> String {
@@ -109,4 +125,25 @@ impl Writer {
 fn create(path: &Path) -> anyhow::Result<std::fs::File> {
     let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
     file.with_context(|| format!("cannot write {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_run_removes_only_the_downloads_that_it_no_longer_needs() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut writer = Writer::create(dir.path(), "test").unwrap();
+        let download = |id: &str| format!("{FILES_DIR}/{:032x}", hash(id));
+        let paths = [download("kept"), download("erased"), PARTIAL_FILE.to_owned(), format!("{FILES_DIR}/abc")];
+        for path in &paths {
+            std::fs::write(dir.path().join(path), "text").unwrap();
+        }
+        // The file exists, so nothing is requested.
+        let api = Api::new(ureq::Agent::new_with_defaults(), "http://unused.invalid", Vec::new());
+        writer.download(&api, "/kept", "kept", "a.txt").unwrap();
+        writer.finish().unwrap();
+        assert_eq!(paths.map(|path| dir.path().join(path).exists()), [true, false, false, true]);
+    }
 }
