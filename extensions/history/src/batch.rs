@@ -35,6 +35,9 @@ pub struct Item {
     pub line: u64,
     #[serde(default, skip_serializing_if = "is_default")]
     pub customer: Option<Customer>,
+    /// The line of a conversation's customer.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub customer_line: Option<u64>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub conversation: Option<Conversation>,
     #[serde(default, skip_serializing_if = "is_default")]

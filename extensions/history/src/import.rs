@@ -139,12 +139,20 @@ impl Importer<'_> {
     fn add_conversation(&mut self, messages: &[IndexedMessage]) -> anyhow::Result<()> {
         let (place, customer) = self.index.conversations[messages[0].conversation];
         let Line::Conversation(conversation) = self.lines.read_at(place)? else { return Err(changed().into()) };
+        let customer_line = customer.map(|place| place.number);
         let customer = match customer.map(|place| self.lines.read_at(place)).transpose()? {
             Some(Line::Customer(customer)) => Some(customer),
             _ => None,
         };
         let agent = self.index.agents.get(&conversation.agent).cloned();
-        let empty = Item { line: place.number, customer, conversation: Some(conversation), agent, ..Item::default() };
+        let empty = Item {
+            line: place.number,
+            customer,
+            customer_line,
+            conversation: Some(conversation),
+            agent,
+            ..Item::default()
+        };
         let lane = self.add_item(&empty)?;
         let mut ids = HashSet::new();
         for indexed in messages {

@@ -67,9 +67,12 @@ impl<H: Host> Destination<'_, H> {
                     stored.sessions.push(Some(session.to_string()));
                     stored.rejected.extend(rejected);
                 }
-                Err(error) => {
+                Err((error, customer_line)) => {
                     let cause = cause_of(error)?;
-                    let lines = [item.line].into_iter().chain(item.messages.iter().map(|piece| piece.line));
+                    let lines = customer_line
+                        .into_iter()
+                        .chain([item.line])
+                        .chain(item.messages.iter().map(|piece| piece.line));
                     stored.sessions.push(None);
                     stored.rejected.extend(lines.map(|line| Rejected { line, cause: cause.clone() }));
                 }
@@ -78,20 +81,33 @@ impl<H: Host> Destination<'_, H> {
         Ok(stored)
     }
 
-    async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), Error> {
-        let mut parent = None;
-        if let Some(customer) = &item.customer {
-            check::customer(customer).map_err(invalid)?;
-            let (details, Visitor { session, id, .. }) =
-                (customer.details(), self.visitor(batch, "customer", &customer.id));
-            if !details.is_empty() {
-                let has_identifier =
-                    !(customer.user.is_empty() && customer.emails.is_empty() && customer.phones.is_empty());
-                let is_verified = has_identifier && !customer.unverified;
-                self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await?;
-                parent = Some(session);
-            }
+    /// An error comes with the customer's line if the customer was refused too.
+    async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), (Error, Option<u64>)> {
+        let parent = self.store_customer(batch, item).await.map_err(|error| (error, item.customer_line))?;
+        self.store_conversation(batch, item, parent).await.map_err(|error| (error, None))
+    }
+
+    /// Returns the customer's session, unless there are no details to store.
+    async fn store_customer(&self, batch: &Batch, item: &Item) -> Result<Option<SessionId>, Error> {
+        let Some(customer) = &item.customer else { return Ok(None) };
+        check::customer(customer).map_err(invalid)?;
+        let (details, Visitor { session, id, .. }) =
+            (customer.details(), self.visitor(batch, "customer", &customer.id));
+        if details.is_empty() {
+            return Ok(None);
         }
+        let has_identifier = !(customer.user.is_empty() && customer.emails.is_empty() && customer.phones.is_empty());
+        let is_verified = has_identifier && !customer.unverified;
+        self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await?;
+        Ok(Some(session))
+    }
+
+    async fn store_conversation(
+        &self,
+        batch: &Batch,
+        item: &Item,
+        parent: Option<SessionId>,
+    ) -> Result<(SessionId, Vec<Rejected>), Error> {
         let Some(conversation) = &item.conversation else {
             return parent.map(|session| (session, Vec::new())).ok_or_else(|| invalid("the customer has no details"));
         };
@@ -285,8 +301,31 @@ fn cause_of(error: Error) -> Result<String, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::Customer;
     use futures_util::FutureExt;
     use host::FakeHost;
+
+    fn destination(host: &FakeHost) -> Destination<'_, FakeHost> {
+        let (agent_emails, agent_names) = (HashMap::new(), HashMap::new());
+        Destination { host, site: SiteId(1), uploader: Party::System, agent_emails, agent_names, mailbox: None }
+    }
+
+    #[test]
+    fn customers_line_is_rejected_only_if_the_customer_is_refused() {
+        for (email, id, lines) in [("no address", "1", vec![2, 3]), ("mia@home.example", "", vec![3])] {
+            let item = Item {
+                line: 3,
+                customer: Some(Customer { id: "7".into(), emails: vec![email.into()], ..Customer::default() }),
+                customer_line: Some(2),
+                conversation: Some(Conversation { id: id.into(), ..Conversation::default() }),
+                ..Item::default()
+            };
+            let (host, batch) =
+                (FakeHost::default(), Batch { source: "crm".into(), items: vec![item], ..Batch::default() });
+            let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
+            assert_eq!(stored.rejected.iter().map(|one| one.line).collect::<Vec<_>>(), lines);
+        }
+    }
 
     #[test]
     fn texts_are_filtered_and_a_rejected_one_loses_no_other() {
@@ -311,14 +350,7 @@ mod tests {
             ..Item::default()
         };
         let batch = Batch { source: "crm".into(), items: vec![item], ..Batch::default() };
-        let destination = Destination {
-            host: &host,
-            site: SiteId(1),
-            uploader: Party::System,
-            agent_emails: HashMap::new(),
-            agent_names: HashMap::new(),
-            mailbox: None,
-        };
+        let destination = destination(&host);
         let oversized = Batch { number_max: IMPORT_NUMBER_MAX + 1, ..batch.clone() };
         assert_eq!(destination.store(&oversized).now_or_never().unwrap().unwrap_err().status, 422);
         let stored = destination.store(&batch).now_or_never().unwrap().unwrap();
