@@ -179,6 +179,7 @@ pub struct Headers {
 
 impl Customer {
     /// The attributes that the customer gets. Further addresses and numbers become `email_2`, `phone_2` and so on.
+    /// Those link customers, so an ordinary attribute with such a name gets the prefix `typed_`.
     pub fn details(&self) -> Vec<(String, String)> {
         let mut all = vec![("user".to_owned(), self.user.clone()), ("name".to_owned(), self.name.clone())];
         all.retain(|(_, value)| !value.is_empty());
@@ -186,7 +187,10 @@ impl Customer {
             let numbered = |at: usize| if at == 0 { name.to_owned() } else { format!("{name}_{}", at + 1) };
             all.extend(values.iter().enumerate().map(|(at, value)| (numbered(at), value.clone())));
         }
-        all.extend(self.attributes.clone());
+        for (name, value) in &self.attributes {
+            let prefix = if chat::further_identifier(name).is_some() { "typed_" } else { "" };
+            all.push((format!("{prefix}{name}"), value.clone()));
+        }
         all
     }
 }

@@ -10,6 +10,7 @@ use crate::writer::Writer;
 use anyhow::ensure;
 use chat::RESERVED_ATTRIBUTES;
 use events::Segment;
+use proto::model::directory::IdentifierKind;
 use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -222,6 +223,14 @@ fn customer_of(profile: &Value) -> Customer {
             list.push(value.to_owned());
         }
     }
+    // Further addresses and numbers keep linking the customer only if they are in the lists.
+    for (name, value) in std::mem::take(&mut customer.attributes) {
+        match chat::further_identifier(&name).filter(|_| has_verified && !is_unverified(&name)) {
+            Some(IdentifierKind::Email) if crate::check::is_address(&value) => customer.emails.push(value),
+            Some(IdentifierKind::Phone) => customer.phones.push(value),
+            _ => _ = customer.attributes.insert(name, value),
+        }
+    }
     customer.unverified = !(has_verified || (customer.emails.is_empty() && customer.phones.is_empty()));
     customer
 }
@@ -289,6 +298,16 @@ mod tests {
             exported("user", &["email", "phone"]),
             json!({ "id": "1", "attributes": { "typed_email": "mia@home.example", "typed_phone": "555" } })
         );
+    }
+
+    #[test]
+    fn only_verified_further_addresses_link_after_an_import() {
+        let attributes = json!({ "email_2": "eve@home.example", "email_3": "mia@work.example" });
+        let customer = json!({ "session": "1", "email": "mia@home.example", "attributes": attributes });
+        let details = customer_of(&json!({ "customer": customer, "unverified": ["email_2"] })).details();
+        let expected =
+            [["email", "mia@home.example"], ["email_2", "mia@work.example"], ["typed_email_2", "eve@home.example"]];
+        assert_eq!(json!(details), json!(expected));
     }
 
     #[test]

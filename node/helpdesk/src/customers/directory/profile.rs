@@ -26,7 +26,7 @@ pub struct CustomerProfile {
     identities: Vec<CustomerIdentity>,
     /// Other customers with one of the same email addresses or phone numbers. Nothing proves that they are this person.
     suggestions: Vec<Customer>,
-    /// Which of the customer's `email` and `phone` link no sessions, such as an address that a visitor typed.
+    /// Which of the customer's `email`, `phone`, `email_2` and so on link no sessions, such as what a visitor typed.
     unverified: Vec<String>,
     /// The ways to contact the customer. If there is none, a message reaches nobody.
     reach: Vec<CustomerReach>,
@@ -89,9 +89,15 @@ fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIden
 
 fn unverified(site: SiteId, customer: &Customer, tree: &Tree) -> Vec<String> {
     let mut names = Vec::new();
-    let details =
-        [("email", IdentifierKind::Email, &customer.email), ("phone", IdentifierKind::Phone, &customer.phone)];
-    for (name, kind, value) in details {
+    let first = [
+        ("email", IdentifierKind::Email, customer.email.as_ref()),
+        ("phone", IdentifierKind::Phone, customer.phone.as_ref()),
+    ];
+    let further = customer
+        .attributes
+        .iter()
+        .filter_map(|(name, value)| Some((name.as_str(), chat::further_identifier(name)?, Some(value))));
+    for (name, kind, value) in first.into_iter().chain(further) {
         let Some(value) = value else { continue };
         let trusted = chat::identifier_hash(site, kind, value).map(|hash| Identifier { kind, hash, is_trusted: true });
         if !trusted.is_some_and(|one| tree.members.iter().any(|member| member.identifiers.list.contains(&one))) {
