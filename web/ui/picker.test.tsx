@@ -18,7 +18,7 @@ function pressEnter(...options: Pick<Option, 'key' | 'isStale'>[]): string[] {
   const groups = [{ options: options.map(option => ({ ...option, text: option.key, pick() {} })) }]
   const onPick = ({ key }: Option) => void picked.push(key)
   const dialog = Picker({ label: '', icon: '', groups, query: 'lee', onQuery() {}, onPick, onClose() {} }) as Tag
-  const field = dialog.props.children?.[0]?.props.children?.find(({ type }) => type === 'input')
+  const field = dialog.props.children?.[0]?.props.children?.find((tag: Tag) => tag.type === 'input')
   field?.props.onKeyDown?.({ key: 'Enter', preventDefault() {} })
   return picked
 }

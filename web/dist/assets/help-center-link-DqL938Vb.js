@@ -1,1 +1,0 @@
-import{$ as e,G as t,H as n,Q as r,d as i}from"./admin-BZMYexiy.js";function a(){let a=n(),o=t(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return e(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[e(r,{path:i,size:14}),a(`help_center.open`)]})}export{a as t};

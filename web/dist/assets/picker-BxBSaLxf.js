@@ -1,1 +1,0 @@
-import{en as e,mt as t,r as n}from"./console-BIGMYj8J.js";import{t as r}from"./picker-rOJmMRUs.js";function i(n){let i=t(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return e(r,{...n,onPick:a,onClose:()=>i.open(null)})}function a(r){let i=t();return e(n,{...r,onClose:()=>i.open(null)})}export{i as n,a as t};

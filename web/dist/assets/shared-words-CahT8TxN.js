@@ -1,1 +1,0 @@
-import{it as e}from"./admin-BZMYexiy.js";var t=()=>e();export{t};

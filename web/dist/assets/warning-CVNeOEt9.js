@@ -1,1 +1,0 @@
-import{$ as e,Q as t,V as n}from"./admin-BZMYexiy.js";function r({children:r}){return e(`p`,{class:`warning`,children:[e(t,{path:n,size:16}),e(`span`,{children:r})]})}export{r as t};

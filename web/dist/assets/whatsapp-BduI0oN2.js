@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-BF8w7nS3.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{$t as e,cn as t,ft as n,mt as r,qt as i,sn as a}from"./console-BIGMYj8J.js";var o=e(()=>i(()=>import(`./template-dialog-OgxLfkQq.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:e}=r().desk,i=n().me.role===`viewer`,[o,s]=a([]);return t(()=>{i||e.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[e,i]),o}export{s as n,o as t};
