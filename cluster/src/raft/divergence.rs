@@ -109,7 +109,7 @@ mod tests {
         let applied = group.core.applied_index();
         let key = [&group.replica.0.to_be_bytes()[..], &[3]].concat();
         let stored = || {
-            let row = storage::Engine::get(&*cluster.machines[0].engine, storage::Family::Meta, &key).unwrap()?;
+            let row = storage::View::get(&*cluster.machines[0].engine, storage::Family::Meta, &key).unwrap()?;
             codec::decode::<LogPoint>(&row[1..]).ok().filter(|committed| committed.index >= applied)
         };
         until("the commit position is on the disk", stored).await;
