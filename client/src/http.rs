@@ -50,8 +50,8 @@ pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(request: Builder,
 
 fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T, HttpError> {
     let no_answer = |error: ureq::Error| HttpError::NoAnswer(error.to_string());
-    let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT)).build();
-    let agent = ureq::Agent::new_with_config(config);
+    let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
+    let agent = ureq::Agent::new_with_config(config.middleware(crate::proxy::middleware).build());
     let response = match body {
         "" => request.body(()).map(|request| agent.run(request)),
         json => request.header("content-type", "application/json").body(json).map(|request| agent.run(request)),

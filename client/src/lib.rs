@@ -13,6 +13,8 @@ mod http_link;
 mod link;
 mod outbox;
 mod own_event;
+#[doc(hidden)]
+pub mod proxy;
 mod requests;
 mod socket;
 

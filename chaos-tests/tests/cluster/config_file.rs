@@ -95,6 +95,35 @@ fn config_check_hides_secrets_from_every_source() -> anyhow::Result<()> {
 }
 
 #[test]
+fn commands_reach_a_loopback_address_without_the_proxy() -> anyhow::Result<()> {
+    use std::io::{BufRead, BufReader, Write};
+    let (proxy, server) = (std::net::TcpListener::bind("127.0.0.1:0")?, std::net::TcpListener::bind("127.0.0.1:0")?);
+    let (proxy_url, address) = (format!("http://{}", proxy.local_addr()?), server.local_addr()?);
+    let commands = [format!("health --listen {address}"), format!("status --admin http://{address} --api-token t")];
+    // Each listener names itself in its response, and ends with the test's process.
+    for (listener, name) in [(proxy, "the-proxy"), (server, "the-server")] {
+        std::thread::spawn(move || {
+            let body = format!(r#"{{"detail":"{name}","reasons":["{name}"]}}"#);
+            for mut socket in listener.incoming().flatten() {
+                BufReader::new(&socket)
+                    .lines()
+                    .map_while(Result::ok)
+                    .take_while(|line| !line.is_empty())
+                    .for_each(drop);
+                let _ = write!(socket, "HTTP/1.1 403 Forbidden\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+            }
+        });
+    }
+    for name in ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"] {
+        for args in &commands {
+            let printed = run("", args, &[(name, proxy_url.as_str())])?.lines.concat();
+            ensure!(printed.contains("the-server"), "`{args}` with {name}: {printed}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
 fn config_check_reads_the_certificate_files() -> anyhow::Result<()> {
     let checked = run("tls-cert = 'desk.toml'\ntls-key = 'desk.toml'", "config check --config desk.toml", &[])?;
     checked.expect(1, &["error: --tls-cert desk.toml"])

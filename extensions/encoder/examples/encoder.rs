@@ -21,7 +21,7 @@ enum Command {
 
 fn main() -> anyhow::Result<()> {
     match Command::parse() {
-        Command::Install(args) => install(args),
+        Command::Install(args) => install(InstallArgs { proxy: ureq::Proxy::try_from_env(), ..args }),
         Command::Encode { dir } => encode(&dir),
     }
 }

@@ -66,14 +66,24 @@ fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
     Ok((url.trim_end_matches('/').to_owned(), token))
 }
 
-/// Creates an HTTP client that treats error statuses as ordinary responses. The TLS settings are required: without
-/// them, an `https` URL or proxy panics.
+/// Creates an HTTP client for URLs that the user specifies. It uses the environment's proxy for remote hosts.
 pub(super) fn http_agent(timeout: Option<Duration>) -> ureq::Agent {
+    agent_config(timeout).middleware(everdesk_client::proxy::middleware).build().into()
+}
+
+/// Creates an HTTP client for the node on this machine. It uses no proxy, whichever address the node listens on.
+pub(super) fn local_agent(timeout: Option<Duration>) -> ureq::Agent {
+    agent_config(timeout).build().into()
+}
+
+/// Treats error statuses as ordinary responses. The TLS settings are required: without them, an `https` URL or proxy
+/// panics.
+fn agent_config(timeout: Option<Duration>) -> ureq::config::ConfigBuilder<ureq::typestate::AgentScope> {
     let tls = ureq::tls::TlsConfig::builder()
         .root_certs(ureq::tls::RootCerts::PlatformVerifier)
         .unversioned_rustls_crypto_provider(rustls::crypto::ring::default_provider().into());
     let config = ureq::Agent::config_builder().tls_config(tls.build());
-    config.http_status_as_error(false).timeout_global(timeout).build().into()
+    config.http_status_as_error(false).timeout_global(timeout).proxy(None)
 }
 
 fn send_request(
@@ -85,7 +95,7 @@ fn send_request(
     timeout: Option<Duration>,
 ) -> anyhow::Result<ureq::http::Response<ureq::Body>> {
     let (base, token) = resolve_target(target)?;
-    let agent = http_agent(timeout);
+    let agent = if target.admin.is_some() { http_agent(timeout) } else { local_agent(timeout) };
     let mut request = ureq::http::Request::builder()
         .method(method)
         .uri(format!("{base}{path}"))

@@ -30,7 +30,7 @@ pub struct HealthArgs {
 pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
     let state = if args.live { "live" } else { "ready" };
     let address = reachable(args.listen);
-    let agent = super::call::http_agent(Some(Duration::from_millis(args.within_ms)));
+    let agent = super::call::local_agent(Some(Duration::from_millis(args.within_ms)));
     let query = if args.all { "?all=1" } else { "" };
     let answer = agent.get(format!("http://{address}/health/{state}{query}")).call();
     let mut response = answer.with_context(|| {

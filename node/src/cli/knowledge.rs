@@ -53,7 +53,11 @@ pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
         KnowledgeCommand::Import(args) => import(args),
         KnowledgeCommand::Train(args) => matcher::cli::train(args),
         KnowledgeCommand::Try(args) => matcher::cli::try_model(args),
-        KnowledgeCommand::InstallEncoder(args) => encoder::cli::install(args),
+        KnowledgeCommand::InstallEncoder(args) => {
+            // An empty `--hub` selects the default, which uses HTTPS.
+            let proxy = everdesk_client::proxy::for_uri(&args.hub.trim().parse().unwrap_or_default());
+            encoder::cli::install(encoder::cli::InstallArgs { proxy, ..args })
+        }
     }
 }
 

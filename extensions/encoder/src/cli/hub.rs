@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use ureq::config::RedirectAuthHeaders;
 use ureq::http::{Response, StatusCode, Uri};
 use ureq::tls::{RootCerts, TlsConfig};
-use ureq::{Agent, Body};
+use ureq::{Agent, Body, Proxy};
 
 use crate::Error;
 use crate::convert::Source;
@@ -60,6 +60,7 @@ impl Hub {
     /// Prepares to download the files of `repository` into `dir`.
     pub fn new(
         endpoint: &str,
+        proxy: Option<Proxy>,
         repository: &str,
         token: Option<&str>,
         dir: PathBuf,
@@ -76,6 +77,7 @@ impl Hub {
             .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()));
         let config = Agent::config_builder()
             .tls_config(tls.build())
+            .proxy(proxy)
             .https_only(scheme.as_deref() == Some("https"))
             .http_status_as_error(false)
             .user_agent(concat!("everdesk/", env!("CARGO_PKG_VERSION")))

@@ -38,13 +38,16 @@ pub struct InstallArgs {
     /// Keep the weights as floats. The encoder is then four times as large and slower.
     #[arg(long)]
     pub no_quantize: bool,
+    /// The proxy for downloads.
+    #[arg(skip)]
+    pub proxy: Option<ureq::Proxy>,
 }
 
 impl InstallArgs {
     /// The arguments that install the model in the folder `source` into a node's data directory.
     pub fn from_folder(source: &Path, data_dir: &Path) -> InstallArgs {
         let (model, hub) = (source.display().to_string(), hub::DEFAULT_ENDPOINT.to_owned());
-        InstallArgs { model, data_dir: data_dir.to_owned(), out: None, hub, no_quantize: false }
+        InstallArgs { model, data_dir: data_dir.to_owned(), out: None, hub, no_quantize: false, proxy: None }
     }
 }
 
@@ -71,7 +74,7 @@ pub fn install(args: InstallArgs) -> anyhow::Result<()> {
     let package = match repository {
         Some(name) => {
             let token = std::env::var("HF_TOKEN").ok();
-            let hub = Hub::new(&args.hub, name, token.as_deref(), installation.staging(), progress)?;
+            let hub = Hub::new(&args.hub, args.proxy, name, token.as_deref(), installation.staging(), progress)?;
             convert::convert(&hub, name, precision, progress)?
         }
         None => convert::from_folder(source, precision, progress)?,

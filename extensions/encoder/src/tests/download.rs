@@ -146,7 +146,7 @@ fn token_is_not_sent_to_the_host_of_a_redirect() {
         response(302, &format!("location: http://{}/cdn\r\n", request.host.replace("127.0.0.1", "localhost")), b"")
     };
     let (path, requests) = with_hub(respond, |url| {
-        let hub = Hub::new(url, "acme/tiny", Some("secret\n"), dir.path().to_owned(), Progress::Hidden).unwrap();
+        let hub = Hub::new(url, None, "acme/tiny", Some("secret\n"), dir.path().to_owned(), Progress::Hidden).unwrap();
         hub.fetch("onnx/model.onnx", 100).unwrap().unwrap()
     });
     assert_eq!(std::fs::read(path).unwrap(), b"weights");

@@ -7,7 +7,7 @@ use super::{Allowed, PROXY_CONNECT_TIMEOUT, client_builder, reason};
 use host::FetchError;
 use ipnet::IpNet;
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, Request, Response, Url};
+use reqwest::{Client, ClientBuilder, NoProxy, Request, Response, Url};
 use rustls::ClientConfig;
 use rustls_platform_verifier::ConfigVerifierExt;
 use std::net::IpAddr;
@@ -134,12 +134,25 @@ impl ProxyClients {
     }
 }
 
-/// Adds the operator's proxy, if there is one, to a client for addresses that the operator chose.
+/// Adds the operator's proxy, or else the environment's, to a client for addresses that the operator chose.
 pub fn with_outbound_proxy(builder: ClientBuilder) -> ClientBuilder {
     match OutboundProxy::installed() {
         Some(proxy) => proxy.apply(builder),
-        None => builder,
+        None => with_environment_proxy(builder, |name| std::env::var(name).ok()),
     }
+}
+
+/// Reads the same variables as reqwest, which would also send requests for loopback addresses to the proxy.
+fn with_environment_proxy(builder: ClientBuilder, variable: impl Fn(&str) -> Option<String>) -> ClientBuilder {
+    let read = |name: &str| variable(name).or_else(|| variable(&name.to_lowercase()));
+    let direct = format!("localhost,127.0.0.0/8,::1,0.0.0.0,{}", read("NO_PROXY").unwrap_or_default());
+    let proxies = [
+        read("HTTP_PROXY").map(reqwest::Proxy::http),
+        read("HTTPS_PROXY").map(reqwest::Proxy::https),
+        read("ALL_PROXY").map(reqwest::Proxy::all),
+    ];
+    let proxies = proxies.into_iter().flatten().filter_map(Result::ok);
+    proxies.fold(builder.no_proxy(), |builder, proxy| builder.proxy(proxy.no_proxy(NoProxy::from_string(&direct))))
 }
 
 pub(super) fn parse_url(url: &str) -> Result<Url, &'static str> {

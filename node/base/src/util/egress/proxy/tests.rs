@@ -224,3 +224,16 @@ fn a_direct_domain_covers_only_itself_and_its_subdomains() {
     assert!(OutboundProxy::new("http://proxy.example", &["*.example".into()], &[]).is_err());
     assert!(OutboundProxy::new("http://proxy.example", &[], &["*.example".into()]).is_err());
 }
+
+#[tokio::test]
+async fn environment_proxy_gets_remote_requests_but_none_for_loopback() {
+    let (proxy, server) = (Mock::start("200 OK").await, Mock::start("200 OK").await);
+    for name in ["HTTP_PROXY", "all_proxy"] {
+        let variable = |asked: &str| (asked == name).then(|| proxy.url("http://127.0.0.1").to_string());
+        let client = with_environment_proxy(client_builder(), variable).build().unwrap();
+        client.get(server.url("http://127.0.0.1")).send().await.unwrap();
+        client.get("http://store.test/").send().await.unwrap();
+    }
+    assert_eq!(server.request_lines(), ["GET /"; 2]);
+    assert_eq!(proxy.request_lines(), ["GET http://store.test/"; 2]);
+}
