@@ -270,6 +270,8 @@ pub const AGENT_TIME_MS_MAX: u64 = 7 * 86_400_000;
 pub const EMAILS_MAX: usize = 10_000;
 /// Pending and dead emails per site in one shard.
 pub const EMAILS_PER_SITE_MAX: usize = 8_000;
+/// Emails beyond those two limits that are kept as undeliverable, so that an admin can see and retry them.
+pub const EMAILS_OVERFLOW_MAX: usize = 500;
 /// Events that one step of the email feed scan may report as needing an email.
 pub const EMAIL_CANDIDATES_MAX: usize = 1_000;
 /// Transcripts that a visitor may request in an hour.

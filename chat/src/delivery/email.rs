@@ -6,8 +6,8 @@
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
-    EMAIL_ADDRESS_BYTES_MAX, EMAIL_CANDIDATES_MAX, EMAIL_ERROR_BYTES_MAX, EMAILS_MAX, EMAILS_PER_SITE_MAX,
-    TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
+    EMAIL_ADDRESS_BYTES_MAX, EMAIL_CANDIDATES_MAX, EMAIL_ERROR_BYTES_MAX, EMAILS_MAX, EMAILS_OVERFLOW_MAX,
+    EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::{MemorySize, Table};
@@ -23,6 +23,10 @@ use proto::model::email::{
 use std::collections::BTreeMap;
 
 const HOUR_MS: u64 = 3_600_000;
+/// The first version that keeps an email as undeliverable if the queue has no room for it.
+const OVERFLOW_SINCE: u16 = 5;
+const OVERFLOW_REASON: &str = "the email queue was full";
+const OVERFLOW_RETENTION_MS: u64 = 7 * 24 * HOUR_MS;
 
 /// The session, kind and number of an email.
 pub(crate) type EmailKey = (SessionId, EmailKind, u64);
@@ -34,6 +38,7 @@ pub struct EmailProgress {
     pub position: Option<(u64, u64)>,
     /// The number of the feed's last entry.
     pub head: u64,
+    /// The total of events that expired before they were checked, and of messages that found the queue full.
     pub missed: u64,
 }
 
@@ -132,8 +137,12 @@ impl Emails {
 
     /// True if the site cannot queue another email. The per-site limit leaves room for other sites.
     fn is_full(&self, site: SiteId) -> bool {
+        self.is_over_limit_by(site, 0)
+    }
+
+    fn is_over_limit_by(&self, site: SiteId, extra: usize) -> bool {
         let site_count = self.counts.get(&site).copied().unwrap_or(0);
-        site_count >= EMAILS_PER_SITE_MAX || self.count >= EMAILS_MAX
+        site_count >= EMAILS_PER_SITE_MAX + extra || self.count >= EMAILS_MAX + extra
     }
 
     pub(super) fn progress(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
@@ -283,6 +292,9 @@ impl Shard {
             }
             if self.emails.is_full(site) {
                 progress.missed += 1;
+                if self.work.version >= OVERFLOW_SINCE {
+                    self.keep_overflow(&mut progress, site, session, kind, seq);
+                }
                 continue;
             }
             progress.numbers += 1;
@@ -291,6 +303,26 @@ impl Shard {
         }
         self.put_progress(progress);
         Ok(Reply::Done)
+    }
+
+    /// Keeps an email that the queue has no room for as undeliverable. Further messages are added to it.
+    fn keep_overflow(
+        &mut self,
+        progress: &mut EmailProgressRow,
+        site: SiteId,
+        session: SessionId,
+        kind: EmailKind,
+        seq: u64,
+    ) {
+        let known = self.emails.for_session(session).find(|email| email.kind == kind && is_overflow(email)).cloned();
+        if let Some(known) = known {
+            self.put_email(Email { upto: known.upto.max(seq), ..known });
+        } else if !self.emails.is_over_limit_by(site, EMAILS_OVERFLOW_MAX) {
+            progress.numbers += 1;
+            let (stage, reason) = (EmailStage::Dead, OVERFLOW_REASON.to_owned());
+            let due_ms = self.work.clock_ms + OVERFLOW_RETENTION_MS;
+            self.put_email(Email { stage, reason, due_ms, ..new(site, session, kind, progress.numbers, (seq, seq)) });
+        }
     }
 
     fn record_email_result(&mut self, rows: &dyn Rows, result: EmailResult) -> Result<(), ApplyError> {
@@ -404,14 +436,17 @@ impl Shard {
         Ok(due.into_iter().take(limit).cloned().collect())
     }
 
-    /// Returns the oldest `limit` emails of a site, including dead ones, and the site's total count.
+    /// Returns up to `limit` emails of a site, oldest first and including dead ones, and the site's total count. Emails
+    /// that found the queue full are selected first, because the full queue would hide them.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn emails(&mut self, rows: &dyn Rows, site: SiteId, limit: usize) -> Result<(Vec<Email>, u64), ApplyError> {
         self.emails.load(rows, self.work.tick)?;
         let mut all: Vec<&Email> = self.emails.live().filter(|email| email.site == site).collect();
-        all.sort_by_key(|email| email.number);
-        Ok((all.iter().take(limit).map(|email| (*email).clone()).collect(), all.len() as u64))
+        all.sort_by_key(|email| (!is_overflow(email), email.number));
+        let mut listed: Vec<Email> = all.iter().take(limit).map(|email| (*email).clone()).collect();
+        listed.sort_by_key(|email| email.number);
+        Ok((listed, all.len() as u64))
     }
 
     /// Returns the number of pending emails and the number of dead ones.
@@ -436,6 +471,10 @@ impl Shard {
 fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, upto): (u64, u64)) -> Email {
     let (to, reason, stage) = (String::new(), String::new(), EmailStage::Sealed);
     Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, reason, stage }
+}
+
+fn is_overflow(email: &Email) -> bool {
+    email.stage == EmailStage::Dead && email.reason == OVERFLOW_REASON
 }
 
 fn sanitize_reason(mut reason: String) -> String {

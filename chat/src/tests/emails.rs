@@ -2,7 +2,8 @@
 
 use super::world::*;
 use crate::limits::{
-    EMAIL_SECRET_BYTES, EMAILS_MAX, EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
+    EMAIL_SECRET_BYTES, EMAILS_MAX, EMAILS_OVERFLOW_MAX, EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX,
+    TRANSCRIPTS_UNLIMITED_MAX,
 };
 use crate::{EmailKey, EmailPreferences, Rejection, Reply};
 use proto::ids::{SessionId, SiteId};
@@ -344,4 +345,25 @@ fn emails_beyond_the_site_or_shard_limit_count_as_missed() {
     assert_eq!(find(SiteId(7), 10_000..12_010), (EMAILS_MAX, 20));
     world.checkpoint_and_evict();
     assert_eq!(world.shard.emails_count(&world.rows).unwrap().0, EMAILS_MAX);
+}
+
+#[test]
+fn emails_that_find_the_queue_full_are_listed_and_can_be_retried() {
+    let mut world = with_messages();
+    world.apply(Command::SetShardVersion { version: 5 });
+    let ids: Vec<u128> = (0..(EMAILS_PER_SITE_MAX + EMAILS_OVERFLOW_MAX + 10) as u128).collect();
+    for ids in ids.chunks(1_000) {
+        step(&mut world, ids.iter().map(|id| found(*id, EmailKind::Missed, 1, 50)).collect());
+    }
+    let first_id = EMAILS_PER_SITE_MAX as u128;
+    step(&mut world, vec![found(first_id, EmailKind::Missed, 2, 50)]);
+    world.checkpoint_and_evict();
+    assert_eq!(world.shard.emails_count(&world.rows).unwrap(), (EMAILS_PER_SITE_MAX, EMAILS_OVERFLOW_MAX));
+    assert_eq!(world.shard.email_progress(&world.rows).unwrap().missed, EMAILS_OVERFLOW_MAX as u64 + 11);
+
+    let listed = world.shard.emails(&world.rows, SITE, 1).unwrap().0.remove(0);
+    assert_eq!((listed.session, listed.first, listed.upto), (session(first_id), 1, 2));
+    assert_eq!((listed.stage, listed.reason.as_str()), (EmailStage::Dead, "the email queue was full"));
+    change(&mut world, EmailChange::Retry { session: listed.session, number: listed.number });
+    assert_eq!(world.shard.emails_count(&world.rows).unwrap(), (EMAILS_PER_SITE_MAX + 1, EMAILS_OVERFLOW_MAX - 1));
 }

@@ -5,6 +5,7 @@
 
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::{InFlight, key_of, lease, result_of};
+use super::missed::MissedReporter;
 use super::refusals::Fault;
 use super::sender::{Mailer, SendError};
 use super::{encrypted, presence};
@@ -106,13 +107,17 @@ struct FeedProgress {
 /// Runs until it is dropped, or until this node no longer leads the shard.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>, in_flight: Arc<InFlight>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
+    let mut missed = MissedReporter::default();
+    missed.report(&shard);
     while shard.serving() == Some(epoch) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { return };
         let sites = sites(&node);
         let worker = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
+        let found = worker.find(&mut read).await;
+        missed.report(&shard);
         // Emails are sent even if the feed cannot be read now.
-        let (found, sent) = (worker.find(&mut read).await, worker.send_due(&in_flight).await);
+        let sent = worker.send_due(&in_flight).await;
         let mut has_more = false;
         for done in [found, sent] {
             match done {
@@ -168,7 +173,6 @@ impl EmailWorker {
             read.upto = next;
             return Ok(is_behind);
         }
-        metrics::counter!("chat_email_missed_total").increment(missed);
         let step = EmailStep { version, after: next, missed, found };
         Ok(self.log(EmailChange::Step(Box::new(step))).await && is_behind)
     }

@@ -6,6 +6,7 @@
 // Finds the emails to send in the feed, and sends them.
 mod delivery;
 mod in_flight;
+mod missed;
 
 // The contents of emails.
 mod change_email;
