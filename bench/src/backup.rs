@@ -35,7 +35,7 @@ impl BackupArgs {
 /// # Errors
 /// The cluster does not start, or a backup fails.
 pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
-    let target = Target::Local(Box::new(Target::own(target).await?));
+    let target = Target::Local(Box::new(Target::start_cluster(target).await?));
     let Target::Local(cluster) = &target else {
         anyhow::bail!("this measurement needs a cluster that it started itself")
     };

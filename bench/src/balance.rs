@@ -80,7 +80,7 @@ fn workers(count: usize, rng: &mut Rng) -> Vec<Worker> {
 /// The cluster does not start, or an agent had more conversations than their capacity.
 pub async fn run(args: &BalanceArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let (visitors, agents) = (args.desk_balance.unwrap_or_default().max(100), args.balance_agents.max(2));
-    let cluster = Target::own(target).await?;
+    let cluster = Target::start_cluster(target).await?;
     let mut rng = Rng::with_seed(0x5eed_0dd5);
     let workers: Workers = Rc::new(RefCell::new(workers(agents, &mut rng)));
     let mut tasks = JoinSet::new();

@@ -46,7 +46,7 @@ pub struct ChannelsArgs {
 /// The cluster does not start, a callback fails, or a message is missing.
 pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     args.target.node_args.extend(["--webhook-allow", "127.0.0.0/8"].map(String::from));
-    let cluster = Target::own(&args.target).await?;
+    let cluster = Target::start_cluster(&args.target).await?;
     let token = add_site(&cluster, SITE).await?;
     // This listener is the stalled platform: the kernel accepts its connections, but nothing reads from them.
     let platform = TcpListener::bind("127.0.0.1:0").await?;

@@ -60,7 +60,7 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 /// # Errors
 /// The cluster does not start, or the desk assigns nothing.
 pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
-    let cluster = Target::own(target).await?;
+    let cluster = Target::start_cluster(target).await?;
     if let Some(open) = args.desk_rule_scan {
         return rule_scan(&cluster, open, as_json).await;
     }

@@ -48,7 +48,7 @@ pub struct DirectoryArgs {
 /// # Errors
 /// The cluster does not start, a customer is not found, or a ratio misses its target.
 pub async fn run(args: DirectoryArgs) -> anyhow::Result<()> {
-    let cluster = Target::own(&args.target).await?;
+    let cluster = Target::start_cluster(&args.target).await?;
     let token = add_administrator(&cluster, SITE).await?;
     let idle_cpu = cpu_in_period(&cluster).await;
     let (small, large) = (args.customers as usize / 10, args.customers as usize);
@@ -61,7 +61,7 @@ pub async fn run(args: DirectoryArgs) -> anyhow::Result<()> {
     let lookups = large_ms / small_ms;
     println!("lookup p50: {small_ms:.3} ms among {small}, {large_ms:.3} ms among {large}, ratio {lookups:.2}");
 
-    let fresh = Target::own(&args.target).await?;
+    let fresh = Target::start_cluster(&args.target).await?;
     let rounds = assignment_rates([&fresh, &cluster]).await?;
     let [without, with] = [0, 1].map(|side| median(rounds.iter().map(|rates| rates[side]).collect()));
     let assignments = median_ratio(&rounds);

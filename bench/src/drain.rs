@@ -45,7 +45,7 @@ type LongestWaits = Rc<RefCell<Vec<Duration>>>;
 /// # Errors
 /// The cluster does not start, or sockets stay on the drained node.
 pub async fn run(args: &DrainArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
-    let cluster = Target::own(target).await?;
+    let cluster = Target::start_cluster(target).await?;
     let count = args.drain_sockets.unwrap_or_default().max(1);
     let waits: LongestWaits = Rc::new(RefCell::new(vec![Duration::ZERO; count]));
     let _senders = start_senders(&cluster, count, Duration::from_millis(args.drain_pace_ms), &waits).await?;

@@ -100,7 +100,7 @@ type Acks = Rc<RefCell<BTreeMap<u64, Vec<Instant>>>>;
 /// # Errors
 /// The cluster does not start or does not recover.
 pub async fn run(args: &FailoverArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
-    let mut cluster = Target::own(target).await?;
+    let mut cluster = Target::start_cluster(target).await?;
     let acks = Acks::default();
     let _senders = start_senders(&cluster, args, &acks).await?;
     let (mut affected, mut others) = (Vec::new(), Vec::new());

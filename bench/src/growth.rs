@@ -33,7 +33,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(10);
 /// The cluster does not start, or violated the protocol.
 pub async fn run(args: &GrowthArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
     load.validate()?;
-    let mut target = Target::Local(Box::new(Target::own(target).await?));
+    let mut target = Target::Local(Box::new(Target::start_cluster(target).await?));
     let mut stored = 0;
     for &wanted in &args.stored {
         let addr = target.clients().into_iter().next().context("no node")?;

@@ -53,7 +53,7 @@ const SPARE_FILES: u64 = 200;
 pub async fn run(args: &IdleArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
     let mut target = target.clone();
     let _certificate = args.https.then(|| crate::tls::add_flags(&mut target.node_args)).transpose()?;
-    let mut cluster = Target::own(&target).await?;
+    let mut cluster = Target::start_cluster(&target).await?;
     let mut results = json!({});
     if let Some(secs) = args.idle_cpu {
         // Wait first, because a new cluster is still moving leaders and flushing data.

@@ -45,7 +45,7 @@ pub async fn run(args: &ImportArgs) -> anyhow::Result<()> {
 
 /// Imports into a new cluster. Returns the seconds, and the importer's peak memory in MiB.
 async fn measure(target: &TargetArgs, messages: u64) -> anyhow::Result<(f64, u64)> {
-    let (cluster, dir) = (Target::own(target).await?, tempfile::tempdir()?);
+    let (cluster, dir) = (Target::start_cluster(target).await?, tempfile::tempdir()?);
     let token = add_site(&cluster, "shop").await?;
     write_history(&dir.path().join("history.jsonl"), messages)?;
     let started = Instant::now();

@@ -56,7 +56,7 @@ pub async fn run(args: &IndexingArgs) -> anyhow::Result<()> {
 }
 
 async fn measure_delay(args: &IndexingArgs, duration: Duration) -> anyhow::Result<()> {
-    let cluster = Box::pin(Target::own(&args.target.with_shedding())).await?;
+    let cluster = Box::pin(Target::start_cluster(&args.target.with_shedding())).await?;
     let token = add_administrator(&cluster, SITE).await?;
     let probers = create_visitors(&cluster.node(1).client, PROBERS).await?;
     let mut load = open_load(&cluster, Some(f64::from(args.rate))).await?;

@@ -51,7 +51,7 @@ pub struct SoakArgs {
 /// A resource keeps growing, a question has no answer, or replicas differ.
 pub async fn run(mut args: SoakArgs) -> anyhow::Result<()> {
     args.target.node_args.extend(["--webhook-allow", "127.0.0.0/8"].map(String::from));
-    let mut cluster = Target::own(&args.target.with_shedding()).await?;
+    let mut cluster = Target::start_cluster(&args.target.with_shedding()).await?;
     ensure!(cluster.nodes().len() >= 3, "--nodes must be at least 3");
     let token = bots::add_site(&cluster, channels::SITE).await?;
     let platform = Receiver::start("127.0.0.1").await?;

@@ -86,7 +86,7 @@ impl Target {
     /// Starts the nodes, for measurements that must control their processes.
     /// # Errors
     /// A node does not start, or `--external` was given.
-    pub async fn own(args: &TargetArgs) -> anyhow::Result<Cluster> {
+    pub async fn start_cluster(args: &TargetArgs) -> anyhow::Result<Cluster> {
         match Target::open(args).await? {
             Target::Local(cluster) => Ok(*cluster),
             Target::External(_) => anyhow::bail!("this measurement needs processes of its own: leave out --external"),

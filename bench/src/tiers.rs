@@ -34,7 +34,7 @@ pub async fn run(target: &TargetArgs) -> anyhow::Result<()> {
     let (archive, mut target) = (directory()?, target.clone());
     std::fs::write(archive.path().join("everdesk-archive"), "")?;
     target.node_args.extend([format!("--archive={}", archive.path().display()), "--retention-day-s=2".to_owned()]);
-    let cluster = Box::pin(Target::own(&target)).await?;
+    let cluster = Box::pin(Target::start_cluster(&target)).await?;
     let token = add_administrator(&cluster, SITE).await?;
     let visitors = create_visitors(&cluster.node(1).client, SESSIONS).await?;
     let mut generator = TextGenerator::new(1);

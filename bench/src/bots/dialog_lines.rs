@@ -58,7 +58,7 @@ async fn measure(
     file: &Path,
     score: impl AsyncFn(&Bot, &Value) -> anyhow::Result<Vec<Score>>,
 ) -> anyhow::Result<bool> {
-    let (lines, cluster) = (read_lines(file)?, Target::own(target).await?);
+    let (lines, cluster) = (read_lines(file)?, Target::start_cluster(target).await?);
     let bot = Bot::create(&cluster, entries).await?;
     // The goal, the correct lines, and all lines of each measure.
     let mut measures: BTreeMap<String, (u32, u32, u32)> = BTreeMap::new();

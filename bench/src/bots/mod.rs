@@ -55,7 +55,7 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     if let Some(dir) = &args.encoder {
         ensure!(dir.join(MANIFEST).is_file(), "{} has no {MANIFEST}: see docs/operate/encoder.md", dir.display());
     }
-    let target = Target::Local(Box::new(Target::own(&args.target).await?));
+    let target = Target::Local(Box::new(Target::start_cluster(&args.target).await?));
     let Target::Local(cluster) = &target else {
         anyhow::bail!("this measurement needs a cluster that it started itself")
     };

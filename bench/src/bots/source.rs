@@ -42,7 +42,7 @@ pub async fn run(args: &SourceArgs) -> anyhow::Result<()> {
     website.spawn_local(serve(listener, sitemap(&origin, pages)));
     let mut target = args.target.clone();
     target.node_args.push("--webhook-allow=127.0.0.0/8".to_owned());
-    let cluster = Target::own(&target).await?;
+    let cluster = Target::start_cluster(&target).await?;
     let (token, addr) = (add_site(&cluster, SITE).await?, cluster.node(1).client.clone());
     request(&addr, &token, "PUT", "/v1/bots/bench", &json!({})).await?;
 

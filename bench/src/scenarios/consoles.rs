@@ -22,7 +22,7 @@ const RATIO_MAX: f64 = 2.0;
 pub async fn run(target: &TargetArgs, duration: Duration) -> anyhow::Result<()> {
     let (mut medians_ms, mut is_clean) = (Vec::new(), true);
     for agents in SIZES {
-        let cluster = Box::pin(Target::own(target)).await?;
+        let cluster = Box::pin(Target::start_cluster(target)).await?;
         let mut site = Box::pin(Site::start(cluster, agents, agents * VISITORS_PER_AGENT)).await?;
         let measured = Box::pin(site.measure(agents as f64 * MESSAGES_PER_S_PER_AGENT, duration)).await?;
         println!("{}", json!({ "consoles": agents, "measured": measured }));

@@ -59,7 +59,7 @@ pub struct SustainedArgs {
 /// # Errors
 /// A node exits, violates the protocol, or has lost an acknowledged message.
 pub async fn run(args: &SustainedArgs) -> anyhow::Result<()> {
-    let cluster = Target::own(&args.target.with_shedding()).await?;
+    let cluster = Target::start_cluster(&args.target.with_shedding()).await?;
     let disk = rustix::fs::statvfs(cluster.dir())?;
     let cap_gb = args.disk_gb.min((disk.f_bavail * disk.f_frsize) as f64 * 0.8 / 1e9);
     // An overloaded node may reject new visitors, so all are created first.

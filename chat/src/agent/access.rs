@@ -93,7 +93,7 @@ impl Shard {
             return Ok(reply);
         }
         let now_ms = self.work.clock_ms;
-        let Some(mut guard) = self.hold_agent(rows, id)? else { return Ok(reply) };
+        let Some(mut guard) = self.load_agent(rows, id)? else { return Ok(reply) };
         let agent = guard.change();
         agent.prune_logins();
         let logins = &mut agent.access().logins;
@@ -110,7 +110,7 @@ impl Shard {
 
     /// Ends a login and closes its sockets.
     fn log_agent_out(&mut self, rows: &dyn Rows, id: AgentId, login: u64) -> Result<Reply, ApplyError> {
-        let Some(mut guard) = self.hold_agent(rows, id)? else {
+        let Some(mut guard) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         let revoked: Vec<TokenHash> = guard.tokens.iter().filter(|known| login_name(known) == login).copied().collect();
@@ -137,7 +137,7 @@ impl Shard {
     /// Updates when a login was last used. A login from version 1 has no details yet, so they are created here.
     fn touch_login(&mut self, rows: &dyn Rows, id: AgentId, token: TokenHash) -> Result<Reply, ApplyError> {
         let now_ms = self.work.clock_ms;
-        let Some(mut agent) = self.hold_agent(rows, id)?.filter(|agent| agent.tokens.contains(&token)) else {
+        let Some(mut agent) = self.load_agent(rows, id)?.filter(|agent| agent.tokens.contains(&token)) else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         let known = agent.access.as_ref().and_then(|access| access.logins.iter().position(|one| one.token == token));
@@ -160,7 +160,7 @@ impl Shard {
 
     /// Sets whether the agent is barred. If so, each open conversation is returned to the desk by mail.
     fn bar_agent(&mut self, rows: &dyn Rows, id: AgentId, barred: bool) -> Result<Reply, ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else {
+        let Some(mut agent) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         let (has_changed, before) = (agent.is_access_revoked() != barred, agent::seat_state(&agent));
@@ -184,7 +184,7 @@ impl Shard {
     }
 
     fn agent_unreachable(&mut self, rows: &dyn Rows, id: AgentId) -> Result<Reply, ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else {
+        let Some(mut agent) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         if agent.online && !agent.is_unreachable() {

@@ -76,7 +76,7 @@ pub(crate) fn load(rows: &dyn Rows, agent: AgentId) -> Result<Option<Agent>, App
 }
 
 impl Shard {
-    pub(crate) fn hold_agent(
+    pub(crate) fn load_agent(
         &mut self,
         rows: &dyn Rows,
         id: AgentId,
@@ -93,7 +93,7 @@ impl Shard {
         token: TokenHash,
     ) -> Result<Reply, ApplyError> {
         self.work.journal.note_bytes(Note::Login, id.0, name.as_bytes());
-        if let Some(mut agent) = self.hold_agent(rows, id)? {
+        if let Some(mut agent) = self.load_agent(rows, id)? {
             if agent.site != site {
                 return Ok(Reply::Rejected(Rejection::SiteMismatch));
             }
@@ -112,7 +112,7 @@ impl Shard {
     }
 
     pub(crate) fn agent_presence(&mut self, rows: &dyn Rows, id: AgentId, online: bool) -> Result<Reply, ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else {
+        let Some(mut agent) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         if agent.online != online || online && agent.is_unreachable() {
@@ -132,7 +132,7 @@ impl Shard {
     /// Sets the state that the agent chose. The desk is notified even if it is unchanged, because that reactivates an
     /// agent who missed an offer.
     pub(crate) fn agent_state(&mut self, rows: &dyn Rows, id: AgentId, state: SeatState) -> Result<Reply, ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else {
+        let Some(mut agent) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         if state == SeatState::Offline {
@@ -163,7 +163,7 @@ impl Shard {
         offer: u64,
         until_ms: u64,
     ) -> Result<(), ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let Some(mut agent) = self.load_agent(rows, id)? else { return Ok(()) };
         if let Err(at) = agent.offers.binary_search_by_key(&(session, offer), |known| (known.0, known.1)) {
             agent.change().offers.insert(at, (session, offer, until_ms));
             drop(agent);
@@ -181,7 +181,7 @@ impl Shard {
         offer: u64,
         missed: bool,
     ) -> Result<(), ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let Some(mut agent) = self.load_agent(rows, id)? else { return Ok(()) };
         if let Ok(at) = agent.offers.binary_search_by_key(&(session, offer), |known| (known.0, known.1)) {
             let changed = agent.change();
             changed.offers.remove(at);
@@ -208,7 +208,7 @@ impl Shard {
         session: SessionId,
         details: [u64; 2],
     ) -> Result<(), ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let Some(mut agent) = self.load_agent(rows, id)? else { return Ok(()) };
         agent.change().version += 1;
         let version = agent.version;
         drop(agent);
@@ -219,7 +219,7 @@ impl Shard {
 
     /// Returns the conversations of an absent agent to the queue.
     pub(crate) fn agent_absent(&mut self, rows: &dyn Rows, id: AgentId) -> Result<(), ApplyError> {
-        let Some(agent) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let Some(agent) = self.load_agent(rows, id)? else { return Ok(()) };
         if agent.online {
             return Ok(());
         }
@@ -240,7 +240,7 @@ impl Shard {
         session: SessionId,
         seq: u64,
     ) -> Result<(), ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)?.filter(|agent| agent.site == site) else { return Ok(()) };
+        let Some(mut agent) = self.load_agent(rows, id)?.filter(|agent| agent.site == site) else { return Ok(()) };
         let mentions = &mut agent.change().mentions;
         if mentions.len() >= MENTIONS_PER_AGENT_MAX {
             mentions.remove(0);
@@ -259,7 +259,7 @@ impl Shard {
         session: SessionId,
         seq: u64,
     ) -> Result<Reply, ApplyError> {
-        let Some(mut agent) = self.hold_agent(rows, id)? else {
+        let Some(mut agent) = self.load_agent(rows, id)? else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         if agent.mentions.contains(&(session, seq)) {
@@ -279,7 +279,7 @@ impl Shard {
         conversation: u64,
         is_assigned: bool,
     ) -> Result<(), ApplyError> {
-        let Some(mut guard) = self.hold_agent(rows, id)? else { return Ok(()) };
+        let Some(mut guard) = self.load_agent(rows, id)? else { return Ok(()) };
         let position = guard.open.binary_search(&(session, conversation));
         if position.is_ok() == is_assigned {
             return Ok(());

@@ -1,7 +1,7 @@
-//! Shares the stored index rows of open conversations among the readers between two checkpoints. Every count and most
-//! lists visit all of them, and a scan costs far more than a pass over decoded rows.
-//! Invariant: the shard starts a new [`OpenRows`] when a checkpoint begins and when it ends. So the shared rows can be
-//! outdated only for sessions that readers take from memory anyway.
+//! Caches the inbox rows of open conversations between checkpoints. Every count and most lists need all of these rows,
+//! and reading them from the database is far slower than reading the cache.
+//! Invariant: the shard replaces the cache when a checkpoint begins and when it ends. A cached row can therefore be
+//! stale only if its session has changed in memory, and readers use the in-memory state for those sessions.
 
 use crate::outcome::ApplyError;
 use crate::state::keys;
@@ -9,9 +9,9 @@ use crate::state::rows::{self, InboxRow, Rows};
 use proto::ids::{SessionId, SiteId};
 use std::sync::{Arc, OnceLock};
 
-/// The number of sites whose rows are kept. A site whose slot is taken scans its rows for each reader.
+/// The number of cache slots. If another site occupies a site's slot, its rows are read from the database each time.
 const SLOTS: usize = 8;
-/// A site with more open conversations in one shard scans its rows for each reader.
+/// The maximum number of rows in a slot. A site with more open conversations in one shard is not cached.
 const ROWS_MAX: usize = 20_000;
 
 type Slot = OnceLock<(SiteId, Vec<(SessionId, InboxRow)>)>;

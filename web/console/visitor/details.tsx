@@ -75,7 +75,7 @@ function rowsOf(
   const place = [online?.city, region && displayName('region', region, t)].filter(Boolean).join(', ')
   const device = [online?.browser, online?.system].filter(Boolean).join(' · ')
   const language = fact('language')
-  const own = (['visitor', 'conversation'] as const).flatMap(whose =>
+  const attributeRows = (['visitor', 'conversation'] as const).flatMap(whose =>
     Object.entries(view.attributes[whose])
       .filter(([name]) => !BUILT_IN_FIELDS.has(name) && !name.startsWith('$'))
       .map(([name, value]) => {
@@ -101,7 +101,7 @@ function rowsOf(
     [t('visitor.device'), device],
     [t('visitor.language'), language ? displayName('language', language, t) : ''],
     [t('visitor.channel'), view.channel === 'web' ? '' : channelName(view.channel, t)],
-    ...own,
+    ...attributeRows,
     ...reported,
   ] as const
   return rows.filter(([, value]) => value)

@@ -130,7 +130,7 @@ fn possible_duplicate_keeps_its_files_once_wherever_its_first_delivery_dies() {
 }
 
 #[test]
-fn possible_duplicate_has_its_files_in_a_note_if_filtered_keeps_no_original() {
+fn possible_duplicate_saves_files_in_a_note_if_its_original_is_dropped() {
     for is_masked in [false, true] {
         let desk = Desk::upgraded("One");
         if is_masked {
@@ -170,7 +170,7 @@ fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
 }
 
 #[test]
-fn date_confirms_a_difference_from_version_4_but_makes_none() {
+fn later_date_marks_an_email_as_new_only_if_its_text_differs() {
     let desk = Desk::upgraded("One");
     assert!(desk.stores(LATER, "Two"));
     assert!(!desk.stores(LATER, "Two") && !desk.stores(LATER, "One"));

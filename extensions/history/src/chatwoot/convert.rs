@@ -35,7 +35,9 @@ pub fn agent(user: &Value) -> Option<Agent> {
 
 pub fn label(label: &Value) -> Line {
     let color = match text(&label["color"]).strip_prefix('#') {
-        Some(digits) if digits.len() == 3 => digits.chars().fold("#".to_owned(), |all, one| format!("{all}{one}{one}")),
+        Some(digits) if digits.len() == 3 => {
+            digits.chars().fold("#".to_owned(), |all, digit| format!("{all}{digit}{digit}"))
+        }
         Some(digits) if digits.len() == 6 => format!("#{digits}"),
         _ => String::new(),
     };
@@ -47,7 +49,7 @@ pub fn label(label: &Value) -> Line {
 }
 
 pub fn canned(reply: &Value) -> Line {
-    let is_separator = |one: char| one.is_whitespace() || (one.is_ascii_punctuation() && !"-_.".contains(one));
+    let is_separator = |c: char| c.is_whitespace() || (c.is_ascii_punctuation() && !"-_.".contains(c));
     let shortcut = one_line(&text(&reply["short_code"]), LABEL_BYTES_MAX).replace(is_separator, "-");
     let text = VARIABLES.iter().fold(text(&reply["content"]), |text, (theirs, ours)| {
         let ours = format!("{{{{{ours}}}}}");
@@ -77,9 +79,10 @@ pub fn customer(contact: &Value) -> Option<(Customer, bool)> {
 }
 
 /// Also returns whether attributes or labels were shortened. The customer and the agent are left to the caller.
-pub fn conversation(one: &Value, number: u64, messages: &[Value]) -> (Conversation, bool) {
-    let (attributes, is_shortened) = attributes(&one["custom_attributes"], &["subject"], CONVERSATION_ATTRIBUTES_MAX);
-    let channel = match one["meta"]["channel"].as_str() {
+pub fn conversation(source: &Value, number: u64, messages: &[Value]) -> (Conversation, bool) {
+    let (attributes, is_shortened) =
+        attributes(&source["custom_attributes"], &["subject"], CONVERSATION_ATTRIBUTES_MAX);
+    let channel = match source["meta"]["channel"].as_str() {
         Some("Channel::WebWidget") => "web",
         Some("Channel::Email") => "email",
         Some("Channel::Whatsapp") => "whatsapp",
@@ -90,10 +93,10 @@ pub fn conversation(one: &Value, number: u64, messages: &[Value]) -> (Conversati
         id: number.to_string(),
         number: Some(number),
         channel: channel.to_owned(),
-        state: if one["status"] == "resolved" { State::Closed } else { State::Open },
-        subject: one_line(&text(&one["additional_attributes"]["mail_subject"]), HEADER_BYTES_MAX),
-        priority: serde_json::from_value::<Priority>(one["priority"].clone()).unwrap_or_default(),
-        labels: items(&one["labels"])
+        state: if source["status"] == "resolved" { State::Closed } else { State::Open },
+        subject: one_line(&text(&source["additional_attributes"]["mail_subject"]), HEADER_BYTES_MAX),
+        priority: serde_json::from_value::<Priority>(source["priority"].clone()).unwrap_or_default(),
+        labels: items(&source["labels"])
             .iter()
             .take(LABELS_MAX)
             .map(|label| one_line(&text(label), LABEL_BYTES_MAX))
@@ -102,7 +105,7 @@ pub fn conversation(one: &Value, number: u64, messages: &[Value]) -> (Conversati
         rating: messages.iter().rev().find_map(rating),
         ..Conversation::default()
     };
-    (conversation, is_shortened || items(&one["labels"]).len() > LABELS_MAX)
+    (conversation, is_shortened || items(&source["labels"]).len() > LABELS_MAX)
 }
 
 fn rating(message: &Value) -> Option<Rating> {
@@ -112,34 +115,35 @@ fn rating(message: &Value) -> Option<Rating> {
 }
 
 /// Returns the message without its files, or `None` for activity and deleted messages.
-pub fn message(one: &Value, conversation: u64, is_email: bool) -> Option<Message> {
-    let (kind, email) = (one["message_type"].as_u64(), &one["content_attributes"]["email"]);
-    if kind == Some(ACTIVITY) || one["content_attributes"]["deleted"] == true {
+pub fn message(source: &Value, conversation: u64, is_email: bool) -> Option<Message> {
+    let (kind, email) = (source["message_type"].as_u64(), &source["content_attributes"]["email"]);
+    if kind == Some(ACTIVITY) || source["content_attributes"]["deleted"] == true {
         return None;
     }
-    let private = one["private"] == true;
-    let from = match one["sender"]["id"].as_u64() {
+    let private = source["private"] == true;
+    let from = match source["sender"]["id"].as_u64() {
         _ if kind == Some(INCOMING) && !private => "customer".to_owned(),
-        Some(id) if one["sender"]["type"] == "user" => format!("agent:{id}"),
+        Some(id) if source["sender"]["type"] == "user" => format!("agent:{id}"),
         _ => "system".to_owned(),
     };
-    let texts = [&one["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
+    let texts =
+        [&source["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
     let content = texts.into_iter().map(text).find(|text| !text.is_empty()).map(|text| plain_mentions(&text));
     // Chatwoot keeps the replies that a channel refused. They must not read as if the customer got them.
-    let failure = (one["status"] == "failed").then(|| "[not delivered]".to_owned());
+    let failure = (source["status"] == "failed").then(|| "[not delivered]".to_owned());
     let lines = failure.into_iter().chain(content).chain(super::embedded::quoted_lines(email));
-    let lines: Vec<String> = lines.chain(interactive(&one["content_attributes"])).collect();
+    let lines: Vec<String> = lines.chain(interactive(&source["content_attributes"])).collect();
     Some(Message {
-        id: one["id"].to_string(),
+        id: source["id"].to_string(),
         conversation: conversation.to_string(),
-        // A message without a time is rejected by the import, with its line.
-        at_ms: one["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000),
+        // A missing timestamp becomes 0, which the import rejects with an error that names the line.
+        at_ms: source["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000),
         from,
         private,
         text: lines.join("\n"),
         files: Vec::new(),
         headers: (is_email && !private)
-            .then(|| Box::new(headers(one)))
+            .then(|| Box::new(headers(source)))
             .filter(|headers| **headers != Headers::default()),
     })
 }
@@ -150,8 +154,8 @@ fn plain_mentions(mut rest: &str) -> String {
     while let Some((before, target)) = rest.split_once("](mention://") {
         // The name in the target can have parentheses of its own.
         let mut depth = 1;
-        let end = target.find(|one: char| {
-            depth += i32::from(one == '(') - i32::from(one == ')');
+        let end = target.find(|c: char| {
+            depth += i32::from(c == '(') - i32::from(c == ')');
             depth == 0
         });
         let (Some((start, name)), Some(end)) = (before.rsplit_once("[@"), end) else { break };
@@ -177,8 +181,8 @@ fn interactive(attributes: &Value) -> Vec<String> {
     offered.chain(answers).chain(email).collect()
 }
 
-fn headers(one: &Value) -> Headers {
-    let (attributes, email) = (&one["content_attributes"], &one["content_attributes"]["email"]);
+fn headers(source: &Value) -> Headers {
+    let (attributes, email) = (&source["content_attributes"], &source["content_attributes"]["email"]);
     let list = |values: [&Value; 2]| -> Vec<String> {
         let values = values.into_iter().find(|value| value.is_array());
         values.map(items).unwrap_or_default().iter().take(HEADER_LIST_MAX).map(short).collect()
@@ -192,7 +196,7 @@ fn headers(one: &Value) -> Headers {
         subject: one_line(&text(&email["subject"]), HEADER_BYTES_MAX),
         // For an email that Chatwoot sent, `source_id` is the Message-ID.
         message_id: one_line(
-            email["message_id"].as_str().or(one["source_id"].as_str()).unwrap_or_default(),
+            email["message_id"].as_str().or(source["source_id"].as_str()).unwrap_or_default(),
             HEADER_BYTES_MAX,
         ),
         references: list([&email["references"], &Value::Null]),
@@ -235,12 +239,12 @@ mod tests {
     fn forms_cards_and_failed_deliveries_stay_visible() {
         let form = json!({ "items": [{ "label": "Order" }], "submitted_values": [{ "name": "order", "value": 77 }] });
         let cards = json!({ "items": [{ "title": "Boot", "description": "Red" }] });
-        for (one, expected) in [
+        for (source, expected) in [
             (json!({ "content": "Which?", "content_attributes": form }), "Which?\n- Order\n[answer] order: 77"),
             (json!({ "content": null, "content_attributes": cards }), "- Boot: Red"),
             (json!({ "content": "Hi", "status": "failed" }), "[not delivered]\nHi"),
         ] {
-            assert_eq!(message(&one, 1, false).unwrap().text, expected);
+            assert_eq!(message(&source, 1, false).unwrap().text, expected);
         }
     }
 

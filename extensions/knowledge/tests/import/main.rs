@@ -30,7 +30,8 @@ fn check(name: &str, file: impl AsRef<[u8]>, entries: &[&str], warnings: &[&str]
     assert!(matches && imported.warnings.len() == warnings.len(), "{:#?}", imported.warnings);
 }
 
-/// Returns the lines of a file that is read with its headings as phrasings, at the address of a page.
+/// Parses a file as if it were fetched from a website, and treats its headings as questions. Returns the kind of
+/// content and the entries.
 #[track_caller]
 fn read_fetched(file: impl AsRef<[u8]>) -> (knowledge::Content, Vec<String>) {
     let (file_name, base_url) = ("faq".into(), "https://a.example/help/faq?a=/b".into());

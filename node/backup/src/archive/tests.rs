@@ -145,11 +145,11 @@ async fn late_write_is_deleted_even_if_its_writer_is_gone() {
 
     // The second time, a new leader takes over.
     let mut progress = [Deletions::default(), Deletions::default()];
-    for of_leader in &mut progress {
-        pass.clear(&shard, of_leader).await;
+    for leader_progress in &mut progress {
+        pass.clear(&shard, leader_progress).await;
         assert!(!exists().await, "the first deletion does not wait");
         node.archive.put(&name, b"late".to_vec()).await.unwrap();
-        pass.clear(&shard, of_leader).await;
+        pass.clear(&shard, leader_progress).await;
         assert!(exists().await && recorded().len() == 1, "the second deletion waits");
     }
     pass.orphan_after = Duration::ZERO;
@@ -297,5 +297,8 @@ async fn backup_distinguishes_lost_truncated_and_erased_objects() {
     node.propose(Command::Erase { session: SESSION, upto: 9, forget: true }).await;
     assert!(matches!(look_up().await, Ok(Lookup::Deleted)));
     node.archive.delete(MARKER).await.unwrap();
-    assert!(matches!(look_up().await, Err(ArchiveError::WrongLocation)), "an unmounted disk proves no deletion");
+    assert!(
+        matches!(look_up().await, Err(ArchiveError::WrongLocation)),
+        "a missing marker must not count as a deletion"
+    );
 }

@@ -158,15 +158,15 @@ where
             Ok((request, open)) => (routes.call(request).await.unwrap_or_else(|refusal| refusal), Some(open)),
             Err(refusal) => (refusal.response(), None),
         };
-        let is_short_of_time = open.as_ref().is_some_and(|open| open.is_short_of_time());
-        let stall_timeout = if is_short_of_time { SHORT_TIMEOUT } else { WRITE_STALL_TIMEOUT };
+        let has_short_timeout = open.as_ref().is_some_and(|open| open.has_short_timeout());
+        let stall_timeout = if has_short_timeout { SHORT_TIMEOUT } else { WRITE_STALL_TIMEOUT };
         let (response, body) = response.into_parts();
         let (parts, receiver) = mpsc::channel(1);
         if head_sender.send(translate_response(&response, body.size(), Parts { receiver, _open: open })).is_ok() {
             send_body(if is_head { BoxBody::new(()) } else { body }, &parts, stall_timeout).await;
         }
         // hyper keeps an unread response, and its share of the memory budget, until the connection closes.
-        if is_short_of_time && timeout(SHORT_TIMEOUT, parts.closed()).await.is_err() {
+        if has_short_timeout && timeout(SHORT_TIMEOUT, parts.closed()).await.is_err() {
             stalled.notify_one();
         }
     });

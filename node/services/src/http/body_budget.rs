@@ -164,7 +164,7 @@ pub async fn limit_body<B: MessageBody + 'static>(
     let connection = request.conn_data::<Rc<OpenConnection>>().cloned();
     let mut response = next.call(request).await?.map_into_boxed_body();
     if let Some(connection) = connection.as_ref().filter(|_| charge.sender.get() == Sender::Member) {
-        connection.accept_buffers();
+        connection.raise_buffer_allowance();
     }
     let is_last = connection.is_some_and(|connection| !connection.is_reusable());
     if is_last {
@@ -289,7 +289,7 @@ fn metered(payload: Payload, charge: Rc<BudgetReservation>) -> impl Stream<Item 
             tokio::task::yield_now().await;
         }
         let upload_bytes = charge.is_upload.get().then_some(charge.held.get());
-        let (timeout, pause_max, code) = match charge.open.is_short_of_time() {
+        let (timeout, pause_max, code) = match charge.open.has_short_timeout() {
             true => (SHORT_TIMEOUT, PAUSE_MAX, ErrorCode::Overloaded),
             false => charge.app.bodies.deadlines(charge.sender.get(), upload_bytes),
         };

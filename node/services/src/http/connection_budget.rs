@@ -147,7 +147,7 @@ impl OpenConnection {
 
     /// Raises the buffer allowance after a request from an agent, an API key or an operator, so that the connection
     /// stays reusable.
-    pub(super) fn accept_buffers(&self) {
+    pub(super) fn raise_buffer_allowance(&self) {
         self.allowance.set(self.buffered.get() + STEP_BYTES);
     }
 
@@ -250,7 +250,7 @@ mod tests {
         for (connection, (body_bytes, is_member, is_reusable)) in used.iter().zip(requests) {
             connection.receive(body_bytes);
             if is_member {
-                connection.accept_buffers();
+                connection.raise_buffer_allowance();
             }
             assert_eq!(connection.is_reusable(), is_reusable);
             connection.receive(4 << 10);

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 /// The maximum number of headers of a request. actix-http enforces the same limit for HTTP/1.
 pub const HEADERS_MAX: usize = 96;
-/// How long a request that [is short of time](OpenRequest::is_short_of_time) may wait for its client.
+/// How long a request that [has a short timeout](OpenRequest::has_short_timeout) may wait for its client.
 pub const SHORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The bytes counted for every request. They cover its tasks and a small body, which the body budget always accepts.
 const REQUEST_BYTES: usize = 12 << 10;
@@ -236,7 +236,7 @@ pub struct OpenRequest {
 impl OpenRequest {
     /// Whether [`SHORT_TIMEOUT`] applies: the request is in a reserve, or an anonymous budget was more than half full
     /// when it arrived.
-    pub fn is_short_of_time(&self) -> bool {
+    pub fn has_short_timeout(&self) -> bool {
         matches!(self.pool.get(), Pool::Reserve(_)) || self.is_over_half && self.pool.get() == Pool::Anonymous
     }
 
@@ -348,12 +348,12 @@ mod tests {
         let (one, rest) = (fill(ADDRESS), fill(PROXY));
         assert!((2_000..2_200).contains(&one.len()), "{}", one.len());
         assert!((16_384..17_000).contains(&(one.len() + rest.len())), "{}", rest.len());
-        assert_eq!(one.iter().filter(|request| !request.is_short_of_time()).count(), one.len() / 2);
+        assert_eq!(one.iter().filter(|request| !request.has_short_timeout()).count(), one.len() / 2);
         assert!(open(&budget, "203.0.113.8").is_none(), "the node's budget applies to every address");
         drop((one, rest));
         let large: Vec<OpenRequest> = from_fn(|| budget.open(ADDRESS.parse().ok(), once(100_000))).collect();
         assert_eq!(large.len(), 298);
-        assert!(open(&budget, "203.0.113.8").is_some_and(|request| !request.is_short_of_time()));
+        assert!(open(&budget, "203.0.113.8").is_some_and(|request| !request.has_short_timeout()));
         drop(large);
         assert!(budget.used.lock().is_empty());
     }
@@ -387,7 +387,7 @@ mod tests {
         first.remember_token();
         ["chat", "greedy"].into_iter().for_each(|name| first.remember_chat(name));
         let mut flood: Vec<OpenRequest> = from_fn(|| open(&budget, PROXY)).collect();
-        assert!(open_as(Credential::Token(1)).is_some_and(|request| request.is_short_of_time()));
+        assert!(open_as(Credential::Token(1)).is_some_and(|request| request.has_short_timeout()));
         flood.extend((1..).map_while(|number| open_as(Credential::Token(number))));
         flood
             .extend(from_fn(|| open_as(chat_of("greedy"))).inspect(|request| request.move_to(Pool::Sockets)).take(100));
