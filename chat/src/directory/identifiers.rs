@@ -73,7 +73,7 @@ impl Session {
                 }
             }
         }
-        for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor && self.tokens.is_empty()) {
+        for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor) {
             if let Some(kind) = further_identifier(&row.name)
                 && let Some(hash) = identifier_hash(self.site, kind, &row.value)
                 && list.iter().all(|known| known.hash != hash)

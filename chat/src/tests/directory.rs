@@ -177,6 +177,17 @@ fn unlinking_prevents_a_rematch_and_a_correction_removes_matches() {
 }
 
 #[test]
+fn further_address_links_a_signed_in_customer_until_it_is_removed() {
+    let (mut world, work) = (world(5), ("email_2", "mia@work.example"));
+    run(&mut world, [add(1, &[MIA, work]), on_channel(2, "email", ("email", work.1))]);
+    run(&mut world, [open(1), add(1, &[PHONE]), open(3), add(3, &[work])]);
+    assert_eq!(roots(&world, [2, 3]), [1, 3]);
+    let values = vec![(work.0.to_owned(), None)];
+    run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
+    assert_eq!(roots(&world, [2, 3]), [2, 3]);
+}
+
+#[test]
 fn merging_a_root_session_moves_its_links_to_the_merge_target() {
     let mut world = world(5);
     run(&mut world, [add(1, &[MIA]), on_channel(2, "email", MIA), on_channel(3, "email", MIA)]);
