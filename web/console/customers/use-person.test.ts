@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { fetchTimeline, type Timeline } from './use-person.ts'
+import { fetchPerson, fetchTimeline, type Timeline } from './use-person.ts'
 
 function load(tickets: () => object, earlier?: Timeline) {
   const page = { sessions: [{ session: 'a' }], next: null }
@@ -15,4 +15,12 @@ test('a timeline is partial while any of its pages lacks tickets', async () => {
   expect((await load(complete, partial)).isPartial).toBe(true)
   const failed = await load(() => Promise.reject(new Error('unreachable')))
   expect([failed.sessions.length, failed.isPartial]).toEqual([1, true])
+})
+
+test('the profile loads when the timeline is refused', async () => {
+  const get = async <Result>(path: string) => {
+    if (path.includes('timeline')) throw new Error('too many sessions')
+    return { erasing: false } as Result
+  }
+  expect(await fetchPerson({ get }, 'a')).toEqual({ profile: { erasing: false }, timeline: undefined })
 })

@@ -14,6 +14,11 @@ export interface Timeline {
   isPartial: boolean
 }
 
+interface Person {
+  profile: CustomerProfile
+  timeline: Timeline | undefined
+}
+
 export async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, earlier?: Timeline): Promise<Timeline> {
   const query = new URLSearchParams({ limit: String(PAGE_SESSIONS), ...(earlier?.next && { after: earlier.next }) })
   const { sessions, next } = await api.get<SiteResponse<'CustomerTimeline'>>(`customers/${session}/timeline?${query}`)
@@ -25,16 +30,29 @@ export async function fetchTimeline(api: Pick<SiteApi, 'get'>, session: string, 
   return { sessions: [...(earlier?.sessions ?? []), ...page], next, isPartial }
 }
 
+/** The profile does not depend on the timeline, which is refused for a customer with too many sessions. */
+export async function fetchPerson(api: Pick<SiteApi, 'get'>, session: string): Promise<Person> {
+  const [profile, timeline] = await Promise.all([
+    api.get<CustomerProfile>(`customers/${session}/profile`),
+    fetchTimeline(api, session).catch(() => undefined),
+  ])
+  return { profile, timeline }
+}
+
 /** Loads a customer's identities and timeline, and loads them again when `revision` changes. */
 export function usePerson(session: string, revision: string) {
   const { api } = useScreen().desk
-  const [person, setPerson] = useState<{ profile: CustomerProfile; timeline: Timeline } | null>(null)
+  const [person, setPerson] = useState<Person | null>(null)
   const [hasFailed, setFailed] = useState(false)
   useEffect(() => {
     let isWanted = true
     setFailed(false)
-    Promise.all([api.get<CustomerProfile>(`customers/${session}/profile`), fetchTimeline(api, session)]).then(
-      ([profile, timeline]) => isWanted && setPerson({ profile, timeline }),
+    fetchPerson(api, session).then(
+      loaded => {
+        if (!isWanted) return
+        setPerson(loaded)
+        setFailed(!loaded.timeline)
+      },
       () => isWanted && setFailed(true),
     )
     return () => {
