@@ -125,5 +125,14 @@ async fn report_counts_each_visitor_once_with_their_first_conversation() -> anyh
         let response = call(&shop.cluster.node(1).client, &shop.owner.token, "GET", &path, None).await?;
         ensure!(response.status == 400, "{query}: {}", response.text());
     }
+
+    // A greeting enrolls a visitor who has no events.
+    shop.put(EXPERIMENT, json!({ "variants": variants(100, json!({ "greeting": { "en": "Hi!" } })) })).await?;
+    post(&shop, 1, &silent, "/v1/visitors/experiments", json!({})).await?;
+    let (enrolled, session) = ("/v1/reports/drilldown?variant=welcome:new&metric=enrolled", silent.session.to_string());
+    shop.wait_for(enrolled, |list| list.to_string().contains(&session)).await?;
+    shop.delete(&format!("/v1/customers/{session}")).await?;
+    let list = shop.get(enrolled).await?;
+    ensure!(items(&list["entries"]).len() == 2 && !list.to_string().contains(&session), "{list}");
     Ok(())
 }

@@ -15,7 +15,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
 use node_sockets::calls::ask::{ask, leader_of};
-use node_sockets::calls::meta::catch_up;
+use node_sockets::calls::meta::{catch_up, read_meta};
 use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
 use node_sockets::reads::reports::{Counted, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::site::desk::ChannelName;
@@ -156,6 +156,10 @@ fn filter_of(plan: Plan, metric: DrilldownMetric, bot: Option<BotId>) -> Result<
 
 /// Removes what was erased. The figure still counts it.
 async fn without_erased(app: &App, mut counted: Vec<Counted>) -> Result<Vec<Counted>, Problem> {
+    // An experiment also counts visitors without events, whose erasure leaves no trace in their shard.
+    read_meta(app, |state| {
+        counted.retain(|one| state.erasures.get(&one.session).is_none_or(|erasure| one.at_ms > erasure.at_ms));
+    })?;
     let mut by_shard: BTreeMap<ShardId, Vec<(SessionId, u64)>> = BTreeMap::new();
     for one in &counted {
         let shard = app.cluster.router.shard_of(Target::Session(one.session));
