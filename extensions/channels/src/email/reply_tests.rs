@@ -91,6 +91,42 @@ fn quoted_email_is_stripped_in_any_language() {
     }
 }
 
+/// The text and the notes of a reply to a mailbox that has sent `ours`.
+fn mailbox_reply(ours: &str, text: &str) -> (String, Vec<String>) {
+    let (address, paragraphs) = ("desk@shop.example".into(), vec![ours.to_owned()]);
+    let sent = SentText { address, session: SESSION.into(), paragraphs, ..SentText::default() };
+    let found = reply(email(format!("\r\n{text}")), &Wrapping::None).content(&sent).unwrap();
+    (found.text, found.omissions)
+}
+
+#[test]
+fn a_quoted_reply_that_begins_with_a_greeting_needs_no_note() {
+    for header in [
+        "From: Shop <desk@shop.example>\nSent: Monday\nTo: Ada\nSubject: Re: Order\n",
+        "--- 原始邮件 ---\n发件人: Shop <desk@shop.example>;\n发送时间: 星期一\n收件人: Ada\n主题: 订单\n",
+        "发件人： Shop\n发送时间： 2025-11-03 09:04\n收件人： Ada\n抄送： Bo\n主题： 订单",
+        "From: Shop\nDate: 2025-11-03 09:04\nTo: Ada\nSubject: Re: Order",
+    ] {
+        for ours in ["Hi Ada,\n\nIs the address still right?\n\nAnn", "您好，\n地址对吗？"] {
+            let found = mailbox_reply(ours, &format!("Yes\n\n{header}\n{ours}"));
+            assert_eq!(found, ("Yes".to_owned(), vec![]), "{header}\n{ours}");
+        }
+    }
+}
+
+#[test]
+fn own_greetings_and_headers_of_others_are_kept() {
+    let ours = "Hello,\n\nIs the address still right?";
+    for text in [
+        format!("{ATTRIBUTION}\n{}\nHello,\n\nIt is.", with_quote_markers(ours)),
+        "From: Bank\nDate: Monday\nTo: Ada\nSubject: Receipt\nHello,\n\nIt is.".to_owned(),
+        format!("From: Paris\nTo: Rome\n{ours}"),
+    ] {
+        let own = text.rsplit("right?\n\n").next().unwrap();
+        assert_eq!(mailbox_reply(ours, &text), (own.to_owned(), vec![]));
+    }
+}
+
 #[test]
 fn forwarded_and_pasted_emails_of_others_are_kept() {
     for text in [

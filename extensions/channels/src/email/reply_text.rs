@@ -6,8 +6,8 @@ use std::ops::Range;
 
 /// Lines of a reply that are examined.
 pub const LINES_MAX: usize = 5_000;
-/// A line without a `>` marker must have this many bytes to count as the beginning of one of our paragraphs. A shorter
-/// one could be an answer.
+/// Lines without a `>` marker must match this many bytes to count as the beginning of one of our paragraphs. A shorter
+/// match could be an answer.
 const MATCH_BYTES_MIN: usize = 12;
 /// Lines of a quoted header, such as `From:`, `Sent:`, `To:` and `Subject:`.
 const HEADER_LINES_MAX: usize = 8;
@@ -143,26 +143,41 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let mut expected: Vec<&str> = Vec::new();
     // If the previous line had one of our links: whether that line had a `>` marker.
     let mut after_link = None;
-    for line in lines {
+    let texts: Vec<String> = lines.iter().map(|line| normalized(line.text, &sent.session)).collect();
+    for (at, line) in lines.iter_mut().enumerate() {
         let is_wrapped_link = after_link == Some(line.has_quote_marker) && is_wrapped_link_tail(line.text);
         let has_link = is_wrapped_link || is_own_link(line.text, &sent.session);
         after_link = has_link.then_some(line.has_quote_marker);
-        let text = normalized(line.text, &sent.session);
+        let text = &texts[at];
         if is_wrapped_link || text.is_empty() {
             line.kind = if has_link { Kind::Sent } else { line.kind };
             continue;
         }
-        let can_begin = text.len() >= MATCH_BYTES_MIN || line.has_quote_marker && first_lines.contains(&text);
-        let begun = paragraphs.iter().map(String::as_str).filter(|_| can_begin);
+        let (opening, is_first_line) = (opening(&texts[at..]), line.has_quote_marker && first_lines.contains(text));
+        let can_begin =
+            |paragraph: &&str| is_first_line || opening.as_deref().is_some_and(|it| paragraph.starts_with(it));
+        let begun = paragraphs.iter().map(String::as_str).filter(can_begin);
         let mut rests: Vec<&str> =
-            expected.iter().copied().chain(begun).filter_map(|rest| rest.strip_prefix(&text)).collect();
+            expected.iter().copied().chain(begun).filter_map(|rest| rest.strip_prefix(text.as_str())).collect();
         rests.truncate(paragraphs.len());
         if !rests.is_empty() {
             (line.kind, expected) = (Kind::Sent, rests);
-        } else if line.has_quote_marker && text.len() >= MATCH_BYTES_MIN && all.contains(&text) {
+        } else if line.has_quote_marker && text.len() >= MATCH_BYTES_MIN && all.contains(text.as_str()) {
             line.kind = Kind::Sent;
         }
     }
+}
+
+/// Joins the first lines until they are long enough to match, because most replies begin with a short greeting.
+fn opening(texts: &[String]) -> Option<String> {
+    let mut joined = String::new();
+    for text in texts {
+        joined.push_str(text);
+        if joined.len() >= MATCH_BYTES_MIN {
+            return Some(joined);
+        }
+    }
+    None
 }
 
 /// Keeps the lines above our email that only resemble it. A second forwarded receipt repeats lines of the first, which
@@ -208,12 +223,14 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     let has_address =
         |line: &Line<'_>| !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address);
     let names_us = |line: &Line<'_>| has_address(line) || !sent.name.is_empty() && line.text.contains(&sent.name);
-    if line.kind != Kind::Visitor || !names_us(line) {
+    let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
+    // Foxmail quotes only the sender's name, and a mailbox passes no name.
+    let may_be_ours = || sent.name.is_empty() && is_header_without_address(&lines[at..at + headers_below]);
+    if line.kind != Kind::Visitor || !(names_us(line) || may_be_ours()) {
         return None;
     }
     let has_address = has_address(line);
     let next = |end: usize| lines[end..].iter().find(|line| line.kind != Kind::Blank);
-    let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
     let (mut start, end) = if headers_below > 1 {
         let above = || lines[..at].iter().rev().take(HEADER_LINES_MAX).take_while(|line| line.is_header());
         // Somebody else's address comes first, so we are only a recipient.
@@ -254,6 +271,19 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     Some(start..end)
 }
 
+/// Whether the lines are exactly `From`, `Date`, `To`, an optional `Cc` and `Subject`, and the sender has no address.
+fn is_header_without_address(header: &[Line<'_>]) -> bool {
+    let fields: Option<Vec<usize>> = header.iter().map(|line| header_field(line.text)).collect();
+    matches!(fields.as_deref(), Some([0, 1, 2, 3] | [0, 1, 2, 4, 3])) && !header[0].text.contains('@')
+}
+
+/// The position of a line's field in `HEADER_NAMES`.
+fn header_field(text: &str) -> Option<usize> {
+    let name = text.split([':', '：', '|']).find(|piece| piece.contains(char::is_alphanumeric))?;
+    let name = name.to_lowercase().replace(|c: char| c == '*' || c.is_whitespace(), "");
+    HEADER_NAMES.iter().position(|names| names.split(' ').any(|known| known == name))
+}
+
 /// The positions of the lines in a quoted header whose field is unknown or repeated, and of its last lines if they may
 /// not describe our email. The visitor may have typed them next to the header.
 fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText) -> Vec<usize> {
@@ -263,10 +293,10 @@ fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText
     }
     let (mut is_seen, mut trailing) = ([false; HEADER_NAMES.len()], Vec::new());
     fields.retain(|at| {
-        let mut pieces = lines[*at].text.split([':', '：', '|']);
-        let Some(name) = pieces.find(|piece| piece.contains(char::is_alphanumeric)) else { return false };
-        let name = name.to_lowercase().replace(|c: char| c == '*' || c.is_whitespace(), "");
-        let field = HEADER_NAMES.iter().position(|names| names.split(' ').any(|known| known == name));
+        if !lines[*at].text.contains(char::is_alphanumeric) {
+            return false;
+        }
+        let field = header_field(lines[*at].text);
         let Some(field) = field.filter(|field| !std::mem::replace(&mut is_seen[*field], true)) else { return true };
         if fits_our_email(field, lines[*at].text, sent) {
             trailing.clear();
