@@ -3,6 +3,8 @@
 
 use super::headers::subject_line;
 use super::mime::Part;
+use mail_parser::HeaderValue;
+use mail_parser::parsers::MessageStream;
 
 /// The Message-IDs that are kept: the first of the thread, and the newest.
 const REFERENCES_MAX: usize = 10;
@@ -22,10 +24,12 @@ impl Thread {
     /// Source: RFC 5322, section 3.6.4.
     pub fn from_email(email: &Part<'_>) -> Thread {
         let headers = &email.headers;
-        let earlier = headers.references().as_text_list().or_else(|| headers.in_reply_to().as_text_list());
+        let earlier = ids(email, "References", headers.references())
+            .or_else(|| ids(email, "In-Reply-To", headers.in_reply_to()))
+            .unwrap_or_default();
         let is_safe = |byte: u8| byte.is_ascii_graphic() && !b"<>".contains(&byte);
         let is_id = |id: &&str| (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_safe) && !id.contains("=?");
-        let all = earlier.unwrap_or_default().iter().map(|id| &**id).chain(headers.message_id());
+        let all = earlier.iter().map(String::as_str).chain(headers.message_id());
         let mut references: Vec<String> = all.filter(is_id).map(str::to_owned).collect();
         if references.len() > REFERENCES_MAX {
             references.drain(1..=references.len() - REFERENCES_MAX);
@@ -49,4 +53,15 @@ impl Thread {
     pub fn stored(&self) -> String {
         self.references.iter().fold(self.subject.clone(), |all, id| format!("{all}\n{id}"))
     }
+}
+
+/// The Message-IDs in a header. Some mail libraries fold IDs that are as long as ours into encoded words (RFC 2047).
+fn ids(email: &Part<'_>, name: &str, parsed: &HeaderValue<'_>) -> Option<Vec<String>> {
+    let Some((_, raw)) = email.fields().find(|(field, raw)| field.eq_ignore_ascii_case(name) && raw.contains("=?"))
+    else {
+        return Some(parsed.as_text_list()?.iter().map(ToString::to_string).collect());
+    };
+    let line = format!("{raw}\n");
+    let decoded = MessageStream::new(line.as_bytes()).parse_unstructured().into_text()?;
+    Some(decoded.split('<').filter_map(|piece| Some(piece.split_once('>')?.0.to_owned())).collect())
 }

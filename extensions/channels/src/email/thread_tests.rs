@@ -119,6 +119,17 @@ fn each_topic_is_a_thread_whose_replies_keep_its_subject_and_cc() {
 }
 
 #[test]
+fn references_in_encoded_words_continue_the_thread() {
+    let desk = Desk::new();
+    let thread = desk.receive(email(MIA, 1, "", "Where is it?"));
+    let id = desk.reply(thread, "rest").2.replace('_', "=5F");
+    let encoded = format!("=?utf-8?q?=3C{}?=\r\n =?utf-8?q?{}=3E?=", &id[..20], &id[20..]);
+    for (number, name) in [(2, "References"), (3, "In-Reply-To")] {
+        assert_eq!(desk.receive(email(MIA, number, &format!("{name}: {encoded}\r\n"), "Thanks")), thread, "{name}");
+    }
+}
+
+#[test]
 fn forged_address_cc_or_reference_reveals_no_history() {
     let (desk, eve) = (Desk::new(), "eve@other.example");
     let thread = desk.receive(email(MIA, 1, PASS, "My secret"));
