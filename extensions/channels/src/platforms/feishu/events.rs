@@ -137,9 +137,12 @@ fn parse_post(id: &str, post: &Value) -> (String, Vec<Media>) {
         written.push('\n');
         for element in list(line) {
             files.extend(media(id, element, "video.mp4"));
-            let label = text(&element["text"]);
+            let mark = if list(&element["style"]).any(|style| style == "lineThrough") { "~~" } else { "" };
+            let label = format!("{mark}{}{mark}", text(&element["text"]));
             written += &match element["tag"].as_str() {
                 Some("a") if element["href"] != label => format!("{label} ({})", text(&element["href"])),
+                // The id is then a key of the message's mentions.
+                Some("at") if element["user_name"] == "" => text(&element["user_id"]),
                 Some("at") => format!("@{}", text(&element["user_name"])),
                 Some("emotion") => format!("[{}]", text(&element["emoji_type"])),
                 _ => label,

@@ -74,6 +74,20 @@ fn text_and_files_are_parsed_for_each_message_type() {
 }
 
 #[test]
+fn rich_text_keeps_struck_words_marked_and_names_mentions() {
+    let struck = json!({ "tag": "text", "text": "3", "style": ["bold", "lineThrough"] });
+    let mention = json!({ "tag": "at", "user_id": "@_user_1", "user_name": "" });
+    let post = json!({ "content": [[struck, { "tag": "text", "text": " 2 for " }, mention]] });
+    let message = json!({
+        "message_id": "om_1", "chat_id": "oc_1", "chat_type": "p2p", "message_type": "post",
+        "content": post.to_string(), "mentions": [{ "key": "@_user_1", "name": "Bo" }],
+    });
+    let event = json!({ "sender": { "sender_type": "user", "sender_id": { "open_id": "ou_1" } }, "message": message });
+    let parsed = events::parse(&json!({ "header": { "event_type": "im.message.receive_v1" }, "event": event }));
+    assert_eq!(parsed.unwrap().content, Content::text("~~3~~ 2 for @Bo"));
+}
+
+#[test]
 fn sent_messages_match_sdk() {
     let (recording, fixture) = (recording(), recording().fixture());
     issue_token(&fixture, "t-1");
