@@ -9,7 +9,7 @@ use base64ct::{Base64, Encoding};
 use host::{FetchError, Host};
 use serde_json::Value;
 use std::time::Duration;
-use url::form_urlencoded::Serializer;
+use url::form_urlencoded::{Serializer, byte_serialize};
 
 /// The name of the secret that the provider issues and replaces. Admins cannot set it.
 pub const REFRESH_TOKEN: &str = "refresh_token";
@@ -130,9 +130,14 @@ pub async fn request_tokens(host: &impl Host, account: &Account, grant: Grant<'_
         return Err(Failure::retry(format!("OAuth: the provider returned no token (status {})", status.as_u16())));
     };
     let mut detail = format!("{error}: {}", body["error_description"].as_str().unwrap_or_default());
-    let code = if let Grant::Code { code, .. } = grant { code } else { "" };
-    for secret in account.secrets.values().map(String::as_str).chain([code]).filter(|secret| !secret.is_empty()) {
-        detail = detail.replace(secret, "***");
+    let proof = if let Grant::Code { code, verifier, .. } = grant { [code, verifier] } else { [""; 2] };
+    let plain = account.secrets.values().map(String::as_str).chain(proof).filter(|secret| !secret.is_empty());
+    let mut secrets: Vec<String> =
+        plain.flat_map(|secret| [secret.to_owned(), byte_serialize(secret.as_bytes()).collect()]).collect();
+    // One secret can contain another.
+    secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+    for secret in &secrets {
+        detail = detail.replace(secret.as_str(), "***");
     }
     let detail = wire::one_line(&detail, 256);
     Err(match error {
@@ -240,6 +245,15 @@ mod tests {
         assert!(matches!(fail(401, json!({ "error": "invalid_client" })), Failure::Setup(_)));
         assert!(matches!(fail(503, json!({ "error": "temporarily_unavailable" })), Failure::Retry(..)));
         assert!(matches!(fail(200, json!({ "access_token": "a\r\nb" })), Failure::Retry(..)));
+    }
+
+    #[test]
+    fn error_that_repeats_the_request_has_no_secret() {
+        let (fixture, echo) = (fixture("google", ""), "4%2Fxy 4/xy pk%7Ece pk~ce s%26cret");
+        fixture.respond_json(400, json!({ "error": "invalid_grant", "error_description": echo }));
+        let grant = Grant::Code { code: "4/xy", redirect_uri: "https://shop.example", verifier: "pk~ce" };
+        let failure = ready(request_tokens(&fixture.host, &fixture.account, grant)).err().unwrap();
+        assert!(matches!(failure, Failure::Token(why) if why.ends_with("(invalid_grant: *** *** *** *** ***)")));
     }
 
     #[test]
