@@ -43,17 +43,30 @@ pub fn further_identifier(name: &str) -> Option<IdentifierKind> {
     number.parse::<u8>().is_ok_and(|number| number >= 2).then_some(kind)
 }
 
+/// What a command does to a session's identifiers.
+#[derive(Default)]
+struct Edit {
+    /// The main identifiers that an agent or an API key sets.
+    entered: Vec<IdentifierKind>,
+    /// The further ones that an import or an API key sets. An agent's are not trusted, because they would link any two
+    /// senders, which takes a supervisor.
+    further: Vec<u128>,
+    /// The main ones before the command.
+    former: Vec<Identifier>,
+}
+
 impl Session {
-    /// `entered`: the identifiers that an agent or an import has just set.
-    fn identifiers(&self, entered: &[IdentifierKind]) -> Identifiers {
-        // A thread's email address belongs to its parent session.
-        if self.link.thread().is_some() || self.is_imported() {
-            return Identifiers::default();
-        }
-        let is_channel = !self.about.channel.is_visitor_selectable() && self.link.get().is_some();
-        let signed = self.signed_identity();
-        // No visitor has used this session, so all its attributes come from the site.
-        let is_unused = self.tokens.is_empty() && self.about.facts.is_empty() && self.conversations == 0;
+    fn is_on_channel(&self) -> bool {
+        !self.about.channel.is_visitor_selectable() && self.link.get().is_some()
+    }
+
+    /// Whether no visitor has used this session, so that all its attributes come from the site.
+    fn is_unused(&self) -> bool {
+        self.tokens.is_empty() && self.about.facts.is_empty() && self.conversations == 0
+    }
+
+    fn main_identifiers(&self, entered: &[IdentifierKind]) -> Vec<Identifier> {
+        let (is_channel, is_unused, signed) = (self.is_on_channel(), self.is_unused(), self.signed_identity());
         let mut list: Vec<Identifier> = Vec::new();
         for (kind, name) in NAMES {
             let fact = self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value.as_str());
@@ -73,13 +86,26 @@ impl Session {
                 }
             }
         }
+        list
+    }
+
+    fn identifiers(&self, edit: &Edit) -> Identifiers {
+        // A thread's email address belongs to its parent session.
+        if self.link.thread().is_some() || self.is_imported() {
+            return Identifiers::default();
+        }
+        let (is_channel, is_unused) = (self.is_on_channel(), self.is_unused());
+        let mut list = self.main_identifiers(&edit.entered);
         for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor) {
             if let Some(kind) = further_identifier(&row.name)
                 && let Some(hash) = identifier_hash(self.site, kind, &row.value)
                 && list.iter().all(|known| known.hash != hash)
             {
-                // A merge copies attributes that a visitor typed.
-                list.push(Identifier { kind, hash, is_trusted: is_unused && !is_channel && self.merged.is_empty() });
+                let is_trusted = is_unused && !is_channel && edit.further.contains(&hash);
+                // A replaced main identifier is left out once, or the directory would keep trusting it.
+                if is_trusted || edit.former.iter().all(|former| former.hash != hash) {
+                    list.push(Identifier { kind, hash, is_trusted });
+                }
             }
         }
         let source = match () {
@@ -96,7 +122,7 @@ impl Session {
 pub(crate) struct Watched {
     session: SessionId,
     before: Identifiers,
-    entered: Vec<IdentifierKind>,
+    edit: Edit,
 }
 
 /// The session whose identifiers the command can change. Messages change none.
@@ -125,15 +151,23 @@ impl Shard {
         let Some(session) = affected_by(command).filter(|_| self.work.version >= DIRECTORY_SINCE) else {
             return Ok(None);
         };
-        let mut entered = Vec::new();
-        if let Command::Customer { change, .. } = command
-            && let CustomerChange::Set { by: Party::Agent(_) | Party::System, values, .. } = &**change
+        let read = |session: &Session| (session.identifiers(&Edit::default()), session.main_identifiers(&[]));
+        let (before, former) = self.with_session(rows, session, read)?.unwrap_or_default();
+        let mut edit = Edit { former, ..Edit::default() };
+        let further = |site: SiteId, name: &str, value: &str| identifier_hash(site, further_identifier(name)?, value);
+        if let Command::Customer { site, change, .. } = command
+            && let CustomerChange::Set { by: by @ (Party::Agent(_) | Party::System), values, .. } = &**change
         {
             let is_set = |name: &str| values.iter().any(|(known, _)| known == name);
-            entered.extend(NAMES.into_iter().filter(|(_, name)| is_set(name)).map(|(kind, _)| kind));
+            edit.entered.extend(NAMES.into_iter().filter(|(_, name)| is_set(name)).map(|(kind, _)| kind));
+            let trusted = values.iter().filter(|_| *by == Party::System);
+            edit.further.extend(trusted.filter_map(|(name, value)| further(*site, name, value.as_deref()?)));
+        } else if let Command::Import { site, change, .. } = command
+            && let ImportChange::Customer { details, .. } = &**change
+        {
+            edit.further.extend(details.iter().filter_map(|(name, value)| further(*site, name, value)));
         }
-        let before = self.with_session(rows, session, |session| session.identifiers(&[]))?.unwrap_or_default();
-        Ok(Some(Watched { session, before, entered }))
+        Ok(Some(Watched { session, before, edit }))
     }
 
     /// Mails the identifiers if the command has changed them.
@@ -143,18 +177,19 @@ impl Shard {
         watched: Watched,
         reply: &Reply,
     ) -> Result<(), ApplyError> {
-        let entered = if *reply == Reply::Done { &watched.entered[..] } else { &[] };
-        self.report_unless(rows, watched.session, entered, Some(&watched.before))
+        let Watched { session, before, edit } = watched;
+        let edit = if *reply == Reply::Done { edit } else { Edit { former: edit.former, ..Edit::default() } };
+        self.report_unless(rows, session, &edit, Some(&before))
     }
 
     fn report_unless(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
-        entered: &[IdentifierKind],
+        edit: &Edit,
         known: Option<&Identifiers>,
     ) -> Result<(), ApplyError> {
-        let read = |session: &Session| (session.site, session.identifiers(entered), session.is_forgotten());
+        let read = |session: &Session| (session.site, session.identifiers(edit), session.is_forgotten());
         if let Some((site, new, is_erased)) =
             self.with_session(rows, id, read)?.filter(|(_, new, _)| Some(new) != known)
         {
@@ -174,7 +209,7 @@ impl Shard {
         for id in sessions.iter().take(REPORTS_PER_COMMAND_MAX) {
             // An open conversation reports even without identifiers, so that the desk gives it a number.
             let is_open = self.with_session(rows, *id, |session| session.standing() != Standing::Closed)? == Some(true);
-            self.report_unless(rows, *id, &[], (!is_open).then(Identifiers::default).as_ref())?;
+            self.report_unless(rows, *id, &Edit::default(), (!is_open).then(Identifiers::default).as_ref())?;
             let mail = |session: &Session| {
                 let thread = session.link.thread()?;
                 Some(Mail::Thread {

@@ -6,7 +6,7 @@ use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, ReplyAddress};
 use proto::model::customer::CustomerChange;
@@ -185,6 +185,20 @@ fn further_address_links_a_signed_in_customer_until_it_is_removed() {
     let values = vec![(work.0.to_owned(), None)];
     run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
     assert_eq!(roots(&world, [2, 3]), [2, 3]);
+}
+
+#[test]
+fn agent_cannot_link_two_senders_with_a_further_address() {
+    let (mut world, other) = (world(5), "noa@home.example");
+    let set = |email: &str, further: &str| {
+        let values = vec![("email".into(), Some(email.into())), ("email_2".into(), Some(further.into()))];
+        customer(1, CustomerChange::Set { by: Party::Agent(AgentId(4)), create: Some(VisitorId(1)), values })
+    };
+    run(&mut world, [on_channel(2, "email", MIA), on_channel(3, "email", ("email", other)), set(MIA.1, other)]);
+    assert_eq!(roots(&world, [2, 3]), [1, 3]);
+    // An address that was trusted as the main one does not stay trusted as a further one.
+    run(&mut world, [set(other, MIA.1), add(1, &[PHONE])]);
+    assert_eq!(roots(&world, [2, 3]), [2, 1]);
 }
 
 #[test]
