@@ -56,7 +56,7 @@ impl Editor<'_> {
     }
 
     pub(super) fn link_imported(&mut self, link: &ImportLink) -> Refusal {
-        if link.pins.len() > IMPORT_MESSAGES_MAX {
+        if link.pins.len() > 2 * IMPORT_MESSAGES_MAX + 1 {
             return Ok(Some(Rejection::ActInvalid));
         }
         if link.parent.is_some() && self.read().node(link.thread)?.parent.is_none() {

@@ -22,12 +22,14 @@ use proto::model::desk::Channel;
 use proto::model::import::{
     IMPORT_MESSAGES_MAX, IMPORTED, ImportChange, ImportEnd, ImportMailbox, ImportMessage, ImportPart, UNVERIFIED_FACT,
 };
-use proto::model::thread::{EmailThread, HeadersEvent};
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailHeaders, EmailThread, HeadersEvent};
 use proto::model::ticket::PRIORITY;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
 const DEVICE: &str = "import";
+/// The longest email address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
+const ADDRESS_BYTES_MAX: usize = 254;
 
 /// Returns the marker cid that records that imports wrote all events up to `head`.
 fn written_cid(head: u64) -> String {
@@ -190,6 +192,9 @@ impl Shard {
             session.append_quietly(id, work, at_ms, message_of((from, &cid), is_note, text, attachments));
             remember(session, &cid);
             if let Some(headers) = headers {
+                if !is_note {
+                    session.follow_imported(from, &headers, seq == 1);
+                }
                 let event =
                     HeadersEvent { from, of: seq, last: seq, headers, files: Vec::new(), preview: String::new() };
                 session.append_quietly(id, work, at_ms, EventBody::Headers(Box::new(event)));
@@ -221,12 +226,12 @@ impl Session {
     }
 
     fn link_imported(&mut self, id: SessionId, mailbox: ImportMailbox) {
-        let ImportMailbox { account, address, contact, parent, thread, pins } = mailbox;
+        let ImportMailbox { account, address, contact, parent, thread, pins, aliases } = mailbox;
         let link = self.link.change_or_create();
         if link.to.address.is_empty() {
             (link.account, link.to.address) = (account, contact.clone());
         }
-        if link.to.thread.is_empty() || !pins.is_empty() {
+        if link.to.thread.is_empty() || thread.contains('\n') {
             link.to.thread = thread;
         }
         let new = || EmailThread {
@@ -236,10 +241,27 @@ impl Session {
             pins: vec![id.0],
             ..EmailThread::default()
         };
-        let known = &mut self.link.change_email().thread.get_or_insert_with(new).pins;
+        let thread = self.link.change_email().thread.get_or_insert_with(new);
+        add_participants(thread, aliases.iter());
+        let known = &mut thread.pins;
         known.retain(|pin| !pins.contains(pin));
         known.extend(pins);
         known.drain(..known.len().saturating_sub(THREAD_PINS_MAX));
+    }
+
+    /// Adds the people of an email to the participants. As in a live thread, a customer's email adds its recipients only
+    /// if it is the first or verified, and a `To` without the mailbox is an alias or a group.
+    fn follow_imported(&mut self, from: Party, headers: &EmailHeaders, is_first: bool) {
+        if self.link.thread().is_none() {
+            return;
+        }
+        let Some(thread) = &mut self.link.change_email().thread else { return };
+        let (EmailHeaders { author, to, cc, is_verified, .. }, is_ours) = (headers, from != Party::Visitor);
+        let is_participant = author.is_empty() || thread.participants.contains(author);
+        let may_add = is_ours || (is_participant && (is_first || *is_verified));
+        let has_to = is_ours || to.iter().chain(cc).any(|one| one.address == thread.mailbox);
+        let recipients = to.iter().filter(|_| has_to).chain(cc).filter(|_| may_add).map(|one| &one.address);
+        add_participants(thread, (!is_ours).then_some(author).into_iter().chain(recipients));
     }
 
     /// Completes the imported messages as a conversation, which then appears in the inbox lists.
@@ -270,6 +292,15 @@ impl Session {
         if let Some((score, comment)) = rating {
             self.rating = Some(RatingRow { conversation: 1, score });
             self.append_quietly(id, work, at_ms, act_of(Party::Visitor, Act::Rate { conversation: 1, score, comment }));
+        }
+    }
+}
+
+fn add_participants<'a>(thread: &mut EmailThread, addresses: impl Iterator<Item = &'a String>) {
+    for address in addresses.filter(|address| address.contains('@') && is_line(address, ADDRESS_BYTES_MAX)) {
+        let is_new = *address != thread.mailbox && !thread.participants.contains(address);
+        if is_new && thread.participants.len() < EMAIL_ADDRESSES_MAX {
+            thread.participants.push(address.clone());
         }
     }
 }

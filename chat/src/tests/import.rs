@@ -13,6 +13,7 @@ use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::experiment::{Assignment, Opening};
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
+use proto::model::thread::{EmailAddress, EmailHeaders};
 use proto::model::ticket::Priority;
 
 pub(super) fn world() -> World {
@@ -127,8 +128,34 @@ fn email_thread() -> ImportPart {
         parent: None,
         thread: "Parcel".into(),
         pins: vec![5],
+        aliases: vec!["mia@work.example".into()],
     });
     thread
+}
+
+#[test]
+fn imported_thread_has_the_participants_of_a_live_one() {
+    let (mut world, mut thread) =
+        (world(), ImportPart { messages: part(&[1, 2, 3, 4], true).messages, ..email_thread() });
+    let list = |address: &str| vec![EmailAddress { address: address.into(), name: String::new() }];
+    for (message, cc) in thread.messages.iter_mut().zip(["first@a.org", "forged@a.org", "verified@a.org", "ours@a.org"])
+    {
+        message.headers = Some(EmailHeaders {
+            author: "mia@home.example".into(),
+            to: list("help@shop.example"),
+            cc: list(cc),
+            bcc: list("hidden@a.org"),
+            is_verified: cc == "verified@a.org",
+            ..EmailHeaders::default()
+        });
+    }
+    thread.messages[3].from = Party::System;
+    assert_eq!(world.reply(import(thread)), Reply::Done);
+    world.checkpoint_and_evict();
+    let found =
+        world.shard.with_session(&world.rows, session(1), |one| one.link.thread().unwrap().participants.clone());
+    let expected = ["mia@home.example", "mia@work.example", "first@a.org", "verified@a.org", "ours@a.org"];
+    assert_eq!(found.unwrap().unwrap(), expected);
 }
 
 #[test]

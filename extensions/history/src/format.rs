@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 pub const FORMAT: u32 = 1;
+/// The source of all exports, because session IDs are unique across sites. A conversation's ID is `SESSION-SEQ`.
+pub const EXPORT_SOURCE: &str = "everdesk";
 pub const FILE_NAME: &str = "history.jsonl";
 pub const FILES_DIR: &str = "files";
 /// The maximum size of a line, without its line ending.
@@ -175,6 +177,9 @@ pub struct Headers {
     pub message_id: String,
     #[serde(default, skip_serializing_if = "is_default")]
     pub references: Vec<String>,
+    /// Whether DMARC confirmed the sender.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub verified: bool,
 }
 
 impl Customer {

@@ -4,7 +4,7 @@
 
 use crate::batch::{Batch, ITEMS_MAX, Item, Piece, Rejected, Stored};
 use crate::check::{self, one_line};
-use crate::format::{Agent, Conversation, Headers, Priority, State};
+use crate::format::{Agent, Conversation, EXPORT_SOURCE, Headers, Priority, State};
 use crate::hash;
 use chat::limits::ATTRIBUTE_BYTES_MAX;
 use futures_util::{StreamExt, stream};
@@ -38,11 +38,15 @@ pub struct Destination<'a, H> {
     pub mailbox: Option<Mailbox<'a>>,
 }
 
+pub type EmailPin<'a> = Box<dyn Fn(&str, &str) -> u128 + 'a>;
+
 pub struct Mailbox<'a> {
     pub account: String,
     pub address: String,
     /// Returns the pin of a Message-ID.
     pub pin: Box<dyn Fn(&str) -> u128 + 'a>,
+    /// Returns the pin of an author's email with a Message-ID.
+    pub email_pin: EmailPin<'a>,
     /// Whether the mailbox can write to an address.
     pub can_reach: fn(&str) -> bool,
 }
@@ -125,7 +129,7 @@ impl<H: Host> Destination<'_, H> {
         }
         let subject = self.filtered(visitor, &conversation.subject).await?;
         let about = about_of(item, conversation);
-        let mailbox = self.thread(item, parent, &subject, &messages).filter(|_| about.channel == Channel::EMAIL);
+        let mailbox = self.thread(batch, item, parent, &subject, &messages).filter(|_| about.channel == Channel::EMAIL);
         let pins = mailbox.as_ref().map(|mailbox| mailbox.pins.clone()).unwrap_or_default();
         let link = ImportLink {
             thread: visitor.session,
@@ -188,6 +192,7 @@ impl<H: Host> Destination<'_, H> {
     /// The email thread of a conversation, if the mailbox can write to its recipient.
     fn thread(
         &self,
+        batch: &Batch,
         item: &Item,
         parent: Option<SessionId>,
         subject: &str,
@@ -196,8 +201,24 @@ impl<H: Host> Destination<'_, H> {
         let mailbox = self.mailbox.as_ref()?;
         let reply_to = item.conversation.as_ref().map(|one| &one.reply_to).filter(|address| !address.is_empty());
         let contact = reply_to.or(item.customer.as_ref()?.emails.first())?.to_ascii_lowercase();
-        let headers = messages.iter().filter_map(|message| message.headers.as_ref());
-        let ids: Vec<&str> = headers.map(|headers| headers.message_id.as_str()).filter(|id| !id.is_empty()).collect();
+        let (mut ids, mut pins) = (Vec::new(), Vec::new());
+        for message in messages {
+            let Some(headers) = message.headers.as_ref().filter(|one| !one.message_id.is_empty()) else { continue };
+            let (id, author) =
+                (&headers.message_id, if headers.author.is_empty() { &contact } else { &headers.author });
+            pins.extend((message.from == Party::Visitor).then(|| (mailbox.email_pin)(author, id)));
+            pins.push((mailbox.pin)(id));
+            ids.push(id);
+        }
+        // An export lacks the Message-IDs of the emails that Everdesk sent, but each of them names its session.
+        let exported = item.conversation.as_ref().filter(|_| batch.source == EXPORT_SOURCE);
+        pins.extend(exported.and_then(|one| one.id.split_once('-')).map(|(session, _)| (mailbox.pin)(session)));
+        let own = item.customer.iter().filter(|one| !one.unverified).flat_map(|one| &one.emails);
+        let mut aliases: Vec<String> = own.map(|address| address.to_ascii_lowercase()).collect();
+        // The customer takes no part in a forward.
+        if !aliases.contains(&contact) {
+            aliases.clear();
+        }
         let newest = &ids[ids.len().saturating_sub(REFERENCES_MAX)..];
         ((mailbox.can_reach)(&contact) && contact != mailbox.address).then(|| ImportMailbox {
             account: mailbox.account.clone(),
@@ -205,7 +226,8 @@ impl<H: Host> Destination<'_, H> {
             contact,
             parent,
             thread: newest.iter().fold(one_line(subject, check::HEADER_BYTES_MAX), |all, id| format!("{all}\n{id}")),
-            pins: ids.iter().map(|id| (mailbox.pin)(id)).collect(),
+            pins,
+            aliases,
         })
     }
 
@@ -261,7 +283,8 @@ fn about_of(item: &Item, conversation: &Conversation) -> About {
     About { team: None, facts, channel: conversation.channel.parse::<Channel>().unwrap_or_default() }
 }
 
-fn email_headers(Headers { from, from_name, to, cc, bcc, subject, message_id, references }: Headers) -> EmailHeaders {
+fn email_headers(headers: Headers) -> EmailHeaders {
+    let Headers { from, from_name, to, cc, bcc, subject, message_id, references, verified } = headers;
     let list = |all: Vec<String>| -> Vec<EmailAddress> {
         all.iter().map(|one| EmailAddress { address: one.to_lowercase(), name: String::new() }).collect()
     };
@@ -277,6 +300,7 @@ fn email_headers(Headers { from, from_name, to, cc, bcc, subject, message_id, re
         subject,
         message_id: bare(&message_id),
         references: references.iter().map(|id| bare(id)).collect(),
+        is_verified: verified,
         ..EmailHeaders::default()
     }
 }
@@ -324,6 +348,44 @@ mod tests {
                 (FakeHost::default(), Batch { source: "crm".into(), items: vec![item], ..Batch::default() });
             let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
             assert_eq!(stored.rejected.iter().map(|one| one.line).collect::<Vec<_>>(), lines);
+        }
+    }
+
+    #[test]
+    fn thread_pins_its_emails_and_its_exported_session_and_a_forward_excludes_the_customer() {
+        let host = FakeHost::default();
+        let mailbox = Mailbox {
+            account: "help".into(),
+            address: "help@shop.example".into(),
+            pin: Box::new(|id: &str| hash(id)),
+            email_pin: Box::new(|author: &str, id: &str| hash(&format!("{author} {id}"))),
+            can_reach: |_| true,
+        };
+        let destination = Destination { mailbox: Some(mailbox), ..destination(&host) };
+        let headers =
+            Some(Box::new(Headers { from: "noa@a.org".into(), message_id: "1".into(), ..Headers::default() }));
+        let (piece, batch) = (
+            Piece { is_customer: true, headers, ..Piece::default() },
+            Batch { source: EXPORT_SOURCE.into(), ..Batch::default() },
+        );
+        let messages =
+            [destination.message(destination.visitor(&batch, "", ""), &piece).now_or_never().unwrap().unwrap()];
+        for (reply_to, aliases) in [("", 2), ("lawyer@firm.example", 0)] {
+            let item = Item {
+                customer: Some(Customer {
+                    emails: vec!["mia@a.org".into(), "mia@b.org".into()],
+                    ..Customer::default()
+                }),
+                conversation: Some(Conversation {
+                    id: "ab-1".into(),
+                    reply_to: reply_to.into(),
+                    ..Conversation::default()
+                }),
+                ..Item::default()
+            };
+            let thread = destination.thread(&batch, &item, None, "", &messages).unwrap();
+            assert_eq!(thread.pins, [hash("noa@a.org 1"), hash("1"), hash("ab")]);
+            assert_eq!(thread.aliases.len(), aliases);
         }
     }
 

@@ -67,6 +67,8 @@ pub struct ImportMailbox {
     /// The subject, and a line for each Message-ID that the next reply refers to.
     pub thread: String,
     pub pins: Vec<u128>,
+    /// The contact's other addresses, in lower case.
+    pub aliases: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
@@ -86,7 +88,7 @@ pub struct ImportEnd {
 pub struct ImportLink {
     pub thread: SessionId,
     pub parent: Option<SessionId>,
-    /// The hashes of its Message-IDs.
+    /// The hashes of its emails, of their Message-IDs, and of the session that it was exported from.
     pub pins: Vec<u128>,
     /// Kept if it is free.
     pub number: Option<u64>,

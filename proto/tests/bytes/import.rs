@@ -26,6 +26,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         parent: Some(SESSION),
         thread: "Parcel".into(),
         pins: vec![5],
+        aliases: Vec::new(),
     };
     let end = ImportEnd {
         source: "crm".into(),

@@ -51,7 +51,7 @@ pub(super) struct Placement<'a> {
 
 impl<'a> Placement<'a> {
     pub fn new(account: &'a Account, author: &str, email: &Incoming, sender: Place) -> Placement<'a> {
-        let pins = [pin_of(account, "email", &format!("{author}\n{}", email.id)), pin_of(account, "id", &email.id)];
+        let pins = [email_pin(account, author, &email.id), message_pin(account, &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
         let (cid, bytes) = (message_cid(&email.id, 0), email.raw.len() as u64);
         Placement { account, sender, cid, pins, references, bytes, received_ms: email.arrived_ms() }
@@ -81,14 +81,17 @@ impl<'a> Placement<'a> {
         if sender.state.earlier.is_some() || sender.state.is_erased {
             return Ok(Place { is_pinned: true, ..sender.clone() });
         }
+        // An import pins the exported session in place of the Message-IDs that name it.
+        let exported: Vec<String> = self.references.iter().filter_map(|id| Some(session_in(id)?.to_string())).collect();
+        let ids: Vec<&String> = self.references.iter().chain(&exported).collect();
         let mut hashes = vec![self.pins[0]];
-        hashes.extend(self.references.iter().map(|id| pin_of(account, "id", id)));
+        hashes.extend(ids.iter().map(|id| message_pin(account, id)));
         let mut pinned = read_pins(host, account, hashes).await?.into_iter();
         if let Some(session) = pinned.next().flatten() {
             return self.pinned_place(host, session).await;
         }
         let has_threads = Mailbox::has_threads(account);
-        for (id, pin) in self.references.iter().zip(pinned) {
+        for (id, pin) in ids.into_iter().zip(pinned) {
             let session = match pin.or_else(|| session_in(id)) {
                 Some(session) => session,
                 // Emails from before version 5 have no pin.
@@ -254,6 +257,11 @@ fn participant_id(mailbox: &str, address: &str) -> SessionId {
 pub(super) fn pin_of(account: &Account, purpose: &str, text: &str) -> u128 {
     let hash = Sha256::digest(format!("{purpose}\n{}\n{text}", mailbox_of(account)));
     u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes"))
+}
+
+/// The pin of an author's email, under which an erasure lists it.
+pub fn email_pin(account: &Account, author: &str, message_id: &str) -> u128 {
+    pin_of(account, "email", &format!("{author}\n{message_id}"))
 }
 
 /// The pin by which replies to the email with this Message-ID find its thread.

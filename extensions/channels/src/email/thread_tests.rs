@@ -379,6 +379,19 @@ fn answer_to_a_new_thread_joins_it() {
 }
 
 #[test]
+fn answer_to_an_email_from_an_exported_session_joins_its_imported_thread() {
+    let (old, desk) = (Desk::new(), Desk::new());
+    let exported = old.receive(email(MIA, 1, "", "Hello"));
+    let answer = format!("In-Reply-To: <{}>\r\n", old.reply(exported, "rest").2);
+    let thread = ready(start_thread(&desk.host, &desk.account, (MIA, "Hello"), "key", None)).unwrap();
+    let hash = pin_of(&desk.account, "id", &exported.to_string());
+    let pin = Pin { email: hash, message_id: Some(hash), thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, pin)).unwrap();
+    assert_eq!(desk.receive(email(MIA, 2, &answer, "Thanks")), thread);
+    assert_ne!(desk.receive(email(NOA, 3, &answer, "Not a participant")), thread);
+}
+
+#[test]
 fn answer_to_a_forward_stays_out_of_the_customers_thread() {
     let (desk, supplier) = (Desk::new(), "sam@supplier.example");
     let (thread, parent) = (desk.receive(email(MIA, 1, "", "The lamp is broken")), Some(desk.sender(MIA)));

@@ -200,6 +200,7 @@ fn headers(source: &Value) -> Headers {
             HEADER_BYTES_MAX,
         ),
         references: list([&email["references"], &Value::Null]),
+        verified: false,
     }
 }
 

@@ -5,7 +5,7 @@ mod events;
 
 use crate::api::{Api, items, text};
 use crate::check::DETAILS;
-use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, State};
+use crate::format::{Agent, Canned, Conversation, Customer, EXPORT_SOURCE, Headers, Label, Line, State};
 use crate::writer::Writer;
 use anyhow::ensure;
 use chat::RESERVED_ATTRIBUTES;
@@ -16,9 +16,6 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Session IDs are unique across sites, so all exports can share one source.
-const SOURCE: &str = "everdesk";
-
 struct Exporter<'a> {
     api: &'a Api,
     out: Writer,
@@ -27,7 +24,7 @@ struct Exporter<'a> {
 }
 
 pub fn run(api: &Api, dir: &Path) -> anyhow::Result<()> {
-    let mut exporter = Exporter { api, out: Writer::create(dir, SOURCE)?, marked: 0 };
+    let mut exporter = Exporter { api, out: Writer::create(dir, EXPORT_SOURCE)?, marked: 0 };
     exporter.agents()?;
     exporter.settings()?;
     each_page(api, "/v1/conversations", |page| {
@@ -191,6 +188,7 @@ impl Exporter<'_> {
                     subject: text(&email["subject"]),
                     message_id: text(&email["message_id"]),
                     references: items(&email["references"]).iter().map(text).collect(),
+                    verified: email["verified"] == true,
                 };
                 all.insert(email["of"].as_u64().unwrap_or(0), headers);
             }

@@ -157,10 +157,12 @@ fn check_reader(position: Option<u64>, head: u64) -> Result<(), Problem> {
 fn mailbox(app: &App, site: SiteId, name: &str) -> Result<Mailbox<'static>, Problem> {
     let found = accounts::mailboxes(app, site).into_iter().find(|account| chat::text::is_same(&account.name, name));
     let account = found.ok_or_else(|| Problem::refused("--mailbox: the site has no such mailbox"))?;
+    let copy = account.clone();
     Ok(Mailbox {
         account: account.name.clone(),
         address: account.get("address").to_ascii_lowercase(),
         pin: Box::new(move |id: &str| channels::email::message_pin(&account, id)),
+        email_pin: Box::new(move |author: &str, id: &str| channels::email::email_pin(&copy, author, id)),
         can_reach: |address| channels::email::address(address).is_some(),
     })
 }

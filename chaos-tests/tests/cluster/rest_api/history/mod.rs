@@ -109,6 +109,7 @@ fn write_history(dir: &Path) -> anyhow::Result<()> {
     ];
     let (mut email, mut note) = (message(0, 1, "customer"), message(0, 3, "agent:1"));
     email["headers"] = json!({ "from": "mia@home.example", "subject": "My parcel", "message_id": "1@home.example" });
+    email["headers"]["cc"] = json!(["noa@home.example"]);
     email["text"] = json!("zebra");
     (note["private"], note["files"]) = (json!(true), json!([{ "path": "files/a", "name": "invoice.txt" }]));
     lines.extend([note, message(0, 2, "agent:2"), email]);
@@ -193,7 +194,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
         ["#42", "#101", "#102", "#103"].map(|number| Some(exported.get(number)?["messages"].as_array()?.len()));
     ensure!(counts == [3, 5, LONG as usize, 5].map(Some), "{counts:?} {errors}");
 
-    let head = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nSubject: Re: My parcel");
+    let head = format!("From: noa@home.example\r\nTo: {MAILBOX}\r\nSubject: Re: My parcel");
     let reply =
         format!("{head}\r\nMessage-ID: <2@home.example>\r\nIn-Reply-To: <1@home.example>\r\n\r\nIt arrived\r\n");
     let received = json_of(&deliver(&cluster, &bearer, &reply).await?)?;
