@@ -1,1 +1,0 @@
-import{at as e}from"./admin-B1-MvwON.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{at as e}from"./admin-CnAV-4nm.js";var t=()=>e();export{t};
