@@ -53,6 +53,8 @@ struct Edit {
     further: Vec<u128>,
     /// The main ones before the command.
     former: Vec<Identifier>,
+    /// Those that an attribute or the identity proof held before the command.
+    stored: Vec<u128>,
 }
 
 impl Session {
@@ -89,6 +91,18 @@ impl Session {
         list
     }
 
+    /// The identifiers in the attributes and the identity proof, as opposed to the facts, which a visitor can type.
+    fn stored_identifiers(&self) -> Vec<u128> {
+        let (signed, mut hashes) = (self.signed_identity(), Vec::new());
+        for (kind, name) in NAMES {
+            let values = [self.attribute(name), signed.as_ref().and_then(|signed| signed.get(name))];
+            hashes.extend(values.into_iter().flatten().filter_map(|value| identifier_hash(self.site, kind, value)));
+        }
+        let rows = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        hashes.extend(rows.filter_map(|row| identifier_hash(self.site, further_identifier(&row.name)?, &row.value)));
+        hashes
+    }
+
     fn identifiers(&self, edit: &Edit) -> Identifiers {
         // A thread's email address belongs to its parent session.
         if self.link.thread().is_some() || self.is_imported() {
@@ -107,6 +121,11 @@ impl Session {
                     list.push(Identifier { kind, hash, is_trusted });
                 }
             }
+        }
+        if !edit.stored.is_empty() {
+            // A removed identifier that the visitor has also typed is left out once, for the same reason.
+            let stored = self.stored_identifiers();
+            list.retain(|one| one.is_trusted || stored.contains(&one.hash) || !edit.stored.contains(&one.hash));
         }
         let source = match () {
             () if list.iter().any(|one| one.kind == IdentifierKind::User) => Source::User,
@@ -151,9 +170,11 @@ impl Shard {
         let Some(session) = affected_by(command).filter(|_| self.work.version >= DIRECTORY_SINCE) else {
             return Ok(None);
         };
-        let read = |session: &Session| (session.identifiers(&Edit::default()), session.main_identifiers(&[]));
-        let (before, former) = self.with_session(rows, session, read)?.unwrap_or_default();
-        let mut edit = Edit { former, ..Edit::default() };
+        let read = |session: &Session| {
+            let (former, stored) = (session.main_identifiers(&[]), session.stored_identifiers());
+            (session.identifiers(&Edit::default()), Edit { former, stored, ..Edit::default() })
+        };
+        let (before, mut edit) = self.with_session(rows, session, read)?.unwrap_or_default();
         let further = |site: SiteId, name: &str, value: &str| identifier_hash(site, further_identifier(name)?, value);
         if let Command::Customer { site, change, .. } = command
             && let CustomerChange::Set { by: by @ (Party::Agent(_) | Party::System), values, .. } = &**change

@@ -188,6 +188,18 @@ fn further_address_links_a_signed_in_customer_until_it_is_removed() {
 }
 
 #[test]
+fn visitor_cannot_keep_a_removed_address_linked_by_typing_it() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[PHONE, ("email_2", MIA.1)]), on_channel(2, "email", MIA), open(1), typed(1, MIA)]);
+    assert_eq!(roots(&world, [2]), [1]);
+    let values = vec![("email_2".to_owned(), None)];
+    run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
+    assert_eq!(roots(&world, [2]), [2]);
+    run(&mut world, [Command::ReportIdentifiers { sessions: vec![session(1)], next: None }]);
+    assert_eq!(roots(&world, [2]), [2]);
+}
+
+#[test]
 fn agent_cannot_link_two_senders_with_a_further_address() {
     let (mut world, other) = (world(5), "noa@home.example");
     let set = |email: &str, further: &str| {
