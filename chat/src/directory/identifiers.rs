@@ -92,12 +92,14 @@ impl Session {
     }
 
     /// The identifiers in the attributes and the identity proof, as opposed to the facts, which a visitor can type.
+    /// Each is listed once for every name that has it.
     fn stored_identifiers(&self) -> Vec<u128> {
         let (signed, mut hashes) = (self.signed_identity(), Vec::new());
         for (kind, name) in NAMES {
             let values = [self.attribute(name), signed.as_ref().and_then(|signed| signed.get(name))];
             hashes.extend(values.into_iter().flatten().filter_map(|value| identifier_hash(self.site, kind, value)));
         }
+        hashes.dedup();
         let rows = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
         hashes.extend(rows.filter_map(|row| identifier_hash(self.site, further_identifier(&row.name)?, &row.value)));
         hashes
@@ -123,9 +125,10 @@ impl Session {
             }
         }
         if !edit.stored.is_empty() {
-            // A removed identifier that the visitor has also typed is left out once, for the same reason.
+            // A removed identifier that a visitor or a bot has also entered is left out once, for the same reason.
             let stored = self.stored_identifiers();
-            list.retain(|one| one.is_trusted || stored.contains(&one.hash) || !edit.stored.contains(&one.hash));
+            let count = |hashes: &[u128], wanted: u128| hashes.iter().filter(|hash| **hash == wanted).count();
+            list.retain(|one| one.is_trusted || count(&stored, one.hash) >= count(&edit.stored, one.hash));
         }
         let source = match () {
             () if list.iter().any(|one| one.kind == IdentifierKind::User) => Source::User,
@@ -199,7 +202,7 @@ impl Shard {
         reply: &Reply,
     ) -> Result<(), ApplyError> {
         let Watched { session, before, edit } = watched;
-        let edit = if *reply == Reply::Done { edit } else { Edit { former: edit.former, ..Edit::default() } };
+        let edit = if *reply == Reply::Done { edit } else { Edit { entered: Vec::new(), further: Vec::new(), ..edit } };
         self.report_unless(rows, session, &edit, Some(&before))
     }
 

@@ -5,7 +5,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CID_BYTES_MAX, COMMENT_BYTES_MAX,
-    EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
+    EMAIL_ADDRESS_BYTES_MAX, EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::check_text;
@@ -28,8 +28,6 @@ use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
 const DEVICE: &str = "import";
-/// The longest email address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
-const ADDRESS_BYTES_MAX: usize = 254;
 
 /// Returns the marker cid that records that imports wrote all events up to `head`.
 fn written_cid(head: u64) -> String {
@@ -297,7 +295,7 @@ impl Session {
 }
 
 fn add_participants<'a>(thread: &mut EmailThread, addresses: impl Iterator<Item = &'a String>) {
-    for address in addresses.filter(|address| address.contains('@') && is_line(address, ADDRESS_BYTES_MAX)) {
+    for address in addresses.filter(|address| address.contains('@') && is_line(address, EMAIL_ADDRESS_BYTES_MAX)) {
         let is_new = *address != thread.mailbox && !thread.participants.contains(address);
         if is_new && thread.participants.len() < EMAIL_ADDRESSES_MAX {
             thread.participants.push(address.clone());

@@ -8,6 +8,7 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
+use proto::model::action::{Act, Whose};
 use proto::model::channel::{ChannelChange, ReplyAddress};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::{About, Channel};
@@ -189,14 +190,28 @@ fn further_address_links_a_signed_in_customer_until_it_is_removed() {
 
 #[test]
 fn visitor_cannot_keep_a_removed_address_linked_by_typing_it() {
-    let mut world = world(5);
-    run(&mut world, [add(1, &[PHONE, ("email_2", MIA.1)]), on_channel(2, "email", MIA), open(1), typed(1, MIA)]);
-    assert_eq!(roots(&world, [2]), [1]);
+    let attribute = |name: &str, value: Option<&str>| {
+        let change = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: value.map(Into::into) };
+        super::reports::act(1, Party::System, name, change)
+    };
     let values = vec![("email_2".to_owned(), None)];
-    run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
-    assert_eq!(roots(&world, [2]), [2]);
-    run(&mut world, [Command::ReportIdentifiers { sessions: vec![session(1)], next: None }]);
-    assert_eq!(roots(&world, [2]), [2]);
+    let removals =
+        [customer(1, CustomerChange::Set { by: Party::System, create: None, values }), attribute("email_2", None)];
+    // A bot stores what a visitor types in an attribute.
+    for entry in [typed(1, MIA), attribute("email", Some(MIA.1))] {
+        for removal in &removals {
+            let mut world = world(5);
+            run(
+                &mut world,
+                [add(1, &[PHONE, ("email_2", MIA.1)]), on_channel(2, "email", MIA), open(1), entry.clone()],
+            );
+            assert_eq!(roots(&world, [2]), [1]);
+            run(&mut world, [removal.clone()]);
+            assert_eq!(roots(&world, [2]), [2], "{entry:?} {removal:?}");
+            run(&mut world, [Command::ReportIdentifiers { sessions: vec![session(1)], next: None }]);
+            assert_eq!(roots(&world, [2]), [2]);
+        }
+    }
 }
 
 #[test]
