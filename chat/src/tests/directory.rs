@@ -8,7 +8,6 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
-use proto::model::action::{Act, Whose};
 use proto::model::channel::{ChannelChange, ReplyAddress};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::{About, Channel};
@@ -18,8 +17,8 @@ use proto::model::directory::{
 };
 use proto::model::thread::{EmailAddress, FilteredEmail, NewThread, ThreadChange};
 
-const MIA: (&str, &str) = ("email", "mia@home.example");
-const PHONE: (&str, &str) = ("phone", "+1 202 555 0147");
+pub(super) const MIA: (&str, &str) = ("email", "mia@home.example");
+pub(super) const PHONE: (&str, &str) = ("phone", "+1 202 555 0147");
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let id = SessionId(300);
@@ -46,14 +45,14 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     [("directory key", Key::seal(id).bytes())].into_iter().chain(rows).collect()
 }
 
-fn world(version: u16) -> World {
+pub(super) fn world(version: u16) -> World {
     let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version });
     world
 }
 
 /// Applies each command and delivers its mails. Returns the last reply.
-fn run(world: &mut World, commands: impl IntoIterator<Item = Command>) -> Reply {
+pub(super) fn run(world: &mut World, commands: impl IntoIterator<Item = Command>) -> Reply {
     let mut reply = Reply::Done;
     for command in commands {
         reply = world.reply(command);
@@ -62,7 +61,7 @@ fn run(world: &mut World, commands: impl IntoIterator<Item = Command>) -> Reply 
     reply
 }
 
-fn customer(id: u128, change: CustomerChange) -> Command {
+pub(super) fn customer(id: u128, change: CustomerChange) -> Command {
     Command::Customer { session: session(id), site: SITE, change: Box::new(change) }
 }
 
@@ -82,7 +81,7 @@ pub(super) fn on_channel(id: u128, channel: &str, (name, value): (&str, &str)) -
     Command::Channel { session: session(id), site: SITE, account: "shop".into(), change: Box::new(open) }
 }
 
-fn typed(id: u128, (name, value): (&str, &str)) -> Command {
+pub(super) fn typed(id: u128, (name, value): (&str, &str)) -> Command {
     let about = About { team: None, facts: vec![(name.to_owned(), value.to_owned())], channel: Channel::WEB };
     Command::SetVisitorInfo { session: session(id), about }
 }
@@ -119,7 +118,7 @@ fn tree(world: &World, id: u128) -> Tree {
     trees.remove(0)
 }
 
-fn roots<const N: usize>(world: &World, ids: [u128; N]) -> [u128; N] {
+pub(super) fn roots<const N: usize>(world: &World, ids: [u128; N]) -> [u128; N] {
     ids.map(|id| tree(world, id).root().0)
 }
 
@@ -175,57 +174,6 @@ fn unlinking_prevents_a_rematch_and_a_correction_removes_matches() {
     run(&mut world, [link(3, 1), add(1, &[("email", "mia@work.example")])]);
     assert_eq!(roots(&world, [2, 3]), [2, 1]);
     assert_eq!(holders(&world, MIA.1), sessions(&[2]));
-}
-
-#[test]
-fn further_address_links_a_signed_in_customer_until_it_is_removed() {
-    let (mut world, work) = (world(5), ("email_2", "mia@work.example"));
-    run(&mut world, [add(1, &[MIA, work]), on_channel(2, "email", ("email", work.1))]);
-    run(&mut world, [open(1), add(1, &[PHONE]), open(3), add(3, &[work])]);
-    assert_eq!(roots(&world, [2, 3]), [1, 3]);
-    let values = vec![(work.0.to_owned(), None)];
-    run(&mut world, [customer(1, CustomerChange::Set { by: Party::System, create: None, values })]);
-    assert_eq!(roots(&world, [2, 3]), [2, 3]);
-}
-
-#[test]
-fn visitor_cannot_keep_a_removed_address_linked_by_typing_it() {
-    let attribute = |name: &str, value: Option<&str>| {
-        let change = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: value.map(Into::into) };
-        super::reports::act(1, Party::System, name, change)
-    };
-    let values = vec![("email_2".to_owned(), None)];
-    let removals =
-        [customer(1, CustomerChange::Set { by: Party::System, create: None, values }), attribute("email_2", None)];
-    // A bot stores what a visitor types in an attribute.
-    for entry in [typed(1, MIA), attribute("email", Some(MIA.1))] {
-        for removal in &removals {
-            let mut world = world(5);
-            run(
-                &mut world,
-                [add(1, &[PHONE, ("email_2", MIA.1)]), on_channel(2, "email", MIA), open(1), entry.clone()],
-            );
-            assert_eq!(roots(&world, [2]), [1]);
-            run(&mut world, [removal.clone()]);
-            assert_eq!(roots(&world, [2]), [2], "{entry:?} {removal:?}");
-            run(&mut world, [Command::ReportIdentifiers { sessions: vec![session(1)], next: None }]);
-            assert_eq!(roots(&world, [2]), [2]);
-        }
-    }
-}
-
-#[test]
-fn agent_cannot_link_two_senders_with_a_further_address() {
-    let (mut world, other) = (world(5), "noa@home.example");
-    let set = |email: &str, further: &str| {
-        let values = vec![("email".into(), Some(email.into())), ("email_2".into(), Some(further.into()))];
-        customer(1, CustomerChange::Set { by: Party::Agent(AgentId(4)), create: Some(VisitorId(1)), values })
-    };
-    run(&mut world, [on_channel(2, "email", MIA), on_channel(3, "email", ("email", other)), set(MIA.1, other)]);
-    assert_eq!(roots(&world, [2, 3]), [1, 3]);
-    // An address that was trusted as the main one does not stay trusted as a further one.
-    run(&mut world, [set(other, MIA.1), add(1, &[PHONE])]);
-    assert_eq!(roots(&world, [2, 3]), [2, 1]);
 }
 
 #[test]

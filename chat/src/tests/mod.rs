@@ -14,6 +14,7 @@ mod checkpoints;
 mod customers;
 mod desk;
 mod directory;
+mod directory_addresses;
 mod directory_restore;
 mod dry_run;
 mod emails;
