@@ -246,8 +246,13 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
     upgrade.send_load().await?;
     upgrade.cluster.restart(&[3]).await?;
     upgrade.switch_binary(2, &new).await?;
-    // Both builds lead shards now.
-    upgrade.cluster.wait_settled().await?;
+    // The leaders need not be spread evenly, because a node gets none while its search index catches up.
+    wait::until("both builds lead shards", TIMEOUT, async || {
+        let status = upgrade.cluster.overview().await.ok()?;
+        let leads = |node| !status.led_by(node).is_empty();
+        (status.has_voters(3) && leads(3) && (leads(1) || leads(2))).then_some(())
+    })
+    .await?;
     upgrade.send_load().await?;
     let password = "correct horse battery staple";
     upgrade.cluster.add_agent("tess", password).await?;
@@ -275,6 +280,7 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
         shop.stop().await?;
     }
     let tally = oracle::check(&upgrade.cluster, &upgrade.load).await?;
+    upgrade.cluster.wait_settled().await?;
     let (p99, longest) = upgrade.load.ack_latencies();
     println!("upgraded from version {released} to {VERSION_MAX}: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
     assert!(tally.reconnects > 0, "no client had to reconnect");
