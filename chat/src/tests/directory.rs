@@ -6,7 +6,7 @@ use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
+use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, ReplyAddress};
 use proto::model::customer::CustomerChange;
