@@ -13,8 +13,7 @@ mod http_link;
 mod link;
 mod outbox;
 mod own_event;
-#[doc(hidden)]
-pub mod proxy;
+mod proxy;
 mod requests;
 mod socket;
 

@@ -68,7 +68,7 @@ fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
 
 /// Creates an HTTP client for URLs that the user specifies. It uses the environment's proxy for remote hosts.
 pub(super) fn http_agent(timeout: Option<Duration>) -> ureq::Agent {
-    agent_config(timeout).middleware(everdesk_client::proxy::middleware).build().into()
+    agent_config(timeout).middleware(super::proxy::middleware).build().into()
 }
 
 /// Creates an HTTP client for the node on this machine. It uses no proxy, whichever address the node listens on.

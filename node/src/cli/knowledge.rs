@@ -55,7 +55,7 @@ pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
         KnowledgeCommand::Try(args) => matcher::cli::try_model(args),
         KnowledgeCommand::InstallEncoder(args) => {
             // An empty `--hub` selects the default, which uses HTTPS.
-            let proxy = everdesk_client::proxy::for_uri(&args.hub.trim().parse().unwrap_or_default());
+            let proxy = super::proxy::for_uri(&args.hub.trim().parse().unwrap_or_default());
             encoder::cli::install(encoder::cli::InstallArgs { proxy, ..args })
         }
     }

@@ -17,6 +17,9 @@ mod new_directory;
 mod output;
 mod plugin;
 mod promote;
+// The client does not export this module, because its public API would then depend on ureq.
+#[path = "../../../client/src/proxy.rs"]
+mod proxy;
 mod recover;
 mod show;
 mod terminal;
