@@ -3,7 +3,8 @@ import { ApiError } from '../protocol/api.ts'
 
 export const DOT_NAME = { type: 'urn:everdesk:problem:dot-name', detail: 'a name cannot consist only of periods' }
 
-export const hasDotName = (path: string) => /^[^?]*\/\.\.?([/?]|$)/.test(path)
+/** A leading `../` is the page's own, because a name always follows a route. */
+export const hasDotName = (path: string) => /^[^?]*\/\.\.?([/?]|$)/.test(path.replace(/^(\.\.\/)+/, ''))
 
 /** Throws the `ApiError` of an invalid name. */
 export function refuseDotName(path: string): void {
