@@ -120,7 +120,7 @@ function TicketTags({ row }: { row: InboxRow }) {
   useEffect(() => {
     tickets.setVisible('conversation', [row])
     return () => tickets.setVisible('conversation', [])
-  }, [row.session, row.state, row.marks?.conversation])
+  }, [row.session, row.state, JSON.stringify(row.marks)])
   return (
     <>
       <TicketNumber number={tickets.get(row.session)?.number} class="wide-only" />

@@ -37,6 +37,19 @@ it("needs one request for an idle list and for messages in the agent's own conve
   expect(tickets.get('b')?.number).toBe(42)
 })
 
+it('keeps a mark that was set in the open conversation, before or after its ticket loaded', async () => {
+  const { tickets } = start()
+  const open = (priority: 'high' | 'urgent') =>
+    tickets.setVisible('conversation', [{ ...row('a'), marks: { ...marks, priority } }])
+  tickets.setVisible('list', [row('a')])
+  open('high')
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(tickets.get('a')).toMatchObject({ number: 42, priority: 'high' })
+  open('urgent')
+  tickets.setVisible('conversation', [])
+  expect(tickets.get('a')).toMatchObject({ number: 42, priority: 'urgent' })
+})
+
 it('loads a busy row of a colleague twice a minute', async () => {
   const { site, tickets } = start()
   for (let second = 0; second < 60; second++) {

@@ -62,12 +62,29 @@ export class Tickets extends Observable<object> {
   /** Reports the rows that a part of the page shows. */
   setVisible(part: 'conversation' | 'list', rows: readonly Row[]): void {
     this.#visible.set(part, rows)
+    if (this.#copyMarks()) this.#publish()
     this.#schedule()
   }
 
   stop(): void {
     this.#visible.clear()
     clearTimeout(this.#timer)
+  }
+
+  /** Copies the open conversation's marks to its ticket, because a new mark does not change a list's row. */
+  #copyMarks(): boolean {
+    const { session = '', marks } = this.#visible.get('conversation')?.[0] ?? {}
+    const known = this.#cache.get(session)
+    if (!known?.ticket || !marks) return false
+    const { conversation: _, ...own } = marks
+    const before = known.ticket
+    known.ticket = reuseUnchanged(before, { ...before, ...own })
+    return known.ticket !== before
+  }
+
+  #publish() {
+    this.#state = {}
+    this.notify(() => this.#state)
   }
 
   /** The request interval for this row. Infinite if its ticket is current. */
@@ -120,8 +137,8 @@ export class Tickets extends Observable<object> {
       this.#cache.set(row.session, { row, ticket, isComplete: !hasFailed && !mayGetNumber })
     }
     for (const session of [...this.#cache.keys()].slice(0, -CACHED_MAX)) this.#cache.delete(session)
-    this.#state = {}
-    this.notify(() => this.#state)
+    this.#copyMarks()
+    this.#publish()
     this.#schedule()
   }
 }

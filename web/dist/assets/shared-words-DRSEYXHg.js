@@ -1,0 +1,1 @@
+import{at as e}from"./admin-D2UqQjdr.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-CnAV-4nm.js";var t=()=>e();export{t};
