@@ -342,7 +342,7 @@ async fn restore_repeats_sign_outs_blocks_and_a_site_erasure() -> anyhow::Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Result<()> {
-    let mut cluster = Cluster::start(3).await?;
+    let mut cluster = Cluster::start(1).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let (bob, _) = add_account(&cluster, SITE, "bob", "agent").await?;
     let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
@@ -350,6 +350,12 @@ async fn erasure_list_outlives_its_node_and_its_loss_is_reported() -> anyhow::Re
     visitor.client.send(erased.session, "first-text").await?;
     let (location, folder) = (backup_dir(&cluster), cluster.dir().join("backups/erasures"));
     cluster.command(&["backup", "create", &location], "").await?;
+    // Nodes that join after the backup must keep the list too.
+    for _ in 0..2 {
+        let number = cluster.add_node(None)?;
+        cluster.run(number).await?;
+    }
+    cluster.wait_settled().await?;
     cluster.process(1).context("not running")?.terminate(DEFAULT_TIMEOUT).await?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", erased.visitor), None).await?;
     call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{bob}"), None).await?;

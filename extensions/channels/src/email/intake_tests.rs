@@ -258,6 +258,12 @@ fn replies_within_30s_are_batched_into_one_threaded_email() {
 }
 
 #[test]
+fn message_ids_differ_when_a_seq_is_reused() {
+    let id = |since_ms| reply(&work(&[(Party::Agent(AgentId(1)), since_ms, "Hi")]), MAILBOX, vec![]).1;
+    assert_ne!(id(0), id(1));
+}
+
+#[test]
 fn reply_to_an_email_without_a_subject_invents_none() {
     for (thread, expected) in [("\n1@example.org", "Re:"), ("", "Shop")] {
         let mut work = work(&[(Party::Agent(AgentId(1)), 0, "Hi")]);

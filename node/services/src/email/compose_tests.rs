@@ -1,6 +1,7 @@
 //! Tests the contents of emails, including names and texts that try to inject headers or markup.
 
 use super::*;
+use cluster::meta::{MetaState, SettingRow};
 use mail_parser::MessageParser;
 use proto::ids::AgentId;
 use proto::log::command::{EventBody, SecretBytes};
@@ -122,6 +123,18 @@ fn hostile_names_and_texts_do_not_change_the_headers() {
             let html = parsed.body_html(0).unwrap();
             assert!(!html.contains("<script"), "{html}");
         }
+    }
+}
+
+#[test]
+fn only_emails_about_events_after_a_restore_get_new_message_ids() {
+    let mut restored = MetaState::default();
+    restored.settings.insert("restore.timed_ids_since_ms".into(), SettingRow { value: "100".into() });
+    for (ts_ms, suffix) in [(99, ""), (100, "-100"), (200, "-200")] {
+        let events = vec![Event { ts_ms, ..message_event(2, AGENT, "good day") }];
+        let context = EmailContext { ids: restored.outgoing_ids(), ..facts(events) };
+        let id = context.message_id(SiteId(7), &email(EmailKind::Missed), "missed");
+        assert_eq!(id, format!("site7.{SESSION}.1.3{suffix}.missed"));
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests that the desk's features work through channels.
 
 use super::*;
+use chaos_tests::http::Connection;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sixth_wechat_message_is_marked_failed() -> anyhow::Result<()> {
@@ -122,7 +123,29 @@ async fn bots_choices_handoff_text_and_away_text_reach_the_platform() -> anyhow:
     late.write(1, "hello").await?;
     late.write(2, "anybody there?").await?;
     late.reply("Good morning").await?;
-    late.mock.shows(&["We are closed", "Good morning"]).await
+    late.mock.shows(&["We are closed", "Good morning"]).await?;
+    Box::pin(check_away_text_by_email(&inbox)).await
+}
+
+/// Checks that a verified sender gets the away text, unless a program or a group sent the email.
+async fn check_away_text_by_email(inbox: &Inbox) -> anyhow::Result<()> {
+    let fields = json!({ "address": "support@shop.example", "trusted_authserv": "mx.shop.example" });
+    let mailbox = json!({ "platform": "email", "fields": fields, "away_text": "We are closed" });
+    inbox.shop.put("/v1/channel-accounts/support", mailbox).await?;
+    let bearer = format!("Bearer {}", inbox.shop.owner.token);
+    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "message/rfc822")];
+    let verified = "Authentication-Results: mx.shop.example; dmarc=pass header.from=example.org\r\n";
+    for (id, header) in ["", "Auto-Submitted: auto-generated\r\n", "Precedence: list\r\n"].into_iter().enumerate() {
+        let head = format!("From: u{id}@example.org\r\nTo: support@shop.example\r\nMessage-ID: <{id}@example.org>");
+        let email = format!("{verified}{header}{head}\r\nSubject: Mug\r\n\r\nMy mug is broken\r\n");
+        let mut connection = Connection::open(&inbox.nodes[0]).await?;
+        let response = connection.request("POST", "/v1/mail/inbound/mime", &headers, email.as_bytes()).await?;
+        let session = json_of(&response)?["session"].as_str().with_context(|| response.text())?.to_owned();
+        let events = inbox.shop.get(&format!("/v1/conversations/{session}/events")).await?.to_string();
+        ensure!(events.contains("My mug is broken"), "{header}{events}");
+        ensure!(events.contains("We are closed") == header.is_empty(), "{header}{events}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
