@@ -414,6 +414,7 @@ impl Shard {
         }
         self.retire_legacy_email_keys(rows, version)?;
         self.begin_merge_scan(rows, version)?;
+        self.erase_earlier_delivery_reasons(rows, version)?;
         self.work.version = self.work.version.max(version);
         self.work.journal.note(Note::Version, &[u64::from(self.work.version)]);
         Ok(Reply::Done)

@@ -13,6 +13,10 @@ use proto::ids::{SessionId, VisitorId, WebhookId};
 use proto::log::command::Event;
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookState, WebhookStep};
 
+/// The first format version in which an erasure clears the reasons of a session's failed deliveries. Release 0.3.0
+/// stored a plug-in's error there, which can quote the visitor.
+const REASONS_ERASED_SINCE: u16 = 5;
+
 impl MemorySize for WebhookRow {
     fn bytes(&self) -> usize {
         let backlog_bytes: usize =
@@ -38,7 +42,10 @@ impl Shard {
             (WebhookChange::Begin, Some(_)) | (WebhookChange::End, None) => return Ok(Reply::Done),
             (WebhookChange::End, Some(_)) => None,
             (_, None) => return Ok(Reply::Rejected(Rejection::Changed)),
-            (WebhookChange::Step(step), Some(mut state)) => {
+            (WebhookChange::Step(mut step), Some(mut state)) => {
+                if self.work.version >= REASONS_ERASED_SINCE && keep_reasons_erased(&mut step, &state) {
+                    self.work.erased.add_log();
+                }
                 if let Some(refusal) = check_step(&step, &state, self.work.feed.head()) {
                     return Ok(Reply::Rejected(refusal));
                 }
@@ -55,10 +62,61 @@ impl Shard {
                 Some(state)
             }
         };
+        self.put_webhook_state(id, state);
+        Ok(Reply::Done)
+    }
+
+    fn put_webhook_state(&mut self, id: WebhookId, state: Option<WebhookState>) {
         let encoded = state.as_ref().map(proto::codec::encode_bare).unwrap_or_default();
         self.work.journal.note_bytes(Note::Webhook, id.0, &encoded);
         self.webhooks.put(id, self.work.tick, state.map(|state| WebhookRow { state }));
-        Ok(Reply::Done)
+    }
+
+    /// Clears the reasons of a session's dead letters and backlogs. The caller schedules the scrub.
+    pub(crate) fn erase_delivery_reasons(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        if self.work.version >= REASONS_ERASED_SINCE {
+            self.clear_reasons(rows, |_, session| Ok(session == id))?;
+        }
+        Ok(())
+    }
+
+    /// Clears the reasons that earlier erasures have left, if the shard is about to reach version 5.
+    pub(crate) fn erase_earlier_delivery_reasons(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
+        if self.work.version < REASONS_ERASED_SINCE && version >= REASONS_ERASED_SINCE {
+            let cleared = self.clear_reasons(rows, |shard, session| {
+                Ok(shard.with_session(rows, session, |one| one.erased > 0)?.unwrap_or(true))
+            })?;
+            for session in cleared {
+                self.work.erased.add_session(session, true);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the sessions whose reasons were cleared. Each state keeps its `version`, because refusing a step that is
+    /// under way would deliver its events again.
+    fn clear_reasons(
+        &mut self,
+        rows: &dyn Rows,
+        is_erased: impl Fn(&Shard, SessionId) -> Result<bool, ApplyError>,
+    ) -> Result<Vec<SessionId>, ApplyError> {
+        let mut cleared = Vec::new();
+        for id in self.webhooks(rows)? {
+            let Some(mut state) = self.webhook_state(rows, id)? else { continue };
+            let count = cleared.len();
+            let backlogs = state.lags.iter_mut().map(|lag| (lag.session, &mut lag.reason));
+            let letters = state.dead.iter_mut().map(|letter| (letter.session, &mut letter.reason));
+            for (session, reason) in backlogs.chain(letters) {
+                if !reason.is_empty() && is_erased(self, session)? {
+                    reason.clear();
+                    cleared.push(session);
+                }
+            }
+            if cleared.len() > count {
+                self.put_webhook_state(id, Some(state));
+            }
+        }
+        Ok(cleared)
     }
 
     fn webhook_state(&self, rows: &dyn Rows, id: WebhookId) -> Result<Option<WebhookState>, ApplyError> {
@@ -115,6 +173,20 @@ impl Shard {
         let events = page.into_iter().flat_map(|page| page.events).filter(|event| event.seq <= upto);
         Ok(Some((visitor, events.map(|event| (*event).clone()).collect())))
     }
+}
+
+/// A step repeats the backlogs that the leader read, possibly before an erasure. Clears each reason that was erased and
+/// does not come from a new attempt. Returns whether there was one.
+fn keep_reasons_erased(step: &mut WebhookStep, state: &WebhookState) -> bool {
+    let mut has_erased = false;
+    for known in state.lags.iter().filter(|lag| lag.tries > 0 && lag.reason.is_empty()) {
+        let attempt = (known.session, known.next, known.tries);
+        if let Some(lag) = step.lags.iter_mut().find(|lag| (lag.session, lag.next, lag.tries) == attempt) {
+            has_erased |= !lag.reason.is_empty();
+            lag.reason.clear();
+        }
+    }
+    has_erased
 }
 
 /// Validates a step. Only a deposed leader or a malicious node sends an invalid one.

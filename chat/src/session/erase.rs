@@ -238,6 +238,7 @@ impl Shard {
         }
         if forget {
             self.emails.forget(rows, work, id)?;
+            self.erase_delivery_reasons(rows, id)?;
         }
         for object in objects {
             self.drop_object(id, object);

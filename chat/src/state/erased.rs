@@ -12,6 +12,8 @@ enum Owner {
     Session(SessionId),
     Site(SiteId),
     Audit(SiteId),
+    /// Content that is only in the log.
+    Log,
 }
 
 /// Erasures that someone requested are urgent. Expired, recalled and edited content is not, because it is spread over
@@ -42,6 +44,10 @@ impl Erased {
         self.pending.insert((Owner::Audit(chain), true));
     }
 
+    pub(crate) fn add_log(&mut self) {
+        self.pending.insert((Owner::Log, true));
+    }
+
     pub(crate) fn begin_checkpoint(&mut self) {
         self.writing = std::mem::take(&mut self.pending);
     }
@@ -68,6 +74,8 @@ fn prefix(kind: Kind, owner: Owner) -> Option<Vec<u8>> {
         (Erase::Session, Owner::Session(session)) => prefix.extend(session.0.to_be_bytes()),
         (Erase::Site, Owner::Site(site)) => prefix.extend(site.0.to_be_bytes()),
         (_, Owner::Audit(chain)) if kind == Kind::Audit => prefix.extend(chain.0.to_be_bytes()),
+        // Every scrub covers the log, but needs a prefix. This one has a single row.
+        (_, Owner::Log) if kind == Kind::Header => {}
         // The keys of earlier copies are no longer known.
         (Erase::Copy, Owner::Session(_)) => {}
         _ => return None,

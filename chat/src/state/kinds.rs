@@ -57,8 +57,8 @@ crate::row_kinds! {
     Item = b'I': erase Site, expire Never, export No, restore Copied;
     ResourceUsage = b'J': erase Never, expire Never, export No, restore Copied;
     Sla = b's': erase Never, expire Never, export No, restore Copied;
-    /// Dead letters only refer to events.
-    Webhook = b'B': erase Never, expire Automatic, export No, restore Copied;
+    /// Dead letters only refer to events, but a reason that release 0.3.0 stored can quote the visitor.
+    Webhook = b'B': erase Copy, expire Automatic, export No, restore Copied;
     AuditChain = b'U': erase Never, expire Never, export No, restore Adjusted;
     Audit = b'X': erase Never, expire Automatic, export No, restore Copied;
 

@@ -4,13 +4,14 @@ use super::attachments::{chunk, done, send, upload_small, with_session};
 use super::world::*;
 use crate::state::kinds::Kind;
 use crate::{Rejection, Reply};
-use proto::ids::AttachmentId;
+use proto::ids::{AttachmentId, WebhookId};
 use proto::log::command::{Command, Mail, Party};
 use proto::model::action::Act;
 use proto::model::attachment::CHUNK_BYTES_MAX;
 use proto::model::desk::About;
 use proto::model::experiment::{Assignment, ExperimentStep};
 use proto::model::resources::ItemKind;
+use proto::model::webhook::{AbandonedDelivery, SessionBacklog, WebhookChange, WebhookStep};
 
 fn at_version(version: u16) -> World {
     let mut world = with_session();
@@ -184,4 +185,69 @@ fn late_commands_for_an_erased_session_are_scrubbed_from_the_log() {
         world.apply(late.clone());
         assert!(!checkpoint(&mut world, true)[0].is_empty(), "{late:?}");
     }
+}
+
+const PLUGIN: WebhookId = WebhookId(1);
+
+/// A step with a backlog for each of two sessions. The first step also gives each a dead letter.
+fn failed_step(version: u64, tries: u32, reasons: [&str; 2]) -> Command {
+    let (mut lags, mut given_up) = (Vec::new(), Vec::new());
+    for (id, reason) in [session(1), session(2)].into_iter().zip(reasons) {
+        lags.push(SessionBacklog { session: id, next: 2, upto: 2, tries, since_ms: 1, reason: reason.to_owned() });
+        if version == 0 {
+            given_up.push(AbandonedDelivery { session: id, seq: 1, reason: reason.to_owned() });
+        }
+    }
+    let step = WebhookStep { version, after: 0, lags, given_up, again: Vec::new(), missed: 0 };
+    Command::Webhook { webhook: PLUGIN, change: WebhookChange::Step(Box::new(step)) }
+}
+
+/// A shard at version 4 with a plug-in whose errors quote the first visitor.
+fn with_failed_deliveries() -> World {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 4 });
+    world.apply(Command::Webhook { webhook: PLUGIN, change: WebhookChange::Begin });
+    for command in [open(1), open(2), say(1, Party::Visitor, 1, "hello"), close(1, Party::Visitor)] {
+        world.apply(command);
+    }
+    assert_eq!(world.reply(failed_step(0, 1, ["secret", "other"])), Reply::Done);
+    world
+}
+
+/// The reasons of the backlogs, and then those of the dead letters.
+fn reasons(world: &World) -> Vec<String> {
+    let state = world.shard.webhook(&world.rows, PLUGIN).unwrap().0.unwrap();
+    state.lags.into_iter().map(|lag| lag.reason).chain(state.dead.into_iter().map(|letter| letter.reason)).collect()
+}
+
+#[test]
+fn reasons_of_failed_deliveries_are_erased_from_version_5() {
+    let upgrade = Command::SetShardVersion { version: 5 };
+    for [first, second] in [[upgrade.clone(), erase(9, true)], [erase(9, true), upgrade]] {
+        for is_evicted in [false, true] {
+            let mut world = with_failed_deliveries();
+            world.apply(first.clone());
+            if is_evicted {
+                world.checkpoint_and_evict();
+            }
+            assert_eq!(reasons(&world), ["secret", "other", "secret", "other"], "{first:?}");
+            world.apply(second.clone());
+            assert_eq!(reasons(&world), ["", "other", "", "other"], "{second:?}");
+            let [urgent, _] = checkpoint(&mut world, true);
+            assert!(urgent.contains(&vec![Kind::Webhook as u8]) && keys_with_secret(&world).is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_step_that_began_before_an_erasure_does_not_restore_the_reason() {
+    let mut world = with_failed_deliveries();
+    world.apply(Command::SetShardVersion { version: 5 });
+    world.apply(erase(9, true));
+    world.checkpoint();
+    assert_eq!(world.reply(failed_step(1, 1, ["secret", "other"])), Reply::Done);
+    assert_eq!(reasons(&world), ["", "other", "", "other"]);
+    assert!(!checkpoint(&mut world, true)[0].is_empty(), "the step must leave the log");
+    assert_eq!(world.reply(failed_step(2, 2, ["status 500", "other"])), Reply::Done);
+    assert_eq!(reasons(&world)[0], "status 500", "a new attempt has its own reason");
 }
