@@ -19,6 +19,7 @@ use crate::reports::drilldown::Drilldowns;
 use crate::reports::rollup::{Rollups, Tallies};
 use crate::reports::sla::{self, Slas};
 use crate::session::Session;
+use crate::session::erase::Content;
 use crate::session::message::{SendContent, Sender};
 use crate::site::audit::Entries;
 use crate::site::resources::ItemKey;
@@ -224,11 +225,10 @@ impl Shard {
         self.record_implied_use(rows, &command)?;
         let watched = self.watch_identifiers(rows, &command)?;
         let target = command.target();
-        let may_ignore_text =
-            matches!(command, Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. });
+        let content = Content::of(&command);
         let reply = self.dispatch(rows, command)?;
         if let Some(Target::Session(id)) = target {
-            self.mark_late_command(rows, id, &reply, may_ignore_text)?;
+            self.mark_late_command(rows, id, &reply, content)?;
         }
         if let Some(watched) = watched {
             self.report_changed(rows, watched, &reply)?;

@@ -15,12 +15,45 @@ use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId, SiteId};
-use proto::log::command::{EventBody, Mail, Party};
+use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::desk::About;
 use std::collections::BTreeMap;
 
 /// The first format version in which a session notifies the desk of an erasure, with `Mail::Erased`.
 const DESK_NOTIFIED_SINCE: u16 = 5;
+
+/// Whether a command puts a visitor's data into the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Content {
+    /// It has only IDs, hashes and numbers, so it needs no scrub. Anyone can send a logout for a made-up session.
+    Absent,
+    Possible,
+    /// `Reply::Done` can also mean that nothing was stored.
+    MayBeIgnored,
+}
+
+impl Content {
+    pub(crate) fn of(command: &Command) -> Content {
+        match command {
+            Command::OpenSession { .. }
+            | Command::Identify { .. }
+            | Command::Logout { .. }
+            | Command::EndVisitorLogins { .. }
+            | Command::RecordUse { .. }
+            | Command::VisitorLeft { .. }
+            | Command::Cursor { .. }
+            | Command::Close { .. }
+            | Command::Reassign { .. }
+            | Command::ReassignIfUnchanged { .. }
+            | Command::Release { .. }
+            | Command::Block { .. }
+            | Command::Erase { .. }
+            | Command::Expire { .. } => Content::Absent,
+            Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. } => Content::MayBeIgnored,
+            _ => Content::Possible,
+        }
+    }
+}
 
 impl session::Session {
     /// Whether the session has no data that identifies its visitor, as after an erasure until the visitor returns.
@@ -124,28 +157,32 @@ impl Shard {
     }
 
     /// Schedules another scrub if a command that stored nothing has put erased data into the log again. A quiet shard
-    /// would keep that entry indefinitely. With `may_ignore_text`, `Reply::Done` can also mean that nothing was stored.
+    /// would keep that entry indefinitely.
     pub(crate) fn mark_late_command(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         reply: &Reply,
-        may_ignore_text: bool,
+        content: Content,
     ) -> Result<(), ApplyError> {
         let is_late = match reply {
+            _ if content == Content::Absent => return Ok(()),
             Reply::Sent { seq, dup: true, .. } => self.with_session(rows, id, |one| *seq <= one.erased)?,
             Reply::Rejected(Rejection::UnknownSession) => {
                 self.with_session(rows, id, |one| one.erased > 0 || one.is_forgotten())?
             }
             Reply::Rejected(_) => self.with_session(rows, id, session::Session::is_forgotten)?,
-            Reply::Done if may_ignore_text => self.with_session(rows, id, session::Session::is_forgotten)?,
-            _ => None,
+            Reply::Done if content == Content::MayBeIgnored => {
+                self.with_session(rows, id, session::Session::is_forgotten)?
+            }
+            _ => return Ok(()),
         };
         match is_late {
             Some(true) => self.work.erased.add_session(id, true),
-            // An erased session without events may be deleted, and then looks like one that never existed.
-            None if *reply == Reply::Rejected(Rejection::UnknownSession) => self.work.erased.add_session(id, false),
-            _ => {}
+            Some(false) => {}
+            // An erased session without events may be deleted, and then looks like one that never existed. It has no
+            // rows to scrub, so all such commands share one mark.
+            None => self.work.erased.add_log(),
         }
         Ok(())
     }

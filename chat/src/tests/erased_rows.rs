@@ -10,6 +10,7 @@ use proto::model::action::Act;
 use proto::model::attachment::CHUNK_BYTES_MAX;
 use proto::model::desk::About;
 use proto::model::experiment::{Assignment, ExperimentStep};
+use proto::model::expiry::ExpiryKind;
 use proto::model::resources::ItemKind;
 use proto::model::webhook::{AbandonedDelivery, SessionBacklog, WebhookChange, WebhookStep};
 
@@ -185,6 +186,32 @@ fn late_commands_for_an_erased_session_are_scrubbed_from_the_log() {
         world.apply(late.clone());
         assert!(!checkpoint(&mut world, true)[0].is_empty(), "{late:?}");
     }
+}
+
+#[test]
+fn late_commands_for_a_deleted_session_are_scrubbed_urgently_if_they_have_content() {
+    let mut world = World::single_shard();
+    world.apply(Command::SetShardVersion { version: 5 });
+    world.apply(open(1));
+    world.apply(Command::RecordUse { session: session(1), at_ms: 5 });
+    world.apply(erase(0, true));
+    world.apply(Command::RecordUse { session: session(1), at_ms: 5 });
+    world.apply(Command::Expire { session: session(1), kind: ExpiryKind::EmptySession, before_ms: 900 });
+    world.checkpoint_and_evict();
+    assert!(world.shard.session(&world.rows, session(1)).unwrap().is_none());
+    let only_the_log = [vec![vec![Kind::Header as u8]], Vec::new()];
+    let about = About { facts: vec![("topic".into(), "secret".into())], ..About::default() };
+    let form = Command::SetVisitorInfo { session: session(1), about };
+    for late in [form, say(1, Party::Visitor, 1, "secret"), chunk(1, 8, Party::Visitor, 0, b"secret".to_vec())] {
+        world.apply(late.clone());
+        assert_eq!(checkpoint(&mut world, true), only_the_log, "{late:?}");
+    }
+    for id in 1..100 {
+        world.apply(say(id, Party::Visitor, 1, "secret"));
+    }
+    assert_eq!(checkpoint(&mut world, true), only_the_log, "more sessions cause no more work");
+    world.apply(Command::Logout { session: session(1), token: [7; 32] });
+    assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty));
 }
 
 const PLUGIN: WebhookId = WebhookId(1);
