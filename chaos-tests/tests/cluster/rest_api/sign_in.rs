@@ -288,6 +288,11 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
         let renewed = call(address, token, "POST", "/admin/v1/totp/sign-in", None).await?;
         ensure!(renewed.status == 403, "a token was exchanged for another: {}", renewed.text());
     }
+    let monitor = json!({ "name": "watch", "role": "monitor" });
+    ensure!(call(address, derived, "POST", "/admin/v1/api-tokens", Some(&monitor)).await?.status == 201);
+    let log = admin_call(&cluster, "GET", "/admin/v1/audit", &Value::Null).await?;
+    let is_by_parent = |entry: &Value| entry["target"] == "/admin/v1/api-tokens" && entry["who"] == "token:ci";
+    ensure!(log["entries"].as_array().context("no entries")?.iter().any(is_by_parent), "{log}");
     cluster.command(&["admin", "api-tokens", "revoke", "ci"], "").await?;
     ensure!(call(address, derived, "GET", "/admin/v1/cluster", None).await?.status == 401, "it outlived its parent");
     cluster.command(&["admin", "totp", "disable"], "").await?;
