@@ -42,7 +42,7 @@ pub use desk::numbers::{NumberKey, NumberRow, SKIPPED_NUMBERS_DEFAULT};
 pub use desk::{
     DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, matches_all, rules_hash,
 };
-pub use directory::{further_identifier, identifier_hash};
+pub use directory::{REST_DEVICE, further_identifier, identifier_hash};
 pub use inbox::index::IndexBackfill;
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};

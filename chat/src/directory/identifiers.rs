@@ -8,13 +8,16 @@ use crate::outcome::{ApplyError, Reply};
 use crate::session::Session;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Command, Mail, Party};
+use proto::log::command::{Command, DetailName, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Identifiers, Source};
 use proto::model::import::ImportChange;
 use proto::peer::search::Standing;
 use sha2::{Digest, Sha256};
+
+/// The device name of what the REST API writes. An API key's device name starts with it.
+pub const REST_DEVICE: &str = "rest";
 
 /// The names of the attributes and facts that hold identifiers.
 pub(super) const NAMES: [(IdentifierKind, &str); 3] =
@@ -43,18 +46,47 @@ pub fn further_identifier(name: &str) -> Option<IdentifierKind> {
     number.parse::<u8>().is_ok_and(|number| number >= 2).then_some(kind)
 }
 
+/// An identifier, and the name that it is stored under. A fact that a visitor can type has no name.
+type Held = (Option<String>, Identifier);
+
 /// What a command does to a session's identifiers.
 #[derive(Default)]
 struct Edit {
-    /// The main identifiers that an agent or an API key sets.
-    entered: Vec<IdentifierKind>,
-    /// The further ones that an import or an API key sets. An agent's are not trusted, because they would link any two
-    /// senders, which takes a supervisor.
-    further: Vec<u128>,
-    /// The main ones before the command.
-    former: Vec<Identifier>,
-    /// Those that an attribute or the identity proof held before the command.
-    stored: Vec<u128>,
+    /// The names and values of the attributes that an agent, an API key or an import sets.
+    entered: Vec<(String, String)>,
+    /// Whether an API key or an import sets them.
+    is_by_site: bool,
+    /// The identifiers before the command.
+    former: Vec<Held>,
+}
+
+impl Edit {
+    fn of(command: &Command) -> Edit {
+        let pair = |name: &String, value: &Option<String>| Some((name.clone(), value.clone()?));
+        let (by, entered) = match command {
+            Command::Customer { change, .. } => match &**change {
+                CustomerChange::Set { by, values, .. } => {
+                    (*by, values.iter().filter_map(|(name, value)| pair(name, value)).collect())
+                }
+                _ => return Edit::default(),
+            },
+            Command::Import { change, .. } => match &**change {
+                ImportChange::Customer { details, is_verified: true, .. } => (Party::System, details.clone()),
+                _ => return Edit::default(),
+            },
+            // Other devices store what a visitor typed, such as an address that they confirmed.
+            Command::Act { from, device, act: Act::Attribute { name, value, .. }, .. }
+                if device.starts_with(REST_DEVICE) =>
+            {
+                (*from, Vec::from_iter(pair(name, value)))
+            }
+            _ => return Edit::default(),
+        };
+        match by {
+            Party::Agent(_) | Party::System => Edit { entered, is_by_site: by == Party::System, former: Vec::new() },
+            Party::Visitor | Party::Bot(_) => Edit::default(),
+        }
+    }
 }
 
 impl Session {
@@ -62,47 +94,58 @@ impl Session {
         !self.about.channel.is_visitor_selectable() && self.link.get().is_some()
     }
 
-    /// Whether no visitor has used this session, so that all its attributes come from the site.
+    /// Whether no visitor has used this session, so that its own attributes come from the site.
     fn is_unused(&self) -> bool {
         self.tokens.is_empty() && self.about.facts.is_empty() && self.conversations == 0
     }
 
-    fn main_identifiers(&self, entered: &[IdentifierKind]) -> Vec<Identifier> {
-        let (is_channel, is_unused, signed) = (self.is_on_channel(), self.is_unused(), self.signed_identity());
-        let mut list: Vec<Identifier> = Vec::new();
+    /// Whether the identifier in this attribute is known to be the customer's. The directory remembers that for as long
+    /// as the session reports the identifier, but never for an anonymous visitor.
+    fn trusts(&self, edit: &Edit, (name, value): (&str, &str), hash: u128) -> bool {
+        let is_entered = edit.entered.iter().any(|(known, entered)| known == name && entered == value);
+        if further_identifier(name).is_some() || self.is_on_channel() {
+            // An agent could otherwise link any two senders, which takes a supervisor.
+            return is_entered && edit.is_by_site && name != "user";
+        }
+        let attribute = DetailName::Attribute(name.to_owned());
+        let is_added = self.is_unused() && !self.inherited.contains(|known| *known == attribute);
+        // An added customer's visitor ID is the hash of the identifier that they were added with.
+        is_entered || is_added || hash == self.visitor.0
+    }
+
+    /// Lists an identifier once for each place that has it.
+    fn held_identifiers(&self, edit: &Edit) -> Vec<Held> {
+        let (is_channel, signed) = (self.is_on_channel(), self.signed_identity());
+        let mut held: Vec<Held> = Vec::new();
         for (kind, name) in NAMES {
             let fact = self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value.as_str());
             let vouched = match (kind, self.about.channel.name()) {
                 (IdentifierKind::Email, "email") | (IdentifierKind::Phone, "whatsapp") if is_channel => fact,
                 _ => signed.as_ref().and_then(|signed| signed.get(name)),
             };
-            let (attribute, is_user) = (self.attribute(name), kind == IdentifierKind::User);
-            let shown = if is_user { attribute.filter(|_| vouched.is_none()) } else { attribute.or(fact) };
-            let is_entered = attribute.is_some() && !is_channel && (is_unused || entered.contains(&kind));
-            for (value, is_trusted) in [(vouched, true), (shown, is_entered)] {
-                let Some(hash) = value.and_then(|value| identifier_hash(self.site, kind, value)) else { continue };
-                // An added customer's visitor ID is the hash of the identifier that they were added with.
-                let is_trusted = is_trusted || (hash == self.visitor.0 && !is_channel);
-                if (is_trusted || !is_user) && list.iter().all(|known| known.hash != hash) {
-                    list.push(Identifier { kind, hash, is_trusted });
+            let hash_of = |value: &str| identifier_hash(self.site, kind, value);
+            let mut add = |place: Option<&str>, hash: u128, is_trusted: bool| {
+                // A session has at most one user ID, and it is trusted.
+                if kind != IdentifierKind::User || (is_trusted && held.is_empty()) {
+                    held.push((place.map(str::to_owned), Identifier { kind, hash, is_trusted }));
+                }
+            };
+            if let Some(hash) = vouched.and_then(hash_of) {
+                add(Some(name), hash, true);
+            }
+            for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor) {
+                let (place, value) = (row.name.as_str(), row.value.as_str());
+                if (place == name || further_identifier(place) == Some(kind))
+                    && let Some(hash) = hash_of(value)
+                {
+                    add(Some(place), hash, self.trusts(edit, (place, value), hash));
                 }
             }
+            if let Some(hash) = fact.filter(|_| self.attribute(name).is_none()).and_then(hash_of) {
+                add(None, hash, false);
+            }
         }
-        list
-    }
-
-    /// The identifiers in the attributes and the identity proof, as opposed to the facts, which a visitor can type.
-    /// Each is listed once for every name that has it.
-    fn stored_identifiers(&self) -> Vec<u128> {
-        let (signed, mut hashes) = (self.signed_identity(), Vec::new());
-        for (kind, name) in NAMES {
-            let values = [self.attribute(name), signed.as_ref().and_then(|signed| signed.get(name))];
-            hashes.extend(values.into_iter().flatten().filter_map(|value| identifier_hash(self.site, kind, value)));
-        }
-        hashes.dedup();
-        let rows = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        hashes.extend(rows.filter_map(|row| identifier_hash(self.site, further_identifier(&row.name)?, &row.value)));
-        hashes
+        held
     }
 
     fn identifiers(&self, edit: &Edit) -> Identifiers {
@@ -110,25 +153,19 @@ impl Session {
         if self.link.thread().is_some() || self.is_imported() {
             return Identifiers::default();
         }
-        let (is_channel, is_unused) = (self.is_on_channel(), self.is_unused());
-        let mut list = self.main_identifiers(&edit.entered);
-        for row in self.attributes.iter().filter(|row| row.whose == Whose::Visitor) {
-            if let Some(kind) = further_identifier(&row.name)
-                && let Some(hash) = identifier_hash(self.site, kind, &row.value)
-                && list.iter().all(|known| known.hash != hash)
-            {
-                let is_trusted = is_unused && !is_channel && edit.further.contains(&hash);
-                // A replaced main identifier is left out once, or the directory would keep trusting it.
-                if is_trusted || edit.former.iter().all(|former| former.hash != hash) {
-                    list.push(Identifier { kind, hash, is_trusted });
-                }
+        let (is_channel, is_unused, held) = (self.is_on_channel(), self.is_unused(), self.held_identifiers(edit));
+        let mut list: Vec<Identifier> = Vec::new();
+        for (_, one) in &held {
+            match list.iter().position(|known| known.hash == one.hash) {
+                Some(at) => list[at].is_trusted |= one.is_trusted,
+                None => list.push(*one),
             }
         }
-        if !edit.stored.is_empty() {
-            // A removed identifier that a visitor or a bot has also entered is left out once, for the same reason.
-            let stored = self.stored_identifiers();
-            let count = |hashes: &[u128], wanted: u128| hashes.iter().filter(|hash| **hash == wanted).count();
-            list.retain(|one| one.is_trusted || count(&stored, one.hash) >= count(&edit.stored, one.hash));
+        for (name, former) in &edit.former {
+            // Leave a removed identifier out once, or the directory would go on to trust a typed copy of it.
+            if name.is_some() && !held.iter().any(|(known, one)| known == name && one.hash == former.hash) {
+                list.retain(|one| one.is_trusted || one.hash != former.hash);
+            }
         }
         let source = match () {
             () if list.iter().any(|one| one.kind == IdentifierKind::User) => Source::User,
@@ -173,25 +210,10 @@ impl Shard {
         let Some(session) = affected_by(command).filter(|_| self.work.version >= DIRECTORY_SINCE) else {
             return Ok(None);
         };
-        let read = |session: &Session| {
-            let (former, stored) = (session.main_identifiers(&[]), session.stored_identifiers());
-            (session.identifiers(&Edit::default()), Edit { former, stored, ..Edit::default() })
-        };
-        let (before, mut edit) = self.with_session(rows, session, read)?.unwrap_or_default();
-        let further = |site: SiteId, name: &str, value: &str| identifier_hash(site, further_identifier(name)?, value);
-        if let Command::Customer { site, change, .. } = command
-            && let CustomerChange::Set { by: by @ (Party::Agent(_) | Party::System), values, .. } = &**change
-        {
-            let is_set = |name: &str| values.iter().any(|(known, _)| known == name);
-            edit.entered.extend(NAMES.into_iter().filter(|(_, name)| is_set(name)).map(|(kind, _)| kind));
-            let trusted = values.iter().filter(|_| *by == Party::System);
-            edit.further.extend(trusted.filter_map(|(name, value)| further(*site, name, value.as_deref()?)));
-        } else if let Command::Import { site, change, .. } = command
-            && let ImportChange::Customer { details, .. } = &**change
-        {
-            edit.further.extend(details.iter().filter_map(|(name, value)| further(*site, name, value)));
-        }
-        Ok(Some(Watched { session, before, edit }))
+        let unedited = Edit::default();
+        let read = |session: &Session| (session.identifiers(&unedited), session.held_identifiers(&unedited));
+        let (before, former) = self.with_session(rows, session, read)?.unwrap_or_default();
+        Ok(Some(Watched { session, before, edit: Edit { former, ..Edit::of(command) } }))
     }
 
     /// Mails the identifiers if the command has changed them.
@@ -201,8 +223,10 @@ impl Shard {
         watched: Watched,
         reply: &Reply,
     ) -> Result<(), ApplyError> {
-        let Watched { session, before, edit } = watched;
-        let edit = if *reply == Reply::Done { edit } else { Edit { entered: Vec::new(), further: Vec::new(), ..edit } };
+        let Watched { session, before, mut edit } = watched;
+        if !matches!(reply, Reply::Done | Reply::Sent { dup: false, .. }) {
+            edit.entered.clear();
+        }
         self.report_unless(rows, session, &edit, Some(&before))
     }
 

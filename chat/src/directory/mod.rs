@@ -10,7 +10,7 @@ mod reads;
 pub(crate) mod restore;
 pub(crate) mod store;
 
-pub use identifiers::{further_identifier, identifier_hash};
+pub use identifiers::{REST_DEVICE, further_identifier, identifier_hash};
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Rejection, Reply};

@@ -1,11 +1,128 @@
-//! Tests when a customer's further addresses, such as `email_2`, link sessions.
+//! Tests when a customer's addresses and numbers, including further ones such as `email_2`, link sessions.
 
 use super::directory::{MIA, PHONE, add, customer, on_channel, roots, run, typed, world};
-use super::world::{open, session};
+use super::world::{SITE, open, session};
+use crate::{REST_DEVICE, Reply};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
+use proto::model::identity::SignedIdentity;
+
+const AGENT: Party = Party::Agent(AgentId(4));
+
+/// The ways to write an attribute of session 1.
+#[derive(Debug, Clone, Copy)]
+enum Writer {
+    CustomerRoute(Party),
+    AttributeRoute(Party),
+    /// The node stores what a visitor typed, as it does for a confirmed address.
+    Node,
+}
+
+impl Writer {
+    fn write(self, name: &str, value: Option<&str>) -> Command {
+        let (cid, name, value) = (format!("{name} {value:?}").into(), name.to_owned(), value.map(str::to_owned));
+        let (from, device) = match self {
+            Writer::CustomerRoute(by) => {
+                return customer(1, CustomerChange::Set { by, create: None, values: vec![(name, value)] });
+            }
+            Writer::AttributeRoute(from) => (from, REST_DEVICE),
+            Writer::Node => (Party::System, "node"),
+        };
+        let act = Act::Attribute { whose: Whose::Visitor, name, value };
+        Command::Act { session: session(1), site: Some(SITE), from, device: device.into(), n: 0, cid, act }
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "test data")]
+fn sign_in() -> Vec<Command> {
+    let (session, token) = (session(1), [1; 32]);
+    let identity = Box::new(SignedIdentity::from_proof("u1".into(), None, None));
+    vec![
+        Command::Identify { session, site: SITE, visitor: VisitorId(1), token, proof: [2; 32], until_ms: u64::MAX },
+        Command::SetIdentity { session, token, identity },
+    ]
+}
+
+/// Whether session 1 and the sender in session 2 are one customer after these commands, and after a new report.
+fn is_linked(commands: &[Command]) -> bool {
+    let mut world = world(5);
+    for command in commands {
+        let reply = run(&mut world, [command.clone()]);
+        assert!(!matches!(reply, Reply::Rejected(_)), "{command:?}: {reply:?}");
+    }
+    let [own, other] = roots(&world, [1, 2]);
+    run(&mut world, [Command::ReportIdentifiers { sessions: vec![session(1)], next: None }]);
+    assert_eq!(roots(&world, [1, 2]), [own, other], "{commands:?}");
+    own == other
+}
+
+#[test]
+fn writer_decides_whether_an_identifier_links_in_any_order() {
+    let added = || vec![add(1, &[("user", "u1")])];
+    // How session 1 begins, what its visitor does later, and whether an API key's and an agent's entries can link.
+    let customers = [
+        (added(), Vec::new(), true, true),
+        (added(), sign_in(), true, true),
+        (sign_in(), Vec::new(), true, true),
+        (vec![on_channel(1, "api", ("name", "Mia"))], Vec::new(), true, false),
+        (vec![open(1)], Vec::new(), false, false),
+    ];
+    let names = [("email", MIA), ("email_2", MIA), ("phone", PHONE), ("phone_3", PHONE)];
+    for (begin, later, trusts_key, trusts_agent) in customers {
+        for (name, detail) in names {
+            let sender = on_channel(2, if detail == MIA { "email" } else { "whatsapp" }, detail);
+            for (by, expected) in [(Party::System, trusts_key), (AGENT, trusts_agent && name == detail.0)] {
+                for writer in [Writer::CustomerRoute(by), Writer::AttributeRoute(by)] {
+                    let steps = [vec![writer.write(name, Some(detail.1))], vec![sender.clone()], later.clone()];
+                    for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+                        let mut commands = begin.clone();
+                        commands.extend(order.into_iter().flat_map(|step| steps[step].clone()));
+                        assert_eq!(is_linked(&commands), expected, "{commands:?}");
+                        commands.push(writer.write(name, None));
+                        assert!(!is_linked(&commands), "{commands:?}");
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn typed_copy_of_an_identifier_neither_gains_nor_removes_trust() {
+    let key = Writer::CustomerRoute(Party::System);
+    for (name, detail, channel) in [("email_2", MIA, "email"), ("phone_2", PHONE, "whatsapp")] {
+        let (set, remove) = (key.write(name, Some(detail.1)), key.write(name, None));
+        let (main, further) = (Writer::Node.write(detail.0, Some(detail.1)), format!("{}_3", detail.0));
+        let mut cases = vec![
+            (vec![set.clone(), typed(1, detail), typed(1, ("name", "Mia"))], true),
+            (vec![Writer::Node.write(name, Some(detail.1)), set.clone()], true),
+        ];
+        for copy in [typed(1, detail), main, Writer::Node.write(&further, Some(detail.1))] {
+            cases.extend([
+                (vec![copy.clone()], false),
+                (vec![copy.clone(), set.clone()], true),
+                (vec![set.clone(), copy.clone()], true),
+                (vec![copy.clone(), set.clone(), remove.clone()], false),
+                (vec![set.clone(), copy, remove.clone()], false),
+            ]);
+        }
+        for (steps, expected) in cases {
+            let commands = [sign_in(), vec![on_channel(2, channel, detail)], steps].concat();
+            assert_eq!(is_linked(&commands), expected, "{commands:?}");
+        }
+    }
+}
+
+#[test]
+fn identifier_from_a_merged_anonymous_visitor_does_not_link() {
+    let mut world = world(5);
+    run(&mut world, [add(3, &[MIA]), on_channel(2, "whatsapp", PHONE), open(1)]);
+    run(&mut world, [Writer::Node.write(PHONE.0, Some(PHONE.1))]);
+    run(&mut world, [customer(1, CustomerChange::Merge { into: session(3) })]);
+    assert_eq!(roots(&world, [2, 3]), [2, 3]);
+}
 
 #[test]
 fn further_address_links_a_signed_in_customer_until_it_is_removed() {
@@ -49,7 +166,7 @@ fn agent_cannot_link_two_senders_with_a_further_address() {
     let (mut world, other) = (world(5), "noa@home.example");
     let set = |email: &str, further: &str| {
         let values = vec![("email".into(), Some(email.into())), ("email_2".into(), Some(further.into()))];
-        customer(1, CustomerChange::Set { by: Party::Agent(AgentId(4)), create: Some(VisitorId(1)), values })
+        customer(1, CustomerChange::Set { by: AGENT, create: Some(VisitorId(1)), values })
     };
     run(&mut world, [on_channel(2, "email", MIA), on_channel(3, "email", ("email", other)), set(MIA.1, other)]);
     assert_eq!(roots(&world, [2, 3]), [1, 3]);

@@ -26,7 +26,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 /// The device name for messages sent through this API.
-const DEVICE: &str = "rest";
+const DEVICE: &str = chat::REST_DEVICE;
 
 /// The position of the new event in its session.
 #[derive(Debug, Serialize, ToSchema)]
