@@ -3,7 +3,7 @@
 //! erased when it is delivered again.
 
 use crate::inbound::{derive_cid, derive_visitor_id, open, propose};
-use crate::{Account, Content, InboundEvent, LeftOut, Reason, Sender};
+use crate::{Account, LeftOut, Sender};
 use host::{Error, Host, Visitor};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -13,6 +13,8 @@ use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
 use proto::peer::ShardReply;
 
 const DAY_MS: u64 = 86_400_000;
+/// The first format version with `Command::NoteWithFiles`.
+const NOTE_FILES_SINCE: u16 = 4;
 pub(crate) const MAYBE_ERASED_TEXT: &str =
     "it arrived before a restore, and may belong to a conversation that was erased (to delete it, erase its sender)";
 
@@ -92,30 +94,6 @@ pub(crate) async fn leave_out(
     Ok(LeftOut { seq, ..left_out })
 }
 
-/// Leaves out a platform's message that may have been erased before a restore. Agents review its text in a note.
-/// # Errors
-/// A temporary failure: the message must be delivered again.
-pub(crate) async fn leave_out_for_review(
-    host: &impl Host,
-    account: &Account,
-    state: &InboundState,
-    event: &InboundEvent,
-) -> Result<LeftOut, Error> {
-    let text = match &event.content {
-        Content::Message { text, files } if !files.is_empty() => {
-            format!("[Files that were not stored: {}]\n{text}", files.len())
-        }
-        Content::Message { text, .. }
-        | Content::Described(text)
-        | Content::Remark(text)
-        | Content::Edit { text, .. } => text.clone(),
-        Content::Echo(text) => format!("[Reply from staff] {text}"),
-        _ => "[Unsupported message]".to_owned(),
-    };
-    let left_out = LeftOut::new(&derive_cid(&event.id), Reason::Other, MAYBE_ERASED_TEXT);
-    leave_out(host, (account, &event.from), state, left_out, Some(text.trim_end())).await
-}
-
 /// Like [`leave_out`], without a note.
 /// # Errors
 /// A temporary failure: the message must be delivered again.
@@ -148,6 +126,17 @@ pub(crate) async fn add_note(
     let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
     let note = Command::Act { session, site: Some(site), from: Party::System, device: device.into(), n: 0, cid, act };
     propose(host, session, note).await
+}
+
+/// Checks that notes can have files.
+/// # Errors
+/// The upgrade is not finalized. The problem type defers only this message, so that others do not wait.
+pub(crate) fn check_note_files(host: &impl Host) -> Result<(), Error> {
+    if host.version() >= NOTE_FILES_SINCE {
+        return Ok(());
+    }
+    let kind = Some("urn:everdesk:problem:upgrade-pending".to_owned());
+    Err(Error { kind, ..Error::new(503, "the files can be stored once the upgrade is finalized: try again") })
 }
 
 /// Makes the session remember a cid under this device, without storing a message.

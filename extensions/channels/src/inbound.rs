@@ -2,7 +2,7 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{Written, add_note, admit, leave_out, leave_out_for_review, remember, visitor_of};
+use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
 use crate::context::Referred;
 use crate::describe::shortened;
 pub use crate::event::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
@@ -10,6 +10,7 @@ use crate::held::{hold, keep_holding};
 use crate::message::{all_cids, hand_off, send_text, send_with_handoff, surplus_cid};
 pub(crate) use crate::message::{derive_cid, part_cid, propose, text_cid};
 use crate::recall::recall;
+use crate::review::{add_file_note, is_for_review, leave_out_for_review};
 use crate::successor;
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference, window};
@@ -196,7 +197,7 @@ async fn store_message(
             return Ok(Outcome::Duplicate);
         }
         if !is_held && state.earlier.is_none() && takeover.may_lack_erasure(at_ms) {
-            return Box::pin(leave_out_for_review(host, account, &state, &event)).await.map(Outcome::LeftOut);
+            return Box::pin(leave_out_for_review(host, client, &state, &event)).await.map(Outcome::LeftOut);
         }
         if !is_held {
             open(host, account, &from).await?;
@@ -374,7 +375,7 @@ fn predates(account: &Account, at_ms: u64) -> bool {
 }
 
 /// Copies a file now, or queues it for a later download. Returns whether a new message was stored.
-async fn copy_or_defer(
+pub(crate) async fn copy_or_defer(
     host: &impl Host,
     client: &Client<'_>,
     session: SessionId,
@@ -409,6 +410,7 @@ async fn copy_or_defer(
 }
 
 /// Stores a file as a message, or a placeholder that says why it is missing. Returns whether the message is new.
+/// The file of a message that waits for review becomes a private note.
 /// # Errors
 /// The session refuses the message, or its shard has no leader.
 pub async fn store_file(
@@ -419,11 +421,13 @@ pub async fn store_file(
     downloaded: Result<host::File, String>,
 ) -> Result<bool, Error> {
     // The sender may have been erased during the download, and may even have written again since.
-    if host.find_message(session, &file.cid).await?.is_erased {
+    let (state, is_note) = (host.find_message(session, &file.cid).await?, is_for_review(file));
+    if state.is_erased || is_note && !state.is_linked {
         return Ok(false);
     }
+    let by = if is_note { Party::System } else { Party::Visitor };
     let stored = match downloaded {
-        Ok(bytes) => host.store_file(site, session, Party::Visitor, &file.cid, bytes).await,
+        Ok(bytes) => host.store_file(site, session, by, &file.cid, bytes).await,
         Err(why) => Err(Error::new(422, why)),
     };
     let (text, attachments) = match stored {
@@ -432,7 +436,11 @@ pub async fn store_file(
         Err(error) if file.is_held() => (format!("[A message could not be stored: {}]", error.detail), Vec::new()),
         Err(error) => (format!("[The file {} could not be stored: {}]", file.name, error.detail), Vec::new()),
     };
-    let sent = send_with_handoff(host, session, file.cid.clone(), text, attachments).await;
+    let sent = if is_note {
+        Box::pin(add_file_note(host, (site, session), &file.cid, text, attachments)).await
+    } else {
+        send_with_handoff(host, session, file.cid.clone(), text, attachments).await
+    };
     // A file that the session refuses because of an erasure must not be listed as left out.
     if sent.is_err() && host.find_message(session, &file.cid).await?.is_erased {
         return Ok(false);

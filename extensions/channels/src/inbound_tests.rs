@@ -131,7 +131,9 @@ fn new_message_from_before_a_dropped_erasure_becomes_only_a_note() {
     deliver(&fixture, "m1", 500, Content::text("stored")).unwrap();
     fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 1_000 };
     assert_eq!(deliver(&fixture, "m1", 500, Content::text("stored")), Ok(Outcome::Duplicate));
-    for (id, content) in [("m2", photo("mine")), ("m2", photo("mine")), ("m3", Content::Echo("ours".into()))] {
+    for (id, content) in
+        [("m2", Content::text("mine")), ("m2", Content::text("mine")), ("m3", Content::Echo("ours".into()))]
+    {
         let outcome = deliver(&fixture, id, 1_000, content).unwrap();
         assert!(matches!(outcome, Outcome::LeftOut(LeftOut { session: Some(_), seq: Some(_), .. })), "{outcome:?}");
     }
@@ -141,7 +143,64 @@ fn new_message_from_before_a_dropped_erasure_becomes_only_a_note() {
     for (line, text) in lines[1..].iter().zip(["mine", "ours"]) {
         assert!(["Note", "erase its sender", text].iter().all(|part| line.contains(*part)), "{line}");
     }
-    assert!(fixture.host.state().files.is_empty());
+}
+
+/// An account after a restore, whose messages up to the time 1,000 wait for review.
+fn fixture_with_dropped_erasure() -> Fixture {
+    let fixture = fixture();
+    fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 1_000 };
+    fixture
+}
+
+/// The text and the number of files of each event. All of them must be notes.
+fn notes(fixture: &Fixture) -> Vec<(String, usize)> {
+    let note = |command: &Command| match command {
+        Command::Act { act: Act::Note { text, .. }, .. } => (text.clone(), 0),
+        Command::NoteWithFiles { text, attachments, .. } => (text.clone(), attachments.len()),
+        other => panic!("{other:?}"),
+    };
+    fixture.host.state().events.iter().map(note).collect()
+}
+
+#[test]
+fn message_for_review_keeps_its_whole_text_and_its_file_once() {
+    let (fixture, text) = (fixture_with_dropped_erasure(), "好".repeat(TEXT_BYTES_MAX / 2));
+    for _ in 0..2 {
+        fixture.respond(200, &[], "bytes");
+        assert!(matches!(deliver(&fixture, "m1", 500, photo(&text)), Ok(Outcome::LeftOut(_))));
+    }
+    let notes = notes(&fixture);
+    assert_eq!(notes.iter().map(|(_, files)| *files).collect::<Vec<_>>(), [0, 0, 1]);
+    assert!(format!("{}{}", notes[0].0, notes[1].0).ends_with(&text));
+    assert_eq!(fixture.host.state().files[0].1.bytes, b"bytes");
+}
+
+#[test]
+fn queued_file_for_review_becomes_a_note_unless_its_sender_is_erased() {
+    let (fixture, queued) = (fixture_with_dropped_erasure(), Arc::new(parking_lot::Mutex::new(Vec::new())));
+    let seen = queued.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        if let ShardCall::Propose(Command::Channel { change, .. }) = call
+            && let ChannelChange::QueueDownload(file) = &**change
+        {
+            seen.lock().push(file.clone());
+        }
+        None
+    }));
+    for id in ["m1", "m2", "m3"] {
+        fixture.respond(503, &[], "");
+        deliver(&fixture, id, 500, photo("")).unwrap();
+    }
+    let (queued, session) = (queued.lock().clone(), visitor_of(&fixture.account, "u1").session);
+    let finish = |number: usize, downloaded: Result<host::File, String>| {
+        ready(store_file(&fixture.host, fixture.account.site, session, &queued[number], downloaded))
+    };
+    let file = || host::File { name: "a.png".into(), bytes: b"bytes".to_vec() };
+    assert_eq!((finish(0, Ok(file())), finish(1, Err("expired".into()))), (Ok(true), Ok(true)));
+    fixture.host.state().links.clear();
+    assert_eq!(finish(2, Ok(file())), Ok(false));
+    let missing = "[The file a.png could not be stored: expired]".to_owned();
+    assert_eq!(notes(&fixture)[3..], [(String::new(), 1), (missing, 0)]);
 }
 
 #[test]

@@ -21,6 +21,7 @@ pub mod outbound;
 /// Rating requests.
 pub mod rating;
 mod recall;
+mod review;
 mod successor;
 /// Approved messages with variables.
 pub mod templates;
