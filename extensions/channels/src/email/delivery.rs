@@ -9,7 +9,7 @@ use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::Content;
 use super::reply_text::SentText;
-use crate::admission::{Written, admit, parts};
+use crate::admission::{Written, admit, check_note_files, parts};
 use crate::inbound::derive_cid;
 use host::{Error, File, Host, Visitor};
 use lettre::Address;
@@ -32,8 +32,6 @@ pub(super) const NO_TEXT: &str = "[This email has no new text]";
 const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
-/// The first format version with `Command::NoteWithFiles`.
-const NOTE_FILES_SINCE: u16 = 4;
 
 /// The session that a reply address names.
 #[derive(Debug, Clone)]
@@ -137,11 +135,8 @@ pub(super) async fn note_possible_duplicate(
     heading: &str,
     mut content: Content,
 ) -> Result<u64, Error> {
-    if host.version() < NOTE_FILES_SINCE && (content.original.is_some() || !content.files.is_empty()) {
-        // The problem type defers only this email, so that the rest of the mailbox does not wait.
-        let kind = Some("urn:everdesk:problem:upgrade-pending".to_owned());
-        let detail = "the email's files can be stored once the upgrade is finalized: try again";
-        return Err(Error { kind, ..Error::new(503, detail) });
+    if content.original.is_some() || !content.files.is_empty() {
+        check_note_files(host)?;
     }
     mask(host, from, &mut content).await?;
     let (site, session, id) = (from.site, from.session, format!("{id}\nunsure"));
@@ -322,7 +317,10 @@ pub(super) async fn store(
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
-        add_note(host, site, session, &format!("{id}\nnote"), text).await?;
+        for (number, part) in parts(&text).into_iter().enumerate() {
+            let key = if number == 0 { format!("{id}\nnote") } else { format!("{id}\nnote {number}") };
+            add_note(host, site, session, &key, part.to_owned()).await?;
+        }
     }
     Ok(stored)
 }
@@ -334,6 +332,7 @@ async fn store_files(
     id: &str,
     content: &mut Content,
 ) -> Result<(Vec<AttachmentId>, bool), Error> {
+    let is_only_quoted = content.omissions.is_empty();
     // The original is stored first, so that it still fits when the files exhaust a quota.
     let original = content.original.take().map(|bytes| (None, File { name: ORIGINAL_NAME.into(), bytes }));
     let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (Some(at), file));
@@ -351,9 +350,16 @@ async fn store_files(
                     }
                 }
             }
+            // An email does not wait for room only because of its quotation.
+            Err(error) if at.is_none() && is_only_quoted && !error.is_outage() => {
+                content.omit_file(&name, &error.detail)
+            }
             Err(error) if error.is_temporary() => return Err(error),
             Err(error) => content.omit_file(&name, &error.detail),
         }
+    }
+    if !has_original && !content.removed.is_empty() {
+        content.omissions.push(format!("These lines were removed with the quotation:\n{}", content.removed));
     }
     attachments.rotate_left(usize::from(has_original));
     Ok((attachments, has_original))

@@ -168,21 +168,45 @@ fn own_fields_next_to_a_quoted_header_reach_the_agent() {
     let header = "*From:* Shop <desk@shop.example>\nSent: Monday\nTo: ada@example.org\nSubject: New messages from Shop";
     for (above, below) in [("", "Order: 5512\nSize: XL"), ("", "Date: 3 May"), ("Contact: desk@shop.example", "")] {
         let found = plain(&format!("See below\n\n{above}\n{header}\n{below}\n\n{}", sent_email_text()));
-        let note = format!("This text was left out as a signature or quotation:\n{above}{below}");
-        let shown = (found.text.as_str(), found.omissions);
-        assert_eq!(shown, ("See below", vec![note]));
+        assert_eq!((found.text, found.omissions), (format!("See below\n\n{above}{below}"), vec![]));
     }
 }
 
 #[test]
 fn fields_that_a_quoted_header_lacks_reach_the_agent() {
-    let notes = |rest: &str| {
-        plain(&format!("Hi\n\nFrom: Shop <desk@shop.example>\nSent: Monday\n{rest}\n\n{}", sent_email_text())).omissions
+    let text = |rest: &str| {
+        plain(&format!("Hi\n\nFrom: Shop <desk@shop.example>\nSent: Monday\n{rest}\n\n{}", sent_email_text())).text
     };
     for own in ["Cc: Bob", "Reply-To: bob@example.org", "To: my office", "Subject: a refund\nCc: bob@example.org"] {
-        assert_eq!(notes(own), [format!("This text was left out as a signature or quotation:\n{own}")]);
+        assert_eq!(text(own), format!("Hi\n\n{own}"));
     }
-    assert!(notes("To: Ada\nCc: Bob\nSubject: New messages from Shop").is_empty());
+    assert_eq!(text("To: Ada\nCc: Bob\nSubject: New messages from Shop"), "Hi");
+}
+
+#[test]
+fn typed_fields_that_touch_a_quoted_header_stay_in_the_text() {
+    let header = "From: Shop <desk@shop.example>\nTo: ada@example.org\nSubject: New messages from Shop\n";
+    for header in [header.to_owned(), with_quote_markers(header)] {
+        for own in ["Date: 3 May", "To: desk@shop.example", "Reply-To: desk@shop.example", "Subject: a refund"] {
+            for block in [format!("{own}\n{header}"), format!("{header}{own}\n")] {
+                assert_eq!(
+                    plain(&format!("Hi\n\n{block}\n{}", sent_email_text())).text,
+                    format!("Hi\n\n{own}"),
+                    "{block}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn the_original_is_kept_whenever_a_line_is_removed() {
+    for typed in ["From: Shop <desk@shop.example>\nDate: 3 May".to_owned(), format!("Cancel it. {ATTRIBUTION}")] {
+        let found = plain(&format!("Hi\n\n{typed}\n\n{}", sent_email_text()));
+        assert_eq!((found.text.as_str(), found.removed.as_str()), ("Hi", typed.as_str()));
+        assert!(String::from_utf8(found.original.unwrap()).unwrap().contains(&typed.replace('\n', "\r\n")));
+    }
+    assert!(plain("Hi\nDate: 3 May").original.is_none());
 }
 
 #[test]

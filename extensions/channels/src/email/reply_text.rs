@@ -1,6 +1,7 @@
 //! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and
 //! text, in any language.
-//! Invariant: every other line is returned, either as the visitor's text or as left out.
+//! Invariant: a line next to a quoted header stays in the text if the visitor may have typed it. No rule can be sure,
+//! so the result also says whether any line was removed.
 
 use std::ops::Range;
 
@@ -13,7 +14,7 @@ const MATCH_BYTES_MIN: usize = 12;
 const HEADER_LINES_MAX: usize = 8;
 /// Length of the name of such a line, in characters.
 const HEADER_NAME_CHARS_MAX: usize = 20;
-/// The names of each field of a quoted header, in lower case and without spaces. Lines with other names are reported.
+/// The names of each field of a quoted header, in lower case and without spaces. Lines with other names are kept.
 const HEADER_NAMES: [&str; 6] = [
     "from von de da van od från fra от 发件人 寄件者 寄件人 差出人 보낸사람 من",
     "sent date gesendet datum envoyé envoyéle enviado enviadoel enviadaem fecha data inviato verzonden wysłano skickat \
@@ -23,6 +24,10 @@ const HEADER_NAMES: [&str; 6] = [
     "cc kopie копия 抄送 抄送人 副本 참조",
     "reply-to antwortan répondreà respondera 回复",
 ];
+/// Positions in `HEADER_NAMES`.
+const FROM: usize = 0;
+const TO: usize = 2;
+const SUBJECT: usize = 3;
 /// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
 /// Paths of the links in our emails.
@@ -63,6 +68,10 @@ pub struct ReplyText {
     pub text: String,
     /// The signature, quoted lines that we did not write, and lines that may not belong to an attribution.
     pub left_out: String,
+    /// The lines that were taken for additions of the mail client, such as a quoted header.
+    pub attribution: String,
+    /// Whether `text` lacks any line, even one of our email.
+    pub is_partial: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,21 +97,27 @@ struct Line<'a> {
 pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
     let mut lines: Vec<Line<'_>> = text.lines().take(LINES_MAX).map(Line::new).collect();
     mark_sent(&mut lines, sent);
-    let (mut at, mut doubtful) = (0, Vec::new());
+    let (mut at, mut ambiguous) = (0, Vec::new());
     while at < lines.len() {
         let found = attribution(&lines, at, sent).unwrap_or(at..at);
         at = found.end.max(at + 1);
-        doubtful.extend(unknown_fields(&lines, found.clone(), sent));
+        ambiguous.extend(ambiguous_fields(&lines, found.clone(), sent));
         for (number, line) in lines[found].iter_mut().filter(|line| line.kind == Kind::Visitor).enumerate() {
             (line.kind, line.starts_attribution) = (Kind::Attribution, number == 0);
         }
     }
     keep_above_quotation(&mut lines, sent);
-    doubtful.extend(doubtful_attributions(&lines));
+    let doubtful = doubtful_attributions(&lines);
     mark_left_out(&mut lines, sent);
     doubtful.into_iter().for_each(|at| lines[at].kind = Kind::LeftOut);
+    for at in ambiguous {
+        lines[at].kind = if lines[at].has_quote_marker { Kind::LeftOut } else { Kind::Visitor };
+    }
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
-    if text.is_empty() { ReplyText { text: left_out, left_out: text } } else { ReplyText { text, left_out } }
+    let (text, left_out) = if text.is_empty() { (left_out, text) } else { (text, left_out) };
+    let is_partial =
+        !left_out.is_empty() || lines.iter().any(|line| matches!(line.kind, Kind::Sent | Kind::Attribution));
+    ReplyText { text, left_out, attribution: join_lines(&lines, Kind::Attribution), is_partial }
 }
 
 impl<'a> Line<'a> {
@@ -220,16 +235,15 @@ fn normalized(text: &str, session: &str) -> String {
 /// `On Monday, Shop <...> wrote:`.
 fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<usize>> {
     let line = &lines[at];
-    let has_address =
-        |line: &Line<'_>| !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address);
-    let names_us = |line: &Line<'_>| has_address(line) || !sent.name.is_empty() && line.text.contains(&sent.name);
+    let names_us =
+        |line: &Line<'_>| has_our_address(line, sent) || !sent.name.is_empty() && line.text.contains(&sent.name);
     let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
     // Foxmail quotes only the sender's name, and a mailbox passes no name.
     let may_be_ours = || sent.name.is_empty() && is_header_without_address(&lines[at..at + headers_below]);
     if line.kind != Kind::Visitor || !(names_us(line) || may_be_ours()) {
         return None;
     }
-    let has_address = has_address(line);
+    let has_address = has_our_address(line, sent);
     let next = |end: usize| lines[end..].iter().find(|line| line.kind != Kind::Blank);
     let (mut start, end) = if headers_below > 1 {
         let above = || lines[..at].iter().rev().take(HEADER_LINES_MAX).take_while(|line| line.is_header());
@@ -284,21 +298,31 @@ fn header_field(text: &str) -> Option<usize> {
     HEADER_NAMES.iter().position(|names| names.split(' ').any(|known| known == name))
 }
 
-/// The positions of the lines in a quoted header whose field is unknown or repeated, and of its last lines if they may
-/// not describe our email. The visitor may have typed them next to the header.
-fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText) -> Vec<usize> {
+/// The positions of the lines in a quoted header that the visitor may have typed: those outside its usual bounds, those
+/// whose field is unknown or repeated, and its last lines if they may not describe our email.
+fn ambiguous_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText) -> Vec<usize> {
+    let has_separator = lines[attribution.clone()].first().is_some_and(Line::is_separator);
     let mut fields: Vec<usize> = attribution.filter(|at| lines[*at].is_header()).collect();
     if fields.len() < 2 {
         return Vec::new();
     }
+    let senders: Vec<usize> = fields.iter().copied().filter(|at| header_field(lines[*at].text) == Some(FROM)).collect();
+    let ours = senders.iter().rfind(|at| has_our_address(&lines[**at], sent));
+    let sender = ours.or(senders.first()).copied().unwrap_or(fields[0]);
     let (mut is_seen, mut trailing) = ([false; HEADER_NAMES.len()], Vec::new());
     fields.retain(|at| {
-        if !lines[*at].text.contains(char::is_alphanumeric) {
+        let line = &lines[*at];
+        if !line.text.contains(char::is_alphanumeric) {
             return false;
         }
-        let field = header_field(lines[*at].text);
+        // Most clients begin with the sender, and end with the recipient and the subject.
+        let is_outside = if *at < sender { !has_separator } else { *at > sender && is_seen[TO] && is_seen[SUBJECT] };
+        if is_outside || line.has_quote_marker != lines[sender].has_quote_marker {
+            return true;
+        }
+        let field = header_field(line.text);
         let Some(field) = field.filter(|field| !std::mem::replace(&mut is_seen[*field], true)) else { return true };
-        if fits_our_email(field, lines[*at].text, sent) {
+        if fits_our_email(field, line.text, sent) {
             trailing.clear();
         } else {
             trailing.push(*at);
@@ -307,6 +331,10 @@ fn unknown_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText
     });
     fields.extend(trailing);
     fields
+}
+
+fn has_our_address(line: &Line<'_>, sent: &SentText) -> bool {
+    !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address)
 }
 
 /// Whether the line of a quoted header has a value that our emails have. `field` is a position in `HEADER_NAMES`.
