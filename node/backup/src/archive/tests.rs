@@ -9,15 +9,18 @@ use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use futures_util::future::BoxFuture;
 use node_base::bare_node::{self, TestArchive};
+use openraft::Vote;
+use openraft::raft::AppendEntriesRequest;
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, SecretBytes};
-use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange, FILE_OBJECT_BYTES};
+use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange, CONFIRM_USED_SINCE, FILE_OBJECT_BYTES};
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, UrlSecret, Variant};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Barrier;
 
 const ONE: ShardId = ShardId(1);
 const SITE: SiteId = SiteId(1);
@@ -101,9 +104,29 @@ impl Node {
         self.cluster.router.local(ONE).unwrap()
     }
 
+    /// Another replica takes the lead, and then this node wins it back in a later epoch.
+    async fn interrupt_leadership(&self) {
+        let shard = self.shard();
+        let term = shard.serving().unwrap().0 + 1;
+        let vote = Vote::new_committed(term, 99);
+        let heartbeat = AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
+        shard.group.raft.append_entries(heartbeat).await.unwrap();
+        shard.group.raft.trigger().elect(false).await.unwrap();
+        wait_until(|| shard.serving().is_some_and(|epoch| epoch.0 > term)).await;
+    }
+
     fn lost(&self) -> usize {
         self.archive.lost.lock().len()
     }
+}
+
+async fn wait_until(is_done: impl Fn() -> bool) {
+    let done = async {
+        while !is_done() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::time::timeout(DEADLINE, done).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -161,12 +184,7 @@ async fn late_write_is_deleted_even_if_its_writer_is_gone() {
 async fn large_file_is_moved_in_objects_only_if_its_hash_matches() {
     let node = Node::start().await;
     let shard = node.shard();
-    let activated = async {
-        while node.cluster.version() < LARGE_FILES_SINCE {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    tokio::time::timeout(DEADLINE, activated).await.unwrap();
+    wait_until(|| node.cluster.version() >= LARGE_FILES_SINCE).await;
     let (damaged, good, bytes) = (AttachmentId(1), AttachmentId(2), vec![3; FILE_OBJECT_BYTES as usize + 9]);
     node.upload_bytes(damaged, &bytes, false).await;
     node.upload_bytes(good, &bytes, true).await;
@@ -242,6 +260,7 @@ async fn object_is_reported_lost_only_while_still_referenced() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
     let node = Node::start().await;
+    wait_until(|| node.cluster.version() >= CONFIRM_USED_SINCE).await;
     node.send_message("hello", Vec::new()).await;
     node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
     let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));
@@ -256,9 +275,23 @@ async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
         (Command::Erase { session: SESSION, upto: 9, forget: true }, false),
         (change(ArchiveChange::Deleted { object: name.clone() }), false),
     ] {
-        node.propose(command.clone()).await;
-        node.archive.put(&name, b"rewritten".to_vec()).await.unwrap();
-        tokio::time::timeout(DEADLINE, node.archive.delete_if_unused(&node.cluster, ONE, &name)).await.unwrap();
+        node.archive.put(&name, b"old".to_vec()).await.unwrap();
+        let (place, gate) = (node.archive.place().unwrap(), Arc::new(Barrier::new(2)));
+        *place.gate.lock() = Some(gate.clone());
+        let during_the_write = Box::pin(async {
+            gate.wait().await;
+            node.interrupt_leadership().await;
+            node.propose(command.clone()).await;
+            if !is_kept {
+                // Another leader does not wait for this node's lock.
+                place.delete(std::iter::once(name.clone())).await.unwrap();
+            }
+            gate.wait().await;
+        });
+        let rewrite = Box::pin(node.archive.rewrite(&node.cluster, ONE, &name));
+        let both = futures_util::future::join(rewrite, during_the_write);
+        let (written, ()) = tokio::time::timeout(DEADLINE, both).await.unwrap();
+        assert!(written.unwrap().is_some_and(|bytes| bytes > 0));
         assert_eq!(node.archive.get(&name, 99).await.is_ok(), is_kept, "after {command:?}");
     }
 }
@@ -266,12 +299,7 @@ async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backup_distinguishes_lost_truncated_and_erased_objects() {
     let node = Node::start().await;
-    let activated = async {
-        while node.cluster.version() < proto::model::archive::CONFIRM_USED_SINCE {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    };
-    tokio::time::timeout(DEADLINE, activated).await.unwrap();
+    wait_until(|| node.cluster.version() >= CONFIRM_USED_SINCE).await;
     node.send_message("hello", Vec::new()).await;
     node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
     let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));

@@ -37,6 +37,9 @@ pub struct BackupLocation {
     /// The writer, if the location is a directory.
     directory: Option<Arc<Directory>>,
     text: String,
+    /// Holds the next write, which waits here twice: to show that it has started, and then to continue.
+    #[cfg(test)]
+    pub(crate) gate: Arc<parking_lot::Mutex<Option<Arc<tokio::sync::Barrier>>>>,
 }
 
 impl BackupLocation {
@@ -60,7 +63,13 @@ impl BackupLocation {
         }?;
         let retry = RetryLayer::new().with_jitter().with_max_times(RETRIES_MAX);
         let timeout = TimeoutLayer::new().with_timeout(REQUEST_TIMEOUT).with_io_timeout(REQUEST_TIMEOUT);
-        Ok(BackupLocation { store: store.layer(timeout).layer(retry), directory, text: text.to_owned() })
+        Ok(BackupLocation {
+            store: store.layer(timeout).layer(retry),
+            directory,
+            text: text.to_owned(),
+            #[cfg(test)]
+            gate: Arc::default(),
+        })
     }
 
     /// The location as the operator wrote it.
@@ -74,6 +83,14 @@ impl BackupLocation {
     /// `Location`.
     pub async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
         isolation::check().map_err(|why| BackupError::Busy(why.into()))?;
+        #[cfg(test)]
+        {
+            let gate = self.gate.lock().take();
+            if let Some(gate) = gate {
+                gate.wait().await;
+                gate.wait().await;
+            }
+        }
         let Some(directory) = self.directory.clone() else {
             return self.store.write(path, bytes).await.map(drop).map_err(|cause| self.failed("write", path, cause));
         };
