@@ -41,6 +41,9 @@ async fn the_parser_closes_inherited_files_and_can_open_none() -> anyhow::Result
         std::fs::read_to_string(format!("{process}/limits")).ok()?.lines().any(is_limited).then_some(())
     });
     limited.await?;
+    let limits = std::fs::read_to_string(format!("{process}/limits"))?;
+    let is_cpu_limit = |line: &str| line.split_whitespace().eq(["Max", "cpu", "time", "8", "8", "seconds"]);
+    ensure!(limits.lines().any(is_cpu_limit), "{limits}");
     // Only root may list the descriptors of a process that is not dumpable.
     if let Ok(descriptors) = std::fs::read_dir(format!("{process}/fd")) {
         ensure!(descriptors.count() == 3, "more than the standard streams are open");

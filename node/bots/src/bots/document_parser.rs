@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::process::Command;
 
 /// The argument that makes the binary run `run_child`.
 pub const CHILD_ARGUMENT: &str = "internal-parse-document";
@@ -31,7 +32,20 @@ type Output = Result<Parsed, String>;
 /// # Errors
 /// 422 if the file is invalid or exceeds a limit, and 503 if the node cannot parse it now.
 pub async fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed, Problem> {
-    let finished = tokio::time::timeout(WAIT_MAX, call_child(options, bytes)).await;
+    // This path names the running binary even after an upgrade has replaced its file.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("everdesk").arg(CHILD_ARGUMENT).env_clear().stderr(Stdio::null());
+    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
+    parse_with(command, WAIT_MAX, options, bytes).await
+}
+
+async fn parse_with(
+    command: Command,
+    wait_max: Duration,
+    options: &ImportOptions,
+    bytes: &[u8],
+) -> Result<Parsed, Problem> {
+    let finished = tokio::time::timeout(wait_max, call_child(command, options, bytes)).await;
     let finished =
         finished.map_err(|_| Problem::unavailable("this node is too busy to read the file: try again later"))?;
     let (status, printed) = finished.map_err(|error| {
@@ -56,12 +70,8 @@ pub async fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed, Prob
     output?.map_err(Problem::refused)
 }
 
-async fn call_child(options: &ImportOptions, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {
-    // This path names the running binary even after an upgrade has replaced its file.
-    let mut command = tokio::process::Command::new("/proc/self/exe");
-    command.arg0("everdesk").arg(CHILD_ARGUMENT).env_clear().kill_on_drop(true);
-    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
-    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+async fn call_child(mut command: Command, options: &ImportOptions, bytes: &[u8]) -> io::Result<(ExitStatus, Vec<u8>)> {
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn()?;
     let (mut input, output) = child.stdin.take().zip(child.stdout.take()).expect("both are piped");
     input.write_all(format!("{}\n", serde_json::to_string(options)?).as_bytes()).await?;
     input.write_all(bytes).await?;
@@ -118,4 +128,33 @@ fn close_inherited_files() -> io::Result<()> {
         drop(unsafe { OwnedFd::from_raw_fd(descriptor) });
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::net::UnixStream;
+
+    /// Runs a script as the parser, and checks that its process has ended.
+    async fn refusal_of(script: &str, wait_max: Duration) -> Problem {
+        let (mut ours, theirs) = UnixStream::pair().unwrap();
+        ours.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
+        let mut command = Command::new("/bin/sh");
+        command.args(["-c", script]).stderr(OwnedFd::from(theirs));
+        let problem = parse_with(command, wait_max, &ImportOptions::default(), b"").await.unwrap_err();
+        ours.read_to_end(&mut Vec::new()).expect("the child's end closes its standard error");
+        problem
+    }
+
+    #[tokio::test]
+    async fn file_is_refused_when_the_child_reaches_its_cpu_limit() {
+        let problem = refusal_of("read options; ulimit -t 1; while :; do :; done", WAIT_MAX).await;
+        assert!(problem.status == 422 && problem.detail.contains("seconds; split it"), "{problem}");
+    }
+
+    #[tokio::test]
+    async fn child_that_does_not_finish_in_time_is_killed() {
+        let problem = refusal_of("exec sleep 60", Duration::from_millis(100)).await;
+        assert!(problem.status == 503 && problem.detail.contains("too busy"), "{problem}");
+    }
 }
