@@ -216,6 +216,10 @@ impl<'a> Writer<'a> {
             ensure!(answer == expected || expected == Listed && answer != Later, "the sender got {answer:?}");
             ensure!(!is_stored(&shop.get(&self.path("/events")).await?), "the message was stored");
             ensure!(is_listed(self.inbox, self.session).await? == (expected == Listed), "the list is wrong");
+            if rule == Rule::Rate && matches!(self.way, Way::Channel | Way::Email) {
+                let other = Writer { id: self.id + 1000, web: None, ..*self };
+                ensure!(Box::pin(other.send(1, rest)).await? == Stored, "another sender is limited too");
+            }
             return Ok(number);
         }
         ensure!(answer == Stored, "the sender got {answer:?}");
