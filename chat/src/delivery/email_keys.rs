@@ -156,7 +156,9 @@ impl Shard {
     }
 
     /// Whether a valid key of the session signed this text. The expiry date is part of the text, and nodes check it.
-    pub(crate) fn is_email_signature(
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn is_email_signature(
         &self,
         rows: &dyn Rows,
         id: SessionId,

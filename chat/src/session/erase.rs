@@ -17,6 +17,7 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::desk::About;
+use proto::model::email::EmailChange;
 use std::collections::BTreeMap;
 
 /// The first format version in which a session notifies the desk of an erasure, with `Mail::Erased`.
@@ -25,7 +26,7 @@ const DESK_NOTIFIED_SINCE: u16 = 5;
 /// Whether a command puts a visitor's data into the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
-    /// It has only IDs, hashes and numbers, so it needs no scrub. Anyone can send a logout for a made-up session.
+    /// It has only IDs, hashes and numbers, so it needs no scrub. Anyone can log out or unsubscribe a made-up session.
     Absent,
     Possible,
     /// `Reply::Done` can also mean that nothing was stored.
@@ -38,6 +39,8 @@ impl Content {
             Command::OpenSession { .. }
             | Command::Identify { .. }
             | Command::Logout { .. }
+            | Command::Email { change: EmailChange::Unsubscribe { .. } }
+            | Command::Merge { .. }
             | Command::EndVisitorLogins { .. }
             | Command::RecordUse { .. }
             | Command::VisitorLeft { .. }

@@ -24,7 +24,8 @@ use node_sockets::push::{Hub, Missed, Subscribers};
 use proto::ids::{AgentId, Epoch, NodeId, SessionId, ShardId};
 use proto::log::command::{Command, Target};
 use proto::model::archive::ArchivedObject;
-use proto::peer::{Push, Pushes, ShardCall};
+use proto::model::email::EmailChange;
+use proto::peer::{Push, Pushes, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -145,6 +146,23 @@ impl Hooks for NodeHooks {
         match (call.actor(), call.as_ref()) {
             // An import has passed the filters. An actor for each of its sessions would only displace live ones.
             (_, ShardCall::Propose(command @ Command::Import { .. })) => shard.propose(command, reply),
+            // Anyone can send a forged link. Once logged for an erased session, its address would need a scrub.
+            (_, ShardCall::Propose(Command::Email { change: EmailChange::Confirm { session, address, proof } })) => {
+                let (session, address, proof) = (*session, address.clone(), proof.clone());
+                let (shard, sessions, call) = (shard.clone(), self.sessions.clone(), call.clone());
+                self.hub.spawn(async move {
+                    let checked = shard.read_or_halt(
+                        |state, rows| state.is_email_signature(rows, session, &address, &proof),
+                        |is_valid| {
+                            if is_valid { ShardReply::Done } else { ShardReply::Refused(Refused::TargetInvalid) }
+                        },
+                    );
+                    match checked.await {
+                        ShardReply::Done => sessions.deliver(session, &shard, caller, call, reply),
+                        refusal => reply.send(refusal),
+                    }
+                });
+            }
             (Some(Target::Session(session)), _) => self.sessions.deliver(session, shard, caller, call, reply),
             (Some(Target::Agent(agent)), _) => self.agents.deliver(agent, shard, caller, call, reply),
             // Mail and logins need no actor: they are proposed at once.
