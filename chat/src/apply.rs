@@ -8,6 +8,7 @@ use crate::attachments::Attachments;
 use crate::delivery::email::Emails;
 use crate::delivery::feed::Feed;
 use crate::delivery::outbox::Outbox;
+use crate::delivery::webhook_progress::ReasonIndex;
 use crate::desk::numbers::Numbers;
 use crate::desk::queue::Queue;
 use crate::desk::{Desk, Requests};
@@ -63,6 +64,7 @@ pub struct Shard {
     pub(crate) contact_index: Index,
     /// The delivery progress of each webhook. `None` marks a removed webhook.
     pub(crate) webhooks: Table<WebhookId, Option<WebhookRow>>,
+    pub(crate) reason_index: Option<ReasonIndex>,
     /// The resources of all sites. `None` marks a deleted one. `resource_usage` holds their count and size.
     pub(crate) items: Table<ItemKey, Option<ItemRow>>,
     pub(crate) resource_usage: Table<(SiteId, ItemKind), ResourceUsageRow>,
@@ -170,6 +172,7 @@ impl Shard {
             inbox_index: Index::load(version >= index::VERSION),
             contact_index: Index::load(version >= index::CONTACTS_SINCE),
             webhooks: Table::new(),
+            reason_index: None,
             items: Table::new(),
             resource_usage: Table::new(),
             chains: Table::new(),

@@ -12,10 +12,15 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, VisitorId, WebhookId};
 use proto::log::command::Event;
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookState, WebhookStep};
+use std::collections::BTreeMap;
 
 /// The first format version in which an erasure clears the reasons of a session's failed deliveries. Release 0.3.0
 /// stored a plug-in's error there, which can quote the visitor.
 const REASONS_ERASED_SINCE: u16 = 5;
+
+/// For each webhook, the sessions that have a reason, as sorted [`short_id`]s. The first erasure builds it in memory, so
+/// that the others read only the webhooks that they change.
+pub(crate) type ReasonIndex = BTreeMap<WebhookId, Vec<u32>>;
 
 impl MemorySize for WebhookRow {
     fn bytes(&self) -> usize {
@@ -35,6 +40,11 @@ impl Shard {
         change: WebhookChange,
     ) -> Result<Reply, ApplyError> {
         let known = self.webhook_state(rows, id)?;
+        if let WebhookChange::Step(step) = &change
+            && known.as_ref().is_none_or(|state| state.version != step.version)
+        {
+            self.mark_stale_step(rows, step)?;
+        }
         let state = match (change, known) {
             (WebhookChange::Begin, None) => {
                 Some(WebhookState { after: self.work.feed.head(), ..WebhookState::default() })
@@ -66,7 +76,24 @@ impl Shard {
         Ok(Reply::Done)
     }
 
+    /// A stale step is refused, but the reasons that it repeats are in the log again.
+    fn mark_stale_step(&mut self, rows: &dyn Rows, step: &WebhookStep) -> Result<(), ApplyError> {
+        for lag in step.lags.iter().filter(|lag| !lag.reason.is_empty()) {
+            if self.has_erased_events(rows, lag.session)? {
+                self.work.erased.add_log();
+            }
+        }
+        Ok(())
+    }
+
+    fn has_erased_events(&self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
+        Ok(self.with_session(rows, id, |session| session.erased > 0)?.unwrap_or(true))
+    }
+
     fn put_webhook_state(&mut self, id: WebhookId, state: Option<WebhookState>) {
+        if let Some(index) = &mut self.reason_index {
+            index_reasons(index, id, state.as_ref());
+        }
         let encoded = state.as_ref().map(proto::codec::encode_bare).unwrap_or_default();
         self.work.journal.note_bytes(Note::Webhook, id.0, &encoded);
         self.webhooks.put(id, self.work.tick, state.map(|state| WebhookRow { state }));
@@ -74,18 +101,33 @@ impl Shard {
 
     /// Clears the reasons of a session's dead letters and backlogs. The caller schedules the scrub.
     pub(crate) fn erase_delivery_reasons(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.version >= REASONS_ERASED_SINCE {
-            self.clear_reasons(rows, |_, session| Ok(session == id))?;
+        if self.work.version < REASONS_ERASED_SINCE {
+            return Ok(());
         }
+        if self.reason_index.is_none() {
+            let mut index = ReasonIndex::new();
+            for webhook in self.webhooks(rows)? {
+                index_reasons(&mut index, webhook, self.webhook_state(rows, webhook)?.as_ref());
+            }
+            self.reason_index = Some(index);
+        }
+        let indexed = self.reason_index.iter().flatten();
+        let found = indexed.filter(|(_, sessions)| sessions.binary_search(&short_id(id)).is_ok());
+        let webhooks: Vec<WebhookId> = found.map(|(webhook, _)| *webhook).collect();
+        self.clear_reasons(rows, webhooks, |_, session| Ok(session == id))?;
         Ok(())
     }
 
     /// Clears the reasons that earlier erasures have left, if the shard is about to reach version 5.
     pub(crate) fn erase_earlier_delivery_reasons(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
         if self.work.version < REASONS_ERASED_SINCE && version >= REASONS_ERASED_SINCE {
-            let cleared = self.clear_reasons(rows, |shard, session| {
-                Ok(shard.with_session(rows, session, |one| one.erased > 0)?.unwrap_or(true))
-            })?;
+            let webhooks = self.webhooks(rows)?;
+            // Steps have repeated such reasons in the log, including reasons that were replaced since.
+            if !webhooks.is_empty() {
+                self.work.erased.add_log();
+            }
+            let cleared =
+                self.clear_reasons(rows, webhooks, |shard, session| shard.has_erased_events(rows, session))?;
             for session in cleared {
                 self.work.erased.add_session(session, true);
             }
@@ -98,10 +140,11 @@ impl Shard {
     fn clear_reasons(
         &mut self,
         rows: &dyn Rows,
+        webhooks: Vec<WebhookId>,
         is_erased: impl Fn(&Shard, SessionId) -> Result<bool, ApplyError>,
     ) -> Result<Vec<SessionId>, ApplyError> {
         let mut cleared = Vec::new();
-        for id in self.webhooks(rows)? {
+        for id in webhooks {
             let Some(mut state) = self.webhook_state(rows, id)? else { continue };
             let count = cleared.len();
             let backlogs = state.lags.iter_mut().map(|lag| (lag.session, &mut lag.reason));
@@ -172,6 +215,23 @@ impl Shard {
         let page = self.history(rows, session, range, limit, crate::limits::BLOCK_BYTES_MAX * 16)?;
         let events = page.into_iter().flat_map(|page| page.events).filter(|event| event.seq <= upto);
         Ok(Some((visitor, events.map(|event| (*event).clone()).collect())))
+    }
+}
+
+/// The low bits of a session's ID. A collision costs only one read.
+fn short_id(session: SessionId) -> u32 {
+    session.0 as u32
+}
+
+fn index_reasons(index: &mut ReasonIndex, id: WebhookId, state: Option<&WebhookState>) {
+    index.remove(&id);
+    let Some(state) = state else { return };
+    let backlogs = state.lags.iter().filter(|lag| !lag.reason.is_empty()).map(|lag| lag.session);
+    let letters = state.dead.iter().filter(|letter| !letter.reason.is_empty()).map(|letter| letter.session);
+    let mut sessions: Vec<u32> = backlogs.chain(letters).map(short_id).collect();
+    if !sessions.is_empty() {
+        sessions.sort_unstable();
+        index.insert(id, sessions);
     }
 }
 

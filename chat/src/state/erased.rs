@@ -12,7 +12,7 @@ enum Owner {
     Session(SessionId),
     Site(SiteId),
     Audit(SiteId),
-    /// Content that is only in the log.
+    /// Content that is only in the log, or in old versions of the webhooks' rows.
     Log,
 }
 
@@ -74,8 +74,8 @@ fn prefix(kind: Kind, owner: Owner) -> Option<Vec<u8>> {
         (Erase::Session, Owner::Session(session)) => prefix.extend(session.0.to_be_bytes()),
         (Erase::Site, Owner::Site(site)) => prefix.extend(site.0.to_be_bytes()),
         (_, Owner::Audit(chain)) if kind == Kind::Audit => prefix.extend(chain.0.to_be_bytes()),
-        // Every scrub covers the log, but needs a prefix. This one has a single row.
-        (_, Owner::Log) if kind == Kind::Header => {}
+        // Every scrub covers the log, but needs a prefix. These rows are few, and steps in the log repeat their reasons.
+        (_, Owner::Log) if kind == Kind::Webhook => {}
         // The keys of earlier copies are no longer known.
         (Erase::Copy, Owner::Session(_)) => {}
         _ => return None,

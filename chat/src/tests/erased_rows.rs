@@ -5,10 +5,11 @@ use super::world::*;
 use crate::state::kinds::Kind;
 use crate::{Rejection, Reply};
 use proto::ids::{AttachmentId, WebhookId};
-use proto::log::command::{Command, Mail, Party};
+use proto::log::command::{Command, Mail, Party, SecretBytes};
 use proto::model::action::Act;
 use proto::model::attachment::CHUNK_BYTES_MAX;
 use proto::model::desk::About;
+use proto::model::email::EmailChange;
 use proto::model::experiment::{Assignment, ExperimentStep};
 use proto::model::expiry::ExpiryKind;
 use proto::model::resources::ItemKind;
@@ -199,7 +200,7 @@ fn late_commands_for_a_deleted_session_are_scrubbed_urgently_if_they_have_conten
     world.apply(Command::Expire { session: session(1), kind: ExpiryKind::EmptySession, before_ms: 900 });
     world.checkpoint_and_evict();
     assert!(world.shard.session(&world.rows, session(1)).unwrap().is_none());
-    let only_the_log = [vec![vec![Kind::Header as u8]], Vec::new()];
+    let only_the_log = [vec![vec![Kind::Webhook as u8]], Vec::new()];
     let about = About { facts: vec![("topic".into(), "secret".into())], ..About::default() };
     let form = Command::SetVisitorInfo { session: session(1), about };
     for late in [form, say(1, Party::Visitor, 1, "secret"), chunk(1, 8, Party::Visitor, 0, b"secret".to_vec())] {
@@ -210,8 +211,21 @@ fn late_commands_for_a_deleted_session_are_scrubbed_urgently_if_they_have_conten
         world.apply(say(id, Party::Visitor, 1, "secret"));
     }
     assert_eq!(checkpoint(&mut world, true), only_the_log, "more sessions cause no more work");
-    world.apply(Command::Logout { session: session(1), token: [7; 32] });
-    assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty));
+}
+
+#[test]
+fn commands_that_need_no_valid_token_schedule_no_scrub() {
+    let mut world = with_secrets();
+    world.apply(erase(9, true));
+    world.checkpoint();
+    for id in [session(1), session(99)] {
+        let change = EmailChange::Unsubscribe { session: id, secret: SecretBytes(vec![1; 16]) };
+        let merge = Command::Merge { session: id, token: [8; 32], into: session(2) };
+        for command in [Command::Logout { session: id, token: [8; 32] }, Command::Email { change }, merge] {
+            world.apply(command.clone());
+            assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty), "{command:?}");
+        }
+    }
 }
 
 const PLUGIN: WebhookId = WebhookId(1);
@@ -277,4 +291,38 @@ fn a_step_that_began_before_an_erasure_does_not_restore_the_reason() {
     assert!(!checkpoint(&mut world, true)[0].is_empty(), "the step must leave the log");
     assert_eq!(world.reply(failed_step(2, 2, ["status 500", "other"])), Reply::Done);
     assert_eq!(reasons(&world)[0], "status 500", "a new attempt has its own reason");
+}
+
+#[test]
+fn a_stale_step_is_scrubbed_if_it_repeats_the_reason_of_an_erased_session() {
+    let mut world = with_failed_deliveries();
+    world.apply(Command::SetShardVersion { version: 5 });
+    assert!(!checkpoint(&mut world, true)[0].is_empty(), "the steps before the upgrade must leave the log");
+    world.apply(erase(9, true));
+    assert_eq!(world.reply(failed_step(1, 2, ["status 500", "other"])), Reply::Done);
+    world.checkpoint();
+    for (reason, is_scrubbed) in [("", false), ("secret", true)] {
+        assert_eq!(world.reply(failed_step(1, 1, [reason, "other"])), Reply::Rejected(Rejection::Changed));
+        assert_eq!(checkpoint(&mut world, true)[0].is_empty(), !is_scrubbed, "{reason}");
+    }
+}
+
+#[test]
+fn only_the_first_erasure_reads_the_webhooks_of_other_sessions() {
+    let reads = [0, 50].map(|others| {
+        let mut world = with_failed_deliveries();
+        world.apply(Command::SetShardVersion { version: 5 });
+        for number in 0..others {
+            world.apply(Command::Webhook { webhook: WebhookId(2 + number), change: WebhookChange::Begin });
+        }
+        world.apply(erase(9, true));
+        world.apply(failed_step(1, 2, ["status 500", "other"]));
+        world.checkpoint_and_evict();
+        let before = world.rows.reads.get();
+        world.apply(erase(9, true));
+        let reads = world.rows.reads.get() - before;
+        assert_eq!(reasons(&world), ["", "other", "", "other"], "a later reason is found too");
+        reads
+    });
+    assert_eq!(reads[0], reads[1]);
 }
