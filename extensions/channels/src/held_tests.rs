@@ -101,6 +101,25 @@ fn a_held_message_respects_a_later_block_and_erasure() {
 }
 
 #[test]
+fn a_held_message_that_may_have_been_erased_becomes_only_a_note() {
+    let restored = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 1_000 };
+    // The restore happens before the message is held, or while it is held.
+    for takeover in [restored, host::Takeover::default()] {
+        let (fixture, queue) = limited("wechat");
+        fixture.host.state().takeover = takeover;
+        assert_eq!(deliver(&fixture, Content::text("my address")), Ok(Outcome::Held));
+        fixture.host.state().takeover = restored;
+        fixture.host.state().moderation_error = None;
+        for _ in 0..2 {
+            assert!(matches!(release_first(&fixture, &queue), Ok(Outcome::LeftOut(LeftOut { seq: Some(_), .. }))));
+        }
+        let events = fixture.host.state().events.clone();
+        let [Command::Act { act: Act::Note { text, .. }, .. }] = &events[..] else { panic!("{events:?}") };
+        assert!(text.contains("erase its sender") && text.ends_with("my address"), "{text}");
+    }
+}
+
+#[test]
 fn a_recall_removes_a_held_message_from_the_queue() {
     let (fixture, queue) = limited("wechat");
     deliver(&fixture, Content::text("hi")).unwrap();

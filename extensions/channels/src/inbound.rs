@@ -196,7 +196,8 @@ async fn store_message(
         if !is_admitted {
             return Ok(Outcome::Duplicate);
         }
-        if !is_held && state.earlier.is_none() && takeover.may_lack_erasure(at_ms) {
+        // A message can be held before it gets here, or before a restore, so its release is checked too.
+        if state.earlier.is_none() && takeover.may_lack_erasure(at_ms) {
             return Box::pin(leave_out_for_review(host, client, &state, &event)).await.map(Outcome::LeftOut);
         }
         if !is_held {
