@@ -317,10 +317,7 @@ pub(super) async fn store(
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
-        for (number, part) in parts(&text).into_iter().enumerate() {
-            let key = if number == 0 { format!("{id}\nnote") } else { format!("{id}\nnote {number}") };
-            add_note(host, site, session, &key, part.to_owned()).await?;
-        }
+        add_note(host, site, session, &format!("{id}\nnote"), text).await?;
     }
     Ok(stored)
 }
@@ -332,7 +329,6 @@ async fn store_files(
     id: &str,
     content: &mut Content,
 ) -> Result<(Vec<AttachmentId>, bool), Error> {
-    let is_only_quoted = content.omissions.is_empty();
     // The original is stored first, so that it still fits when the files exhaust a quota.
     let original = content.original.take().map(|bytes| (None, File { name: ORIGINAL_NAME.into(), bytes }));
     let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (Some(at), file));
@@ -350,16 +346,9 @@ async fn store_files(
                     }
                 }
             }
-            // An email does not wait for room only because of its quotation.
-            Err(error) if at.is_none() && is_only_quoted && !error.is_outage() => {
-                content.omit_file(&name, &error.detail)
-            }
             Err(error) if error.is_temporary() => return Err(error),
             Err(error) => content.omit_file(&name, &error.detail),
         }
-    }
-    if !has_original && !content.removed.is_empty() {
-        content.omissions.push(format!("These lines were removed with the quotation:\n{}", content.removed));
     }
     attachments.rotate_left(usize::from(has_original));
     Ok((attachments, has_original))

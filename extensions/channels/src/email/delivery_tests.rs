@@ -48,31 +48,6 @@ fn an_email_that_is_delivered_twice_is_stored_once() {
     assert_eq!(host.state().files.len(), 1);
 }
 
-#[test]
-fn removed_lines_are_in_the_original_or_else_in_a_note() {
-    let body = "\r\nBlue.\r\n\r\nFrom: Shop <desk@shop.example>\r\nDate: 3 May\r\n\r\n> ";
-    let body = format!("{body}{}end", "long ".repeat(4_000));
-    let (kept, full, masked) = (FakeHost::default(), FakeHost::default(), FakeHost::default());
-    full.state().storage_error = Some(Error::new(422, "no room"));
-    masked.state().filter = Some(|text| Ok(text.replace("Blue", "****")));
-    for host in [&kept, &full, &masked] {
-        deliver_body(host, "ada@example.org", &body).unwrap();
-    }
-    assert!(String::from_utf8_lossy(&kept.state().files[0].1.bytes).contains("Date: 3 May"));
-    for host in [&full, &masked] {
-        let shown = events(host).concat();
-        assert!(shown.contains("Date: 3 May") && shown.ends_with("long end"), "{shown:.400}");
-    }
-}
-
-#[test]
-fn a_number_gets_no_original_so_that_it_can_be_a_rating() {
-    let (host, attribution) = (FakeHost::default(), "On 3 Nov, Shop <desk@shop.example> wrote:");
-    deliver_body(&host, "ada@example.org", &format!("\r\n5\r\n\r\n> {attribution}")).unwrap();
-    let events = events(&host);
-    assert!(events[0] == "message: 5 (0 files)" && events[1].ends_with(attribution), "{events:?}");
-}
-
 /// A host that has stored another reply with the same Message-ID.
 fn host_with_first_reply() -> FakeHost {
     let host = FakeHost::default();

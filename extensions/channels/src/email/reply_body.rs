@@ -1,6 +1,5 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
-//! Invariant: if any line is removed, even as a quotation, the original is kept. If the text may be a choice, only
-//! the removed lines are kept.
+//! Invariant: if any text other than our own email is left out, the original is kept.
 
 use super::headers::{one_line, subject_line};
 use super::html_text::{html_to_text, read_html};
@@ -12,7 +11,6 @@ use host::File;
 use mail_parser::MimeHeaders;
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::SessionId;
-use proto::model::channel::RATING_CHOICES;
 use sha2::{Digest, Sha256};
 
 /// Bytes of plain text or HTML that are examined.
@@ -48,8 +46,6 @@ pub struct Content {
     pub files: Vec<File>,
     /// The email with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
-    /// The removed lines that we did not write and that `omissions` lacks. They replace an original that is not stored.
-    pub removed: String,
     /// The decoded text of `original` and `html`, for message filters. `None`: it is too long for them.
     pub original_text: Option<String>,
     /// The HTML version.
@@ -114,14 +110,11 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     if own.text.is_empty() && content.files.is_empty() {
         omissions.push("No new text was found in the body.".to_owned());
     }
-    let (excerpt, rest) = own.left_out.split_at(own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX));
-    content.removed = format!("{}\n{rest}", own.attribution).trim().to_owned();
-    if !excerpt.is_empty() {
+    if !own.left_out.is_empty() {
+        let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];
         omissions.push(format!("This text was left out as a signature or quotation:\n{excerpt}"));
     }
-    // A message with a file would not count as a choice or a rating.
-    let may_be_choice = own.text.parse::<u8>().is_ok() || RATING_CHOICES.contains(&own.text.as_str());
-    if own.is_partial && !may_be_choice || !omissions.is_empty() {
+    if !omissions.is_empty() {
         content.original = Some(original(&header, id, &texts, &mut omissions));
     }
     content.html = html_of(&texts);

@@ -200,13 +200,36 @@ fn typed_fields_that_touch_a_quoted_header_stay_in_the_text() {
 }
 
 #[test]
-fn the_original_is_kept_whenever_a_line_is_removed() {
-    for typed in ["From: Shop <desk@shop.example>\nDate: 3 May".to_owned(), format!("Cancel it. {ATTRIBUTION}")] {
-        let found = plain(&format!("Hi\n\n{typed}\n\n{}", sent_email_text()));
-        assert_eq!((found.text.as_str(), found.removed.as_str()), ("Hi", typed.as_str()));
-        assert!(String::from_utf8(found.original.unwrap()).unwrap().contains(&typed.replace('\n', "\r\n")));
+fn only_the_header_of_a_mail_client_is_removed_silently() {
+    let (from, subject) = ("Shop <desk@shop.example>", "New messages from Shop");
+    let outlook = format!("From: {from}\nSent: Monday 9:04\nTo: Ada\nSubject: {subject}");
+    let qq = format!("发件人: {from};\n发送时间: 2025年11月3日 9:04\n收件人: <ada@example.org>;\n主题: {subject}");
+    let table =
+        format!("| 发件人 | {from} |\n| 日期 | 11月3日 |\n| 收件人 | Ada |\n| 抄送至 | |\n| 主题 | {subject} |");
+    let netease = format!("在 2025-11-03 09:04:00，{from} 写道：");
+    let (typed_english, typed_chinese) = (format!("Cancel it. {ATTRIBUTION}"), format!("取消{netease}"));
+    for (case, header, kept) in [
+        ("Gmail", ATTRIBUTION.to_owned(), ""),
+        ("Outlook", format!("________\n{outlook}"), ""),
+        ("Outlook for Mac", outlook.replace("Sent:", "Reply-To: <r@shop.example>\nDate:"), ""),
+        ("Apple Mail", format!("> On 3 Nov 2025, at 09:04, {from} wrote:"), ""),
+        ("QQ Mail", format!("------ 原始邮件 ------\n{qq}"), ""),
+        ("NetEase", netease, ""),
+        ("NetEase Mail Master", format!("---- 回复的原邮件 ----\n{table}"), ""),
+        ("empty field", format!("{qq}\n抄送："), ""),
+        ("above", format!("Date: 3 May\n{outlook}"), "Date: 3 May"),
+        ("below", format!("{outlook}\nDate: 3 May"), "Date: 3 May"),
+        ("twice", outlook.replace("Sent:", "Date: 3 May\nSent:"), "Date: 3 May\nSent: Monday 9:04"),
+        ("below a rule", format!("________\nDate: 3 May\n{outlook}"), "Date: 3 May\nSent: Monday 9:04"),
+        ("same line", typed_english.clone(), typed_english.as_str()),
+        ("same line in Chinese", typed_chinese.clone(), typed_chinese.as_str()),
+    ] {
+        for quoted in [sent_email_text(), with_quote_markers(&sent_email_text())] {
+            let found = plain(&format!("Hi\n\n{header}\n\n{quoted}"));
+            assert_eq!(found.text, format!("Hi\n\n{kept}").trim_end(), "{case}");
+            assert!(found.omissions.is_empty() && found.original.is_none(), "{case}: {found:?}");
+        }
     }
-    assert!(plain("Hi\nDate: 3 May").original.is_none());
 }
 
 #[test]

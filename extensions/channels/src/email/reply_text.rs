@@ -1,7 +1,7 @@
 //! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and
 //! text, in any language.
-//! Invariant: a line next to a quoted header stays in the text if the visitor may have typed it. No rule can be sure,
-//! so the result also says whether any line was removed.
+//! Invariant: only our own text and what the mail client clearly added are removed silently. Every other line is
+//! returned, either as the visitor's text or as left out.
 
 use std::ops::Range;
 
@@ -21,13 +21,15 @@ const HEADER_NAMES: [&str; 6] = [
      sendt отправлено дата 发送时间 发件时间 发送日期 时间 日期 寄件日期 送信日時 日付 보낸날짜 날짜 التاريخ",
     "to an à pour para a aan do till til кому 收件人 收件者 宛先 받는사람 إلى",
     "subject betreff objet sujet asunto assunto oggetto onderwerp temat ämne emne тема 主题 主旨 件名 제목 الموضوع",
-    "cc kopie копия 抄送 抄送人 副本 참조",
+    "cc kopie копия 抄送 抄送人 抄送至 副本 참조",
     "reply-to antwortan répondreà respondera 回复",
 ];
 /// Positions in `HEADER_NAMES`.
 const FROM: usize = 0;
 const TO: usize = 2;
 const SUBJECT: usize = 3;
+/// Words that begin a sentence like `On 3 May, Shop wrote:`.
+const ATTRIBUTION_OPENERS: [&str; 9] = ["On ", "At ", "Am ", "Le ", "El ", "Em ", "Op ", "Il giorno ", "在 "];
 /// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
 /// Paths of the links in our emails.
@@ -68,10 +70,6 @@ pub struct ReplyText {
     pub text: String,
     /// The signature, quoted lines that we did not write, and lines that may not belong to an attribution.
     pub left_out: String,
-    /// The lines that were taken for additions of the mail client, such as a quoted header.
-    pub attribution: String,
-    /// Whether `text` lacks any line, even one of our email.
-    pub is_partial: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,6 +100,7 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
         let found = attribution(&lines, at, sent).unwrap_or(at..at);
         at = found.end.max(at + 1);
         ambiguous.extend(ambiguous_fields(&lines, found.clone(), sent));
+        ambiguous.extend(found.clone().filter(|at| has_text_before_attribution(&lines[*at], sent)));
         for (number, line) in lines[found].iter_mut().filter(|line| line.kind == Kind::Visitor).enumerate() {
             (line.kind, line.starts_attribution) = (Kind::Attribution, number == 0);
         }
@@ -114,10 +113,7 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
         lines[at].kind = if lines[at].has_quote_marker { Kind::LeftOut } else { Kind::Visitor };
     }
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
-    let (text, left_out) = if text.is_empty() { (left_out, text) } else { (text, left_out) };
-    let is_partial =
-        !left_out.is_empty() || lines.iter().any(|line| matches!(line.kind, Kind::Sent | Kind::Attribution));
-    ReplyText { text, left_out, attribution: join_lines(&lines, Kind::Attribution), is_partial }
+    if text.is_empty() { ReplyText { text: left_out, left_out: text } } else { ReplyText { text, left_out } }
 }
 
 impl<'a> Line<'a> {
@@ -302,35 +298,48 @@ fn header_field(text: &str) -> Option<usize> {
 /// whose field is unknown or repeated, and its last lines if they may not describe our email.
 fn ambiguous_fields(lines: &[Line<'_>], attribution: Range<usize>, sent: &SentText) -> Vec<usize> {
     let has_separator = lines[attribution.clone()].first().is_some_and(Line::is_separator);
-    let mut fields: Vec<usize> = attribution.filter(|at| lines[*at].is_header()).collect();
+    let fields: Vec<usize> = attribution.filter(|at| lines[*at].is_header()).collect();
     if fields.len() < 2 {
         return Vec::new();
     }
     let senders: Vec<usize> = fields.iter().copied().filter(|at| header_field(lines[*at].text) == Some(FROM)).collect();
     let ours = senders.iter().rfind(|at| has_our_address(&lines[**at], sent));
     let sender = ours.or(senders.first()).copied().unwrap_or(fields[0]);
-    let (mut is_seen, mut trailing) = ([false; HEADER_NAMES.len()], Vec::new());
-    fields.retain(|at| {
-        let line = &lines[*at];
-        if !line.text.contains(char::is_alphanumeric) {
-            return false;
-        }
+    let (mut known, mut ambiguous) = (Vec::<(usize, usize)>::new(), Vec::new());
+    for at in fields.into_iter().filter(|at| !is_empty_field(lines[*at].text)) {
+        let is_seen = |field: usize| known.iter().any(|(_, seen)| *seen == field);
         // Most clients begin with the sender, and end with the recipient and the subject.
-        let is_outside = if *at < sender { !has_separator } else { *at > sender && is_seen[TO] && is_seen[SUBJECT] };
-        if is_outside || line.has_quote_marker != lines[sender].has_quote_marker {
-            return true;
+        let is_outside = if at < sender { !has_separator } else { at > sender && is_seen(TO) && is_seen(SUBJECT) };
+        let is_inside = !is_outside && lines[at].has_quote_marker == lines[sender].has_quote_marker;
+        match header_field(lines[at].text).filter(|_| is_inside) {
+            Some(field) => known.push((at, field)),
+            None => ambiguous.push(at),
         }
-        let field = header_field(line.text);
-        let Some(field) = field.filter(|field| !std::mem::replace(&mut is_seen[*field], true)) else { return true };
-        if fits_our_email(field, line.text, sent) {
-            trailing.clear();
-        } else {
-            trailing.push(*at);
+    }
+    let last_fitting = known.iter().rposition(|(at, field)| fits_our_email(*field, lines[*at].text, sent));
+    for (number, &(at, field)) in known.iter().enumerate() {
+        // Nothing shows which of two lines the client wrote.
+        let count = if field == FROM { senders.len() } else { known.iter().filter(|other| other.1 == field).count() };
+        if count > 1 || last_fitting.is_none_or(|last| number > last) {
+            ambiguous.push(at);
         }
-        false
-    });
-    fields.extend(trailing);
-    fields
+    }
+    ambiguous
+}
+
+/// Whether the line is a rule of a header table, or a known field without a value.
+fn is_empty_field(text: &str) -> bool {
+    let is_filled = |piece: &&str| piece.contains(|c: char| c != '*' && !c.is_whitespace());
+    !text.contains(char::is_alphanumeric)
+        || header_field(text).is_some() && text.split([':', '：', '|']).filter(is_filled).count() == 1
+}
+
+/// Whether the visitor typed on the line of the attribution, as in `Cancel it. On 3 May, Shop wrote:`.
+fn has_text_before_attribution(line: &Line<'_>, sent: &SentText) -> bool {
+    let head = line.text.rsplit_once('<').map_or(line.text, |(head, _)| head).replace(&sent.name, "");
+    let mut starts = ATTRIBUTION_OPENERS.iter().flat_map(|opener| head.match_indices(*opener));
+    !(line.is_header() && header_field(line.text).is_some())
+        && starts.any(|(at, _)| head[..at].contains(char::is_alphanumeric) && head[at..].contains(char::is_numeric))
 }
 
 fn has_our_address(line: &Line<'_>, sent: &SentText) -> bool {

@@ -106,7 +106,7 @@ async fn oversized_reply_is_truncated_and_erased_with_its_original() -> anyhow::
         format!("\r\nBlue.\r\n\r\nVan: The shop <chat@everdesk.example>\r\nVerzonden: maandag\r\n\r\n{}", mailbox.text);
     let stored = json_of(&mailbox.reply("noa@home.example", &mailbox.reply_to, &quoted).await?)?;
     let events = mailbox.events(mailbox.session).await?;
-    ensure!(events.contains("\"Blue.\"") && events.contains("original-email"), "{stored} {events}");
+    ensure!(events.contains("\"Blue.\"") && !events.contains("original-email"), "{stored} {events}");
 
     let (text, file) = ("好".repeat(6_000), "x".repeat(11 << 20));
     let large = format!(
