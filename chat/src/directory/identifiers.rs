@@ -5,7 +5,7 @@ use super::store::{DirectoryRow, Key};
 use crate::apply::Shard;
 use crate::limits::REPORTS_PER_COMMAND_MAX;
 use crate::outcome::{ApplyError, Reply};
-use crate::session::Session;
+use crate::session::{Session, customer, import};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, DetailName, Mail, Party};
@@ -15,12 +15,13 @@ use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Ident
 use proto::model::import::ImportChange;
 use proto::peer::search::Standing;
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 
 /// The device name of what the REST API writes. An API key's device name starts with it.
 pub const REST_DEVICE: &str = "rest";
 
 /// The names of the attributes and facts that hold identifiers.
-pub(super) const NAMES: [(IdentifierKind, &str); 3] =
+const NAMES: [(IdentifierKind, &str); 3] =
     [(IdentifierKind::User, "user"), (IdentifierKind::Email, "email"), (IdentifierKind::Phone, "phone")];
 
 /// The hash under which the directory knows an identifier, or `None` if the text cannot be one. It uses no Unicode
@@ -46,6 +47,11 @@ pub fn further_identifier(name: &str) -> Option<IdentifierKind> {
     number.parse::<u8>().is_ok_and(|number| number >= 2).then_some(kind)
 }
 
+/// The kind of identifier in an attribute or a fact of this name.
+pub(crate) fn identifier_kind(name: &str) -> Option<IdentifierKind> {
+    NAMES.into_iter().find(|(_, known)| *known == name).map(|(kind, _)| kind).or_else(|| further_identifier(name))
+}
+
 /// An identifier, and the name that it is stored under. A fact that a visitor can type has no name.
 type Held = (Option<String>, Identifier);
 
@@ -56,8 +62,8 @@ struct Edit {
     entered: Vec<(String, String)>,
     /// Whether an API key or an import sets them.
     is_by_site: bool,
-    /// The identifiers before the command.
-    former: Vec<Held>,
+    /// The identifiers that lose their trust, although the session still has a copy.
+    revoked: Vec<u128>,
 }
 
 impl Edit {
@@ -82,8 +88,12 @@ impl Edit {
             }
             _ => return Edit::default(),
         };
+        Edit::by(by, entered)
+    }
+
+    fn by(by: Party, entered: Vec<(String, String)>) -> Edit {
         match by {
-            Party::Agent(_) | Party::System => Edit { entered, is_by_site: by == Party::System, former: Vec::new() },
+            Party::Agent(_) | Party::System => Edit { entered, is_by_site: by == Party::System, revoked: Vec::new() },
             Party::Visitor | Party::Bot(_) => Edit::default(),
         }
     }
@@ -102,7 +112,10 @@ impl Session {
     /// Whether the identifier in this attribute is known to be the customer's. The directory remembers that for as long
     /// as the session reports the identifier, but never for an anonymous visitor.
     fn trusts(&self, edit: &Edit, (name, value): (&str, &str), hash: u128) -> bool {
-        let is_entered = edit.entered.iter().any(|(known, entered)| known == name && entered == value);
+        // A repeated import stores an address under the next free name.
+        let is_name =
+            |known: &str| known == name || (edit.is_by_site && identifier_kind(known) == identifier_kind(name));
+        let is_entered = edit.entered.iter().any(|(known, entered)| is_name(known.as_str()) && entered == value);
         if further_identifier(name).is_some() || self.is_on_channel() {
             // An agent could otherwise link any two senders, which takes a supervisor.
             return is_entered && edit.is_by_site && name != "user";
@@ -148,6 +161,39 @@ impl Session {
         held
     }
 
+    /// The identifiers that have left a name, and remain only in copies that nobody trusted has entered. A copy whose
+    /// event is expired or archived has an unknown origin, so it keeps no trust.
+    fn revoked(&self, rows: &dyn Rows, id: SessionId, edit: &Edit, former: &[Held]) -> Result<Vec<u128>, ApplyError> {
+        let (held, mut revoked) = (self.held_identifiers(edit), Vec::new());
+        for (name, old) in former.iter().filter(|(name, _)| name.is_some()) {
+            let copies: Vec<&Held> = held.iter().filter(|(_, one)| one.hash == old.hash).collect();
+            if !copies.is_empty() && copies.iter().all(|(known, one)| known != name && !one.is_trusted) {
+                revoked.push(old.hash);
+            }
+        }
+        if revoked.is_empty() {
+            return Ok(revoked);
+        }
+        let mut last_edits: BTreeMap<String, Edit> = BTreeMap::new();
+        self.each_attribute_event(rows, id, |from, device, name, value| {
+            if identifier_kind(name).is_some() {
+                let is_entered =
+                    device.starts_with(REST_DEVICE) || [customer::DEVICE, import::DEVICE].contains(&device);
+                let entered = value.filter(|_| is_entered).map(|value| (name.to_owned(), value.to_owned()));
+                last_edits.insert(name.to_owned(), Edit::by(from, Vec::from_iter(entered)));
+            }
+        })?;
+        for (name, one) in &held {
+            if let Some(name) = name.as_deref()
+                && let (Some(last), Some(value)) = (last_edits.get(name), self.attribute(name))
+                && self.trusts(last, (name, value), one.hash)
+            {
+                revoked.retain(|hash| *hash != one.hash);
+            }
+        }
+        Ok(revoked)
+    }
+
     fn identifiers(&self, edit: &Edit) -> Identifiers {
         // A thread's email address belongs to its parent session.
         if self.link.thread().is_some() || self.is_imported() {
@@ -161,12 +207,7 @@ impl Session {
                 None => list.push(*one),
             }
         }
-        for (name, former) in &edit.former {
-            // Leave a removed identifier out once, or the directory would go on to trust a typed copy of it.
-            if name.is_some() && !held.iter().any(|(known, one)| known == name && one.hash == former.hash) {
-                list.retain(|one| one.is_trusted || one.hash != former.hash);
-            }
-        }
+        list.retain(|one| !edit.revoked.contains(&one.hash));
         let source = match () {
             () if list.iter().any(|one| one.kind == IdentifierKind::User) => Source::User,
             () if is_channel => Source::Channel,
@@ -181,6 +222,7 @@ impl Session {
 pub(crate) struct Watched {
     session: SessionId,
     before: Identifiers,
+    former: Vec<Held>,
     edit: Edit,
 }
 
@@ -213,7 +255,7 @@ impl Shard {
         let unedited = Edit::default();
         let read = |session: &Session| (session.identifiers(&unedited), session.held_identifiers(&unedited));
         let (before, former) = self.with_session(rows, session, read)?.unwrap_or_default();
-        Ok(Some(Watched { session, before, edit: Edit { former, ..Edit::of(command) } }))
+        Ok(Some(Watched { session, before, former, edit: Edit::of(command) }))
     }
 
     /// Mails the identifiers if the command has changed them.
@@ -223,11 +265,19 @@ impl Shard {
         watched: Watched,
         reply: &Reply,
     ) -> Result<(), ApplyError> {
-        let Watched { session, before, mut edit } = watched;
+        let Watched { session, before, former, mut edit } = watched;
         if !matches!(reply, Reply::Done | Reply::Sent { dup: false, .. }) {
             edit.entered.clear();
         }
-        self.report_unless(rows, session, &edit, Some(&before))
+        let revoked = self.with_session(rows, session, |one| one.revoked(rows, session, &edit, &former))?;
+        edit.revoked = revoked.transpose()?.unwrap_or_default();
+        self.report_unless(rows, session, &edit, Some(&before))?;
+        if edit.revoked.is_empty() {
+            return Ok(());
+        }
+        // The first report left these out, so that the directory forgets their trust. The second lists them as typed.
+        edit.revoked.clear();
+        self.report_unless(rows, session, &edit, Some(&Identifiers::default()))
     }
 
     fn report_unless(

@@ -10,6 +10,7 @@ mod reads;
 pub(crate) mod restore;
 pub(crate) mod store;
 
+pub(crate) use identifiers::identifier_kind;
 pub use identifiers::{REST_DEVICE, further_identifier, identifier_hash};
 
 use crate::apply::Shard;

@@ -39,11 +39,13 @@ impl Shard {
             DirectoryQuery::Holders { hashes, is_trusted_only } => {
                 let mut found = Vec::new();
                 for hash in hashes.iter().take(DIRECTORY_PAGE_MAX) {
-                    found.extend(reader.holders(*hash, *is_trusted_only)?);
+                    found.extend(reader.holders(*hash, *is_trusted_only, IDENTIFIER_HOLDERS_MAX)?);
                 }
                 DirectoryAnswer::Sessions(found)
             }
-            DirectoryQuery::Suggestions(session) => DirectoryAnswer::Sessions(reader.suggestions(*session)?),
+            DirectoryQuery::Suggestions(session) => {
+                DirectoryAnswer::Sessions(reader.suggestions(*session, IDENTIFIER_HOLDERS_MAX)?)
+            }
         })
     }
 
@@ -87,15 +89,16 @@ impl Reader<'_> {
         Ok(Tree { members, thread_of: self.node(session)?.thread_of(), blocked_until_ms, sealed_ms })
     }
 
-    fn holders(self, hash: u128, is_trusted_only: bool) -> Result<Vec<SessionId>, ApplyError> {
-        let mut found = self.list(Section::Trusted, hash, IDENTIFIER_HOLDERS_MAX)?;
+    fn holders(self, hash: u128, is_trusted_only: bool, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
+        let mut found = self.list(Section::Trusted, hash, limit)?;
         if !is_trusted_only {
-            found.extend(self.list(Section::Typed, hash, IDENTIFIER_HOLDERS_MAX)?);
+            found.extend(self.list(Section::Typed, hash, limit)?);
         }
         Ok(found)
     }
 
-    fn suggestions(self, session: SessionId) -> Result<Vec<SessionId>, ApplyError> {
+    /// The roots of the other customers who share an identifier with this one, unless a supervisor has unlinked them.
+    pub(super) fn suggestions(self, session: SessionId, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
         let own = self.tree(session)?;
         let mut hashes: Vec<u128> =
             own.iter().flat_map(|member| &member.node.identifiers.list).map(|one| one.hash).collect();
@@ -103,9 +106,12 @@ impl Reader<'_> {
         hashes.dedup();
         let (mut seen, mut found) = (vec![own[0].session], Vec::new());
         for hash in hashes {
-            for holder in self.holders(hash, false)? {
+            for holder in self.holders(hash, false, limit)? {
+                if found.len() == limit {
+                    return Ok(found);
+                }
                 let root = self.root(holder)?;
-                if found.len() < IDENTIFIER_HOLDERS_MAX && !seen.contains(&root) {
+                if !seen.contains(&root) {
                     seen.push(root);
                     found.extend((!are_apart(&own, &self.subtree(root)?)).then_some(root));
                 }

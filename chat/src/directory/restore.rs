@@ -3,7 +3,7 @@
 //! unfinished and will resume. Before the first new email arrives, every thread is linked to its customer, and its
 //! emails are mapped (pinned) to it.
 
-use super::identifiers::NAMES;
+use super::identifiers::identifier_kind;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};
 use crate::outcome::ApplyError;
 use crate::session::channel::LinkState;
@@ -44,7 +44,7 @@ impl LiveSessions {
         let mut names = attributes.chain(row.about.facts.iter().map(|(name, _)| name)).peekable();
         let is_channel = !row.about.channel.is_visitor_selectable();
         if is_channel || names.peek().is_some() || !row.tokens.is_empty() || (row.erased == 0 && row.head > 0) {
-            let has_identifiers = names.any(|name| NAMES.iter().any(|(_, known)| name == known));
+            let has_identifiers = names.any(|name| identifier_kind(name).is_some());
             let may_have_identifiers = has_identifiers || is_channel || row.merged_into.is_some();
             self.all.push(Live { session: id, may_have_identifiers, is_blocked: row.blocked_ms > Some(0) });
         }

@@ -17,7 +17,7 @@ use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
-const DEVICE: &str = "customer";
+pub(crate) const DEVICE: &str = "customer";
 
 /// A visitor with their contact details.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -116,7 +116,7 @@ impl Shard {
         }
     }
 
-    /// Applies `Mail::ReviewMerge`.
+    /// Applies `Mail::ReviewMerge`, which the directory also sends when a customer is erased.
     pub(crate) fn log_merge_review(&mut self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<(), ApplyError> {
         let now_ms = self.work.clock_ms;
         let act = AuditAction {
@@ -127,7 +127,7 @@ impl Shard {
             address: String::new(),
             node: String::new(),
             method: String::new(),
-            route: "merge review".into(),
+            route: "erasure review".into(),
             target: format!("review customer {id}, who may have details of an erased visitor"),
             body: None,
         };

@@ -1,8 +1,9 @@
 //! Stores customers and conversations from another system, with their original times.
 //! Invariant: an import sends nothing, assigns nothing and counts in no report, unless it is asked to reopen a thread.
-//! It writes only to sessions that have no other events.
+//! It writes messages only to sessions that have no other events, and never brings back a removed address.
 
 use crate::apply::{Shard, Work};
+use crate::directory::{identifier_hash, identifier_kind};
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CID_BYTES_MAX, COMMENT_BYTES_MAX,
     EMAIL_ADDRESS_BYTES_MAX, EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
@@ -19,6 +20,7 @@ use proto::log::command::{EventBody, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
 use proto::model::desk::Channel;
+use proto::model::directory::IdentifierKind;
 use proto::model::import::{
     IMPORT_MESSAGES_MAX, IMPORTED, ImportChange, ImportEnd, ImportMailbox, ImportMessage, ImportPart, UNVERIFIED_FACT,
 };
@@ -27,7 +29,7 @@ use proto::model::ticket::PRIORITY;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
-const DEVICE: &str = "import";
+pub(crate) const DEVICE: &str = "import";
 
 /// Returns the marker cid that records that imports wrote all events up to `head`.
 fn written_cid(head: u64) -> String {
@@ -80,6 +82,9 @@ impl Shard {
         if let Some(is_erased) =
             self.with_session(rows, id, |one| (one.site, one.visitor) != owner || one.is_forgotten())?
         {
+            if is_verified && !is_erased {
+                return self.import_new_addresses(rows, id, details);
+            }
             return Ok(is_erased.then_some(Rejection::UnknownSession));
         }
         if details.is_empty() || !are_attributes(&details) {
@@ -94,12 +99,52 @@ impl Shard {
             // The directory trusts the attributes of a session only if it has no facts.
             session.about.facts = vec![(UNVERIFIED_FACT.0.to_owned(), UNVERIFIED_FACT.1.to_owned())];
         }
-        // Expiry uses the times of these events. They also let a later import detect an erasure.
-        let now_ms = work.clock_ms;
         for (name, value) in details {
-            session.set_attribute(Whose::Visitor, name.clone(), Some(value.clone()));
-            let act = Act::Attribute { whose: Whose::Visitor, name, value: Some(value) };
-            session.append_quietly(id, work, now_ms, act_of(Party::System, act));
+            session.import_attribute(id, work, name, value);
+        }
+        Ok(None)
+    }
+
+    /// Adds the addresses and numbers that an imported customer has never had, each under the next free name.
+    fn import_new_addresses(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        mut details: Vec<(String, String)>,
+    ) -> Result<Option<Rejection>, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(None) };
+        let site = guard.site;
+        let hash_of = |name: &str, value: &str| {
+            identifier_hash(site, identifier_kind(name).filter(|kind| *kind != IdentifierKind::User)?, value)
+        };
+        let own: Vec<_> = guard.attributes.iter().filter(|row| row.whose == Whose::Visitor).collect();
+        let mut known: BTreeSet<u128> = own.iter().filter_map(|row| hash_of(&row.name, &row.value)).collect();
+        let room = ATTRIBUTES_MAX.saturating_sub(own.len());
+        guard.each_attribute_event(rows, id, |_, _, name, value| {
+            known.extend(value.and_then(|value| hash_of(name, value)));
+        })?;
+        details.retain(|(name, value)| hash_of(name, value).is_some_and(|hash| known.insert(hash)));
+        if details.is_empty() {
+            return Ok(None);
+        }
+        if details.len() > room || !are_attributes(&details) {
+            return Ok(Some(Rejection::ActInvalid));
+        }
+        // Without all its events, the session cannot tell a new address from one that was removed.
+        let has_all_events = guard.erased == 0 && guard.log.archived.last() == 0;
+        if !has_all_events || guard.merged_into.is_some() || guard.conversations > 0 {
+            return Ok(Some(Rejection::Changed));
+        }
+        let session = guard.change();
+        for (name, value) in details {
+            let base = name.split('_').next().unwrap_or_default();
+            let (mut free, mut number) = (base.to_owned(), 1);
+            while session.attribute(&free).is_some() {
+                number += 1;
+                free = format!("{base}_{number}");
+            }
+            session.import_attribute(id, work, free, value);
         }
         Ok(None)
     }
@@ -221,6 +266,13 @@ impl Session {
     fn append_quietly(&mut self, id: SessionId, work: &mut Work, at_ms: u64, body: EventBody) {
         let event = self.log.append(at_ms, body);
         work.journal.note_event(id, &event);
+    }
+
+    /// Expiry uses the time of the event. It also lets a later import detect an erasure.
+    fn import_attribute(&mut self, id: SessionId, work: &mut Work, name: String, value: String) {
+        self.set_attribute(Whose::Visitor, name.clone(), Some(value.clone()));
+        let (now_ms, act) = (work.clock_ms, Act::Attribute { whose: Whose::Visitor, name, value: Some(value) });
+        self.append_quietly(id, work, now_ms, act_of(Party::System, act));
     }
 
     fn link_imported(&mut self, id: SessionId, mailbox: ImportMailbox) {

@@ -17,7 +17,7 @@ use crate::state::rows::{self, Changes, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::SessionId;
-use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, EventBody, Mail};
+use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -233,23 +233,40 @@ impl Session {
         self.inherited.row.as_ref().map_or(self.merged.as_slice(), |row| row.unrecorded.as_slice())
     }
 
-    /// The attributes whose current value an event has set. A merge adds no such event. Erased and archived events are
-    /// not read.
+    /// The attributes whose current value an event has set. A merge adds no such event.
     fn attributes_set_here(&self, rows: &dyn Rows, id: SessionId) -> Result<BTreeSet<String>, ApplyError> {
-        let (mut own, mut after) = (BTreeSet::new(), self.erased.max(self.log.archived.last()));
+        let mut own = BTreeSet::new();
+        self.each_attribute_event(rows, id, |_, _, name, value| {
+            if self.attribute(name) == value {
+                own.insert(name.to_owned());
+            }
+        })?;
+        Ok(own)
+    }
+
+    /// Visits the author, device, name and value of each event that changed a visitor's attribute, oldest first. Erased
+    /// and archived events are not read.
+    pub(crate) fn each_attribute_event(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        mut visit: impl FnMut(Party, &str, &str, Option<&str>),
+    ) -> Result<(), ApplyError> {
+        let mut after = self.erased.max(self.log.archived.last());
         while after < self.log.head() {
             let page = history::read(rows, id, &self.log, HistoryRange::After(after), ERASE_EVENTS_MAX, usize::MAX)?;
             let Some(last) = page.events.last() else { break };
             after = last.seq;
             for event in &page.events {
-                if let EventBody::Act { act: Act::Attribute { whose: Whose::Visitor, name, value }, .. } = &event.body
-                    && self.attribute(name) == value.as_deref()
+                if let EventBody::Act {
+                    from, device, act: Act::Attribute { whose: Whose::Visitor, name, value }, ..
+                } = &event.body
                 {
-                    own.insert(name.clone());
+                    visit(*from, device.as_str(), name.as_str(), value.as_deref());
                 }
             }
         }
-        Ok(own)
+        Ok(())
     }
 
     /// Whether the site has signed this attribute's value as a part of the visitor's identity.

@@ -18,7 +18,7 @@ pub(crate) mod expiry;
 mod filtered;
 pub(crate) mod history;
 pub(crate) mod identity;
-mod import;
+pub(crate) mod import;
 pub(crate) mod inherited;
 pub(crate) mod marks;
 pub(crate) mod merge;

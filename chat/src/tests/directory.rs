@@ -294,7 +294,7 @@ fn stale_erasure_commands_affect_neither_new_data_nor_a_later_erasure() {
     assert!(details(&world).is_erased && tree(&world, 1).sealed_ms.is_none());
 }
 
-fn scan(world: &mut World) -> usize {
+pub(super) fn scan(world: &mut World) -> usize {
     let mut commands = 0;
     while let Some(command) = world.shard.next_identifier_report(&world.rows).unwrap() {
         run(world, [command]);
@@ -320,7 +320,7 @@ fn version_4_sessions_are_added_to_the_directory_after_the_upgrade() {
     assert!(!is_scanned(&world));
 }
 
-fn restore(world: &mut World) {
+pub(super) fn restore(world: &mut World) {
     world.checkpoint();
     let mut all = Reconciliation::new(1);
     all.read(&world.rows).unwrap();

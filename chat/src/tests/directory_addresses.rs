@@ -1,13 +1,16 @@
 //! Tests when a customer's addresses and numbers, including further ones such as `email_2`, link sessions.
 
-use super::directory::{MIA, PHONE, add, customer, on_channel, roots, run, typed, world};
-use super::world::{SITE, open, session};
-use crate::{REST_DEVICE, Reply};
+use super::directory::{MIA, PHONE, add, change, customer, on_channel, restore, roots, run, scan, typed, world};
+use super::inherited::needs_review;
+use super::world::{SITE, World, open, session};
+use crate::{REST_DEVICE, Rejection, Reply};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
+use proto::model::directory::DirectoryChange;
 use proto::model::identity::SignedIdentity;
+use proto::model::import::ImportChange;
 
 const AGENT: Party = Party::Agent(AgentId(4));
 
@@ -112,6 +115,75 @@ fn typed_copy_of_an_identifier_neither_gains_nor_removes_trust() {
             let commands = [sign_in(), vec![on_channel(2, channel, detail)], steps].concat();
             assert_eq!(is_linked(&commands), expected, "{commands:?}");
         }
+    }
+}
+
+#[test]
+fn address_in_two_attributes_links_until_both_are_removed() {
+    for key in [Writer::CustomerRoute(Party::System), Writer::AttributeRoute(Party::System)] {
+        for names in [["email", "email_2"], ["email_2", "email"], ["email_2", "email_3"]] {
+            let mut commands = [sign_in(), vec![on_channel(2, "email", MIA)]].concat();
+            commands.extend(names.map(|name| key.write(name, Some(MIA.1))));
+            for (name, expected) in names.into_iter().zip([true, false]) {
+                commands.push(key.write(name, None));
+                assert_eq!(is_linked(&commands), expected, "{commands:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn repeated_import_adds_new_addresses_but_no_removed_one() {
+    let import = |emails: &[&str]| {
+        let details = ["email", "email_2"].into_iter().zip(emails);
+        let details = details.map(|(name, value)| (name.to_owned(), value.to_string())).collect();
+        let change = Box::new(ImportChange::Customer { visitor: VisitorId(1), details, is_verified: true });
+        Command::Import { session: session(1), site: SITE, change }
+    };
+    let other = "mia@work.example";
+    for again in [import(&[other, MIA.1]), import(&[MIA.1])] {
+        let mut commands = vec![on_channel(2, "email", MIA), import(&[other]), again.clone()];
+        assert!(is_linked(&commands), "{commands:?}");
+        commands.extend([Writer::CustomerRoute(AGENT).write("email_2", None), again]);
+        assert!(!is_linked(&commands), "{commands:?}");
+    }
+    let mut world = world(5);
+    run(&mut world, [import(&[other]), add(3, &[PHONE]), customer(1, CustomerChange::Merge { into: session(3) })]);
+    assert_eq!(run(&mut world, [import(&[other])]), Reply::Done);
+    assert_eq!(run(&mut world, [import(&[other, MIA.1])]), Reply::Rejected(Rejection::Changed));
+}
+
+#[test]
+fn restore_keeps_the_link_of_a_customer_who_has_only_a_further_address() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[("email_2", MIA.1)]), on_channel(2, "email", MIA)]);
+    restore(&mut world);
+    scan(&mut world);
+    assert_eq!(roots(&world, [2]), [1]);
+}
+
+#[test]
+fn erasure_lists_unlinked_customers_with_the_same_address_for_review() {
+    let (key, set) = (Writer::CustomerRoute(Party::System), || add(1, &[("email_2", MIA.1)]));
+    let begin = |version: u16, steps: Vec<Command>| -> World {
+        let mut world = world(version);
+        run(&mut world, [add(1, &[PHONE]), on_channel(2, "email", MIA), on_channel(3, "whatsapp", PHONE)]);
+        run(&mut world, [on_channel(4, "email", ("email", "noa@home.example"))].into_iter().chain(steps));
+        world
+    };
+    let mut upgraded = begin(4, vec![set()]);
+    run(&mut upgraded, [Command::SetShardVersion { version: 5 }]);
+    scan(&mut upgraded);
+    // The report of the address is still in the outbox.
+    let mut restored = begin(5, Vec::new());
+    restored.apply(set());
+    restore(&mut restored);
+    scan(&mut restored);
+    let revoked = begin(5, vec![set(), Writer::Node.write("email_3", Some(MIA.1)), key.write("email_2", None)]);
+    for mut world in [upgraded, restored, revoked] {
+        assert_eq!(roots(&world, [2, 3]), [2, 1]);
+        assert_eq!(run(&mut world, [change(DirectoryChange::Seal { root: session(1) })]), Reply::Done);
+        assert_eq!([1, 2, 3, 4].map(|id| needs_review(&world, id)), [false, true, false, false]);
     }
 }
 

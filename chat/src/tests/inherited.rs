@@ -49,7 +49,7 @@ fn values(world: &World, id: u128) -> Vec<String> {
 }
 
 /// Whether the audit log asks for a review of the session.
-fn needs_review(world: &World, id: u128) -> bool {
+pub(super) fn needs_review(world: &World, id: u128) -> bool {
     let lines = world.shard.audit(&world.rows, SITE, 0, 9, usize::MAX).unwrap().lines;
     lines.iter().any(|line| line.entry.act.target.starts_with(&format!("review customer {}", session(id))))
 }
