@@ -17,7 +17,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
-use proto::model::channel::DEVICE_WITHOUT_BOTS;
+use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS};
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
 use proto::model::notice::Notice;
@@ -26,7 +26,7 @@ use proto::text::Text;
 
 /// Stored instead of a seq when a send was rejected. Real seqs start at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
-/// From this format version on, a platform's file is refused if its sender was erased while it was copied.
+/// From this format version on, a platform's file or note is refused if its sender was erased in the meantime.
 const LATE_FILES_REFUSED_SINCE: u16 = 5;
 
 /// The sender, and the fields that identify the send.
@@ -95,6 +95,17 @@ impl SendContent {
     }
 }
 
+/// The files of a platform's content that can be stored long after it arrived: a copied file, or a note with the
+/// sender's text. `None` for every other send.
+fn files_from_platform<'a>(sender: &Sender, data: &'a SendContent) -> Option<&'a [AttachmentId]> {
+    match (sender.from, sender.device.as_str(), data) {
+        (Party::Visitor, DEVICE_WITHOUT_BOTS, SendContent::Message { attachments, .. })
+        | (Party::System, DEVICE, SendContent::Private { attachments, .. }) => Some(attachments),
+        (Party::System, DEVICE, SendContent::Act(Act::Note { .. })) => Some(&[]),
+        _ => None,
+    }
+}
+
 impl Shard {
     /// Sends a visitor's message, with the options that apply if it opens a conversation.
     pub(crate) fn send_opening(
@@ -116,8 +127,7 @@ impl Shard {
         sender: Sender,
         data: SendContent,
     ) -> Result<Reply, ApplyError> {
-        if let SendContent::Message { attachments, .. } = &data
-            && sender.device == DEVICE_WITHOUT_BOTS
+        if let Some(attachments) = files_from_platform(&sender, &data)
             && self.is_after_erasure(rows, id, &sender)?
         {
             for file in attachments {
@@ -133,11 +143,14 @@ impl Shard {
 
     /// Whether a new message from a platform has lost its sender. Only erasure removes a link.
     fn is_after_erasure(&self, rows: &dyn Rows, id: SessionId, sender: &Sender) -> Result<bool, ApplyError> {
-        let is_unlinked = |session: &Session| session.link.get().is_none() && session.tokens.is_empty();
+        let is_unlinked = |session: &Session| match sender.from {
+            Party::Visitor => session.link.get().is_none() && session.tokens.is_empty(),
+            // A platform can also add a note to a session on the website, which never had a link.
+            Party::Agent(_) | Party::System => session.is_forgotten(),
+        };
         Ok(self.work.version >= LATE_FILES_REFUSED_SINCE
-            && sender.from == Party::Visitor
             && self.with_session(rows, id, is_unlinked)? == Some(true)
-            && self.find_sent(rows, id, sender.from, DEVICE_WITHOUT_BOTS, sender.n, sender.cid.as_str())?.is_none())
+            && self.find_sent(rows, id, sender.from, &sender.device, sender.n, sender.cid.as_str())?.is_none())
     }
 
     pub(super) fn append_send(

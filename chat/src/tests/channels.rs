@@ -212,7 +212,7 @@ fn pending_download_or_delayed_message_counts_as_erased_after_erasure() {
 }
 
 #[test]
-fn download_that_finishes_after_erasure_is_refused_from_version_5() {
+fn note_or_download_that_finishes_after_erasure_is_refused_from_version_5() {
     for version in [4, 5] {
         let mut world = world();
         world.apply(Command::SetShardVersion { version });
@@ -229,7 +229,12 @@ fn download_that_finishes_after_erasure_is_refused_from_version_5() {
             reply_to: None,
             attachments: Vec::new(),
         };
-        assert_eq!(world.reply(late) == Reply::Rejected(Rejection::UnknownSession), version == 5);
+        let act = Act::Note { text: "Left out".into(), mentions: Vec::new() };
+        let (from, device) = (Party::System, DEVICE.into());
+        let note = Command::Act { session: session(1), site: None, from, device, n: 0, cid: "n".into(), act };
+        for command in [note, late] {
+            assert_eq!(world.reply(command) == Reply::Rejected(Rejection::UnknownSession), version == 5);
+        }
     }
 }
 

@@ -208,8 +208,12 @@ fn only_the_header_of_a_mail_client_is_removed_silently() {
         format!("| 发件人 | {from} |\n| 日期 | 11月3日 |\n| 收件人 | Ada |\n| 抄送至 | |\n| 主题 | {subject} |");
     let netease = format!("在 2025-11-03 09:04:00，{from} 写道：");
     let (typed_english, typed_chinese) = (format!("Cancel it. {ATTRIBUTION}"), format!("取消{netease}"));
+    let swedish = format!("Den mån 3 nov. 2025 kl 09:04 skrev {from}:");
+    let typed_swedish = format!("Avboka den. {swedish}");
     for (case, header, kept) in [
         ("Gmail", ATTRIBUTION.to_owned(), ""),
+        ("Gmail in Swedish", swedish, ""),
+        ("same line in Swedish", typed_swedish.clone(), typed_swedish.as_str()),
         ("Outlook", format!("________\n{outlook}"), ""),
         ("Outlook for Mac", outlook.replace("Sent:", "Reply-To: <r@shop.example>\nDate:"), ""),
         ("Apple Mail", format!("> On 3 Nov 2025, at 09:04, {from} wrote:"), ""),

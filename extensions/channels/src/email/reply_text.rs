@@ -338,8 +338,17 @@ fn is_empty_field(text: &str) -> bool {
 fn has_text_before_attribution(line: &Line<'_>, sent: &SentText) -> bool {
     let head = line.text.rsplit_once('<').map_or(line.text, |(head, _)| head).replace(&sent.name, "");
     let mut starts = ATTRIBUTION_OPENERS.iter().flat_map(|opener| head.match_indices(*opener));
-    !(line.is_header() && header_field(line.text).is_some())
-        && starts.any(|(at, _)| head[..at].contains(char::is_alphanumeric) && head[at..].contains(char::is_numeric))
+    let has_late_opener =
+        starts.any(|(at, _)| head[..at].contains(char::is_alphanumeric) && head[at..].contains(char::is_numeric));
+    let before_date = head.split(char::is_numeric).next().unwrap_or_default();
+    !(line.is_header() && header_field(line.text).is_some()) && (has_late_opener || has_sentence_end(before_date))
+}
+
+/// Whether a sentence ends inside the text, in any language. The period of an abbreviated weekday or month is followed
+/// by a comma, a lowercase letter or the day.
+fn has_sentence_end(text: &str) -> bool {
+    text.contains(['!', '?', '。', '！', '？'])
+        || text.split(". ").skip(1).any(|rest| rest.starts_with(char::is_uppercase))
 }
 
 fn has_our_address(line: &Line<'_>, sent: &SentText) -> bool {
