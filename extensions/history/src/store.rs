@@ -87,23 +87,34 @@ impl<H: Host> Destination<'_, H> {
 
     /// An error comes with the customer's line if the customer was refused too.
     async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), (Error, Option<u64>)> {
-        let parent = self.store_customer(batch, item).await.map_err(|error| (error, item.customer_line))?;
-        self.store_conversation(batch, item, parent).await.map_err(|error| (error, None))
+        let (parent, customer_rejected) =
+            self.store_customer(batch, item).await.map_err(|error| (error, item.customer_line))?;
+        let (session, rejected) = self.store_conversation(batch, item, parent).await.map_err(|error| (error, None))?;
+        Ok((session, customer_rejected.into_iter().chain(rejected).collect()))
     }
 
-    /// Returns the customer's session, unless there are no details to store.
-    async fn store_customer(&self, batch: &Batch, item: &Item) -> Result<Option<SessionId>, Error> {
-        let Some(customer) = &item.customer else { return Ok(None) };
+    /// Returns the customer's session, unless there are no details to store. If a stored customer cannot get a new
+    /// address, only their own line is rejected.
+    async fn store_customer(&self, batch: &Batch, item: &Item) -> Result<(Option<SessionId>, Option<Rejected>), Error> {
+        let Some(customer) = &item.customer else { return Ok((None, None)) };
         check::customer(customer).map_err(invalid)?;
         let (details, Visitor { session, id, .. }) =
             (customer.details(), self.visitor(batch, "customer", &customer.id));
         if details.is_empty() {
-            return Ok(None);
+            return Ok((None, None));
         }
         let has_identifier = !(customer.user.is_empty() && customer.emails.is_empty() && customer.phones.is_empty());
         let is_verified = has_identifier && !customer.unverified;
-        self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await?;
-        Ok(Some(session))
+        match self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await {
+            Err(error) if error.status == 409 && !error.is_temporary() => {
+                let cause = "the customer has changed on this site, so their new addresses and numbers were not added";
+                Ok((
+                    Some(session),
+                    Some(Rejected { line: item.customer_line.unwrap_or(item.line), cause: cause.into() }),
+                ))
+            }
+            stored => stored.map(|()| (Some(session), None)),
+        }
     }
 
     async fn store_conversation(
@@ -349,6 +360,26 @@ mod tests {
             let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
             assert_eq!(stored.rejected.iter().map(|one| one.line).collect::<Vec<_>>(), lines);
         }
+    }
+
+    #[test]
+    fn conversation_is_imported_although_its_customer_cannot_get_a_new_address() {
+        let host = FakeHost::default();
+        host.state().responder = Some(Box::new(|call: &ShardCall| {
+            let ShardCall::Propose(Command::Import { change, .. }) = call else { return None };
+            matches!(**change, ImportChange::Customer { .. }).then(|| Err(Error::new(409, "changed")))
+        }));
+        let item = Item {
+            line: 3,
+            customer: Some(Customer { id: "7".into(), emails: vec!["mia@home.example".into()], ..Customer::default() }),
+            customer_line: Some(2),
+            conversation: Some(Conversation { id: "1".into(), ..Conversation::default() }),
+            ..Item::default()
+        };
+        let batch = Batch { source: "crm".into(), items: vec![item], ..Batch::default() };
+        let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
+        assert_eq!(stored.rejected.iter().map(|one| one.line).collect::<Vec<_>>(), [2]);
+        assert!(stored.sessions[0].is_some());
     }
 
     #[test]
