@@ -146,7 +146,7 @@ impl Shard {
         let is_unlinked = |session: &Session| match sender.from {
             Party::Visitor => session.link.get().is_none() && session.tokens.is_empty(),
             // A platform can also add a note to a session on the website, which never had a link.
-            Party::Agent(_) | Party::System => session.is_forgotten(),
+            Party::Agent(_) | Party::System | Party::Bot(_) => session.is_forgotten(),
         };
         Ok(self.work.version >= LATE_FILES_REFUSED_SINCE
             && self.with_session(rows, id, is_unlinked)? == Some(true)
