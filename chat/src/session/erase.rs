@@ -16,6 +16,7 @@ use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, EventBody, Mail, Party};
+use proto::model::channel::ChannelChange;
 use proto::model::desk::About;
 use proto::model::email::EmailChange;
 use std::collections::BTreeMap;
@@ -52,6 +53,7 @@ impl Content {
             | Command::Block { .. }
             | Command::Erase { .. }
             | Command::Expire { .. } => Content::Absent,
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::Receipt { .. }) => Content::Absent,
             Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. } => Content::MayBeIgnored,
             _ => Content::Possible,
         }

@@ -4,10 +4,11 @@ use super::attachments::{chunk, done, send, upload_small, with_session};
 use super::world::*;
 use crate::state::kinds::Kind;
 use crate::{Rejection, Reply};
-use proto::ids::{AttachmentId, WebhookId};
+use proto::ids::{AttachmentId, SiteId, WebhookId};
 use proto::log::command::{Command, Mail, Party, SecretBytes};
 use proto::model::action::Act;
 use proto::model::attachment::CHUNK_BYTES_MAX;
+use proto::model::channel::ChannelChange;
 use proto::model::desk::About;
 use proto::model::email::EmailChange;
 use proto::model::experiment::{Assignment, ExperimentStep};
@@ -221,7 +222,9 @@ fn commands_that_need_no_valid_token_schedule_no_scrub() {
     for id in [session(1), session(99)] {
         let change = EmailChange::Unsubscribe { session: id, secret: SecretBytes(vec![1; 16]) };
         let merge = Command::Merge { session: id, token: [8; 32], into: session(2) };
-        for command in [Command::Logout { session: id, token: [8; 32] }, Command::Email { change }, merge] {
+        let read = Box::new(ChannelChange::Receipt { seq: 1, is_read: true });
+        let receipt = Command::Channel { session: id, site: SiteId(1), account: "shop".into(), change: read };
+        for command in [Command::Logout { session: id, token: [8; 32] }, Command::Email { change }, merge, receipt] {
             world.apply(command.clone());
             assert!(checkpoint(&mut world, true).iter().all(Vec::is_empty), "{command:?}");
         }
