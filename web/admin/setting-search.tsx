@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 import { search } from '../ui/console-icons.ts'
 import { Icon } from '../ui/icon.tsx'
 import { keyLabels } from '../ui/keys.ts'
@@ -11,7 +11,7 @@ const SearchDialog = lazy(() => import('./search/search-dialog.tsx').then(file =
 export function SettingSearch() {
   const t = useWords()
   const [isOpen, setOpen] = useState(false)
-  useEffect(() => {
+  useLayoutEffect(() => {
     const open = (event: KeyboardEvent) => {
       if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== 'k') return
       event.preventDefault()

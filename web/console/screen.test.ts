@@ -7,7 +7,7 @@ import { Screen } from './screen.ts'
 import { FakeSite } from './testing/fake-site.ts'
 import { useShortcuts } from './use-shortcuts.ts'
 
-vi.mock('preact/hooks', async original => ({ ...(await original()), useEffect: (effect: () => void) => effect() }))
+vi.mock('preact/hooks', async original => ({ ...(await original()), useLayoutEffect: (run: () => void) => run() }))
 
 let site: FakeSite
 let screen: Screen

@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks'
+import { useLayoutEffect } from 'preact/hooks'
 import { isComposing } from '../ui/keys.ts'
 import { COMMANDS, type Command } from './commands.ts'
 import { readPreference, writePreference } from './preferences.ts'
@@ -17,7 +17,8 @@ const isTextField = (target: EventTarget | null) =>
 
 /** Handles the page's shortcuts. Dialogs and menus handle their keys first. */
 export function useShortcuts(screen: Screen): void {
-  useEffect(() => {
+  // A later effect would miss the keys that are pressed right after the first paint.
+  useLayoutEffect(() => {
     const guard = new ShortcutGuard()
     let prefix = { key: '', at: 0 }
     const run = (command: Command) => {

@@ -102,8 +102,9 @@ export class TestSite {
     return page
   }
 
-  async logIn(path = '/desk/console/', name = 'fern'): Promise<Page> {
+  async logIn(path = '/desk/console/', name = 'fern', prepare?: () => void): Promise<Page> {
     const page = await this.open(path)
+    if (prepare) await page.evaluate(prepare)
     await page.getByLabel('Site').fill('demo')
     await page.getByLabel('Username').fill(name)
     await page.getByLabel('Password').fill(PASSWORD)

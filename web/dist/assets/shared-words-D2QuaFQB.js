@@ -1,0 +1,1 @@
+import{at as e}from"./admin-Ce1X_Cyl.js";var t=()=>e();export{t};

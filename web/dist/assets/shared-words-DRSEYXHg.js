@@ -1,1 +1,0 @@
-import{at as e}from"./admin-D2UqQjdr.js";var t=()=>e();export{t};
