@@ -5,15 +5,16 @@
 use super::context::SUBJECT;
 use super::delivery::{NO_TEXT, ORIGINAL_NAME, message_cid};
 use super::identity::Candidate;
-use super::reply_body::{Content, content_of};
+use super::reply_body::{Content, SUBJECT_OMISSION, content_of};
 use super::reply_text::SentText;
+use super::thread::without_prefixes;
 use crate::admission::unless_final;
 use crate::inbound::derive_cid;
 use crate::wire;
 use host::{Error, Host, Visitor};
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
 use proto::ids::SessionId;
-use proto::log::command::{Event, EventBody, Target};
+use proto::log::command::{Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::InboundState;
 use proto::peer::{Page, ShardCall, ShardReply};
@@ -32,15 +33,49 @@ pub(super) enum Verdict {
     Unsure,
     /// The earlier one was recalled or erased, and nothing shows that this one is newer. Report it without its content.
     Removed,
+    /// The same as this imported message. Its session does not know the email's cid, and would store it again.
+    Imported(SessionId, u64),
 }
 
-/// `date_ms` is the email's `Date` in milliseconds since 1970, and `seq` is the stored message.
+/// The seq and subject of the message that an import stored with this Message-ID. For an erased thread, it is the last
+/// event, because any earlier one may have been that message.
+pub(super) async fn find_imported(
+    host: &impl Host,
+    thread: Visitor,
+    state: &InboundState,
+    id: &str,
+) -> Result<Option<(u64, String)>, Error> {
+    if state.email.is_none() {
+        return Ok((state.head > 0).then(|| (state.head, String::new())));
+    }
+    let mut after = 0;
+    loop {
+        let page = match events(host, thread, Page::After(after)).await {
+            Err(_) if state.head.saturating_sub(after) > state.unarchived => return Err(archive_unavailable()),
+            page => page?,
+        };
+        let found = page.iter().find_map(|event| match &event.body {
+            EventBody::Headers(email) if email.from == Party::Visitor && email.headers.message_id == id => {
+                Some((email.of, without_prefixes(&email.headers.subject)))
+            }
+            _ => None,
+        });
+        match page.last() {
+            Some(last) if found.is_none() && last.seq < state.head => after = last.seq,
+            _ => return Ok(found),
+        }
+    }
+}
+
+/// `date_ms` is the email's `Date` in milliseconds since 1970, and `seq` is the stored message. `imported_subject` is
+/// set if an import stored it.
 /// # Errors
 /// A temporary failure: deliver the email again.
 pub(super) async fn compare(
     host: &impl Host,
     (email, date_ms): (&Candidate, u64),
     (session, state, seq): (SessionId, &InboundState, u64),
+    imported_subject: Option<&str>,
     sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
 ) -> Result<Verdict, Error> {
     let (sender, is_archived) =
@@ -94,9 +129,15 @@ pub(super) async fn compare(
     if !is_same_text && lacks_quotes && !email.is_released {
         return Err(archive_unavailable());
     }
+    // No delivery completes an imported message, so that one message must have all of the email.
+    let is_whole = hashes.len() <= ATTACHMENTS_PER_MESSAGE_MAX
+        && content.omissions.iter().all(|omission| omission.starts_with(SUBJECT_OMISSION));
     let is_same = is_same_text
-        && has_same_files(host, session, (&email.id, &content, &hashes), &later).await?
-        && has_same_subject(host, sender, email, &later).await?;
+        && has_same_files(host, (session, seq), (&email.id, &content, &hashes), &later).await?
+        && match imported_subject {
+            Some(subject) => is_whole && is_stored_as(host, sender, &email.subject, subject).await?,
+            None => has_same_subject(host, sender, email, &later).await?,
+        };
     Ok(if is_same { Verdict::Same } else { mismatch })
 }
 
@@ -122,7 +163,7 @@ async fn is_stored_as(host: &impl Host, from: Visitor, text: &str, stored: &str)
 /// Compares the hashes of the files as they arrived. A failed delivery may have stored only the first message.
 async fn has_same_files(
     host: &impl Host,
-    session: SessionId,
+    (session, seq): (SessionId, u64),
     (id, content, hashes): (&str, &Content, &[[u8; 32]]),
     events: &[Event],
 ) -> Result<bool, Error> {
@@ -131,7 +172,7 @@ async fn has_same_files(
     let mut stored: Vec<[u8; 32]> = Vec::new();
     for event in events {
         let EventBody::Message { cid, attachments, .. } = &event.body else { continue };
-        if !cids.iter().any(|known| known.as_str() == &**cid) {
+        if event.seq != seq && !cids.iter().any(|known| known.as_str() == &**cid) {
             continue;
         }
         for file in attachments {

@@ -2,7 +2,7 @@
 //! Invariant: the first content keeps the plain Message-ID as its ID, and any other gets its hash appended. From
 //! version 5 on, the choice is pinned, so it outlasts a recall or an erasure.
 
-use super::comparison::{Verdict, compare};
+use super::comparison::{Verdict, compare, find_imported};
 use super::delivery::{Stored, message_cid};
 use super::mime::Part;
 use super::placement::{put_site_pin, read_site_pins};
@@ -82,7 +82,7 @@ pub(super) async fn identify(
     let hash = short_hash(format!("{}\n{hash:x}", email.id).as_bytes());
     let other_id = format!("{}\ncontent {hash:x}", email.id);
     let identity = |verdict: Verdict| match verdict {
-        Verdict::Same | Verdict::Removed => plain(Some(verdict)),
+        Verdict::Same | Verdict::Removed | Verdict::Imported(..) => plain(Some(verdict)),
         Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict: Some(verdict) },
     };
     // These pins hold the hash in place of a thread. The second marks content that differs from an unpinned email.
@@ -98,17 +98,26 @@ pub(super) async fn identify(
         return Ok(identity(verdict));
     }
     let session = pins.get(2).copied().flatten().unwrap_or(email.sender.session);
-    let state = host.find_message(session, &cid).await?;
-    let verdict = match seq_in(&state) {
+    let mut state = host.find_message(session, &cid).await?;
+    let (imported, subject) = if seq_in(&state).is_none() && session != email.sender.session {
+        Box::pin(find_imported(host, Visitor { session, ..email.sender }, &state, &email.id)).await?.unzip()
+    } else {
+        (None, None)
+    };
+    state.is_erased |= imported.is_some() && state.email.is_none();
+    let verdict = match seq_in(&state).or(imported) {
         None => Verdict::Same,
         Some(_) if has_message(host, email.sender.session, &other_id).await? => Verdict::Different,
-        Some(seq) => match Box::pin(compare(host, (email, date_ms), (session, &state, seq), sent)).await? {
-            Verdict::Unsure | Verdict::Removed if email.is_released => Verdict::Different,
-            verdict => verdict,
-        },
+        Some(seq) => {
+            match Box::pin(compare(host, (email, date_ms), (session, &state, seq), subject.as_deref(), sent)).await? {
+                Verdict::Same if imported.is_some() => Verdict::Imported(session, seq),
+                Verdict::Unsure | Verdict::Removed if email.is_released => Verdict::Different,
+                verdict => verdict,
+            }
+        }
     };
-    // A doubt is not pinned, or the next delivery would be stored.
-    if !has_pins || verdict == Verdict::Unsure {
+    // Neither a doubt nor a match with an import is pinned, or the next delivery would be stored.
+    if !has_pins || verdict == Verdict::Unsure || imported.is_some() && verdict != Verdict::Different {
         return Ok(identity(verdict));
     }
     let (key, expected) = if verdict == Verdict::Different { (keys[1], verdict) } else { (keys[0], Verdict::Same) };

@@ -84,6 +84,7 @@ pub async fn accept(
         }
         email.id.clone_from(&identity.id);
         let doubt = match identity.verdict {
+            Some(Verdict::Imported(session, seq)) => break Arrival::Message(session, Stored { seq, dup: true }),
             Some(Verdict::Unsure) => Some(UNSURE_TEXT),
             _ => may_be_erased(host, account, author, email.arrived_ms()).then_some(MAYBE_ERASED_TEXT),
         };

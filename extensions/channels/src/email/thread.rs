@@ -34,13 +34,7 @@ impl Thread {
         if references.len() > REFERENCES_MAX {
             references.drain(1..=references.len() - REFERENCES_MAX);
         }
-        let mut subject = headers.subject().unwrap_or_default();
-        while let Some((prefix, rest)) = subject.split_once([':', '：'])
-            && PREFIXES.iter().any(|known| prefix.trim().eq_ignore_ascii_case(known))
-        {
-            subject = rest;
-        }
-        Thread { subject: subject_line(subject), references }
+        Thread { subject: without_prefixes(headers.subject().unwrap_or_default()), references }
     }
 
     /// Reads `ReplyAddress::thread`.
@@ -53,6 +47,15 @@ impl Thread {
     pub fn stored(&self) -> String {
         self.references.iter().fold(self.subject.clone(), |all, id| format!("{all}\n{id}"))
     }
+}
+
+pub(super) fn without_prefixes(mut subject: &str) -> String {
+    while let Some((prefix, rest)) = subject.split_once([':', '：'])
+        && PREFIXES.iter().any(|known| prefix.trim().eq_ignore_ascii_case(known))
+    {
+        subject = rest;
+    }
+    subject_line(subject)
 }
 
 /// The Message-IDs in a header. Some mail libraries fold IDs that are as long as ours into encoded words (RFC 2047).

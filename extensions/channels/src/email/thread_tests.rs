@@ -16,6 +16,8 @@ use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
 
 #[path = "identity_tests.rs"]
 mod identity_tests;
+#[path = "import_tests.rs"]
+mod import_tests;
 #[path = "restore_tests.rs"]
 mod restore_tests;
 #[path = "send_tests.rs"]

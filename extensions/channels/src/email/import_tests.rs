@@ -1,0 +1,107 @@
+//! Tests emails that have the Message-ID of an imported one, against a real shard.
+
+use super::*;
+use crate::email::placement::{email_pin, message_pin};
+use host::File;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::model::desk::{About, Channel};
+use proto::model::import::{ImportChange, ImportEnd, ImportMailbox, ImportMessage, ImportPart};
+
+const MIXED: &str = "Content-Type: multipart/mixed; boundary=b\r\n";
+const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
+
+fn scan(id: u32, bytes: &str) -> Incoming {
+    email(MIA, id, MIXED, &format!("--b\r\n\r\nText\r\n--b\r\nContent-Type: application/pdf\r\n\r\n{bytes}\r\n--b--"))
+}
+
+/// A desk with an imported thread of `count` emails that say "Text". The second has a file.
+fn imported(threading: &str, count: u32) -> (Desk, SessionId) {
+    let desk = Desk { account: mailbox(threading), ..Desk::new() };
+    let (host, account) = (&desk.host, &desk.account);
+    let Visitor { site, session, id: visitor, .. } = visitor_of(account, "imported thread");
+    let import = |messages: Vec<ImportMessage>, mailbox: Option<ImportMailbox>, end: Option<ImportEnd>| {
+        let about = About { channel: Channel::EMAIL, ..About::default() };
+        let part = ImportPart { visitor, about, uploader: Party::System, messages, mailbox, end };
+        host.apply(Command::Import { session, site, change: Box::new(ImportChange::Part(Box::new(part))) }).unwrap();
+    };
+    // An upload needs the session.
+    import(Vec::new(), None, None);
+    let file = File { name: "scan.pdf".into(), bytes: b"1".to_vec() };
+    let file = ready(host.store_file(site, session, Party::System, "scan", file)).unwrap();
+    let (mut messages, mut pins) = (Vec::new(), Vec::new());
+    for id in 1..=count {
+        let (subject, message_id) = (format!("Re: Topic {id}"), format!("{id}@example.org"));
+        pins.extend([email_pin(account, MIA, &message_id), message_pin(account, &message_id)]);
+        messages.push(ImportMessage {
+            cid: format!("{id}-0"),
+            at_ms: 500,
+            from: Party::Visitor,
+            is_note: false,
+            text: "Text".into(),
+            attachments: if id == 2 { vec![file] } else { Vec::new() },
+            headers: Some(EmailHeaders { author: MIA.into(), subject, message_id, ..EmailHeaders::default() }),
+        });
+    }
+    for &email in &pins {
+        let pin = Pin { email, message_id: Some(email), thread: session, parent: None, quota: None };
+        ready(put_pin(host, account, pin)).unwrap();
+    }
+    let mailbox = Some(ImportMailbox {
+        account: account.name.clone(),
+        address: MAILBOX.into(),
+        contact: MIA.into(),
+        parent: None,
+        thread: "Topic 1".into(),
+        pins,
+        aliases: Vec::new(),
+    });
+    import(messages, mailbox, Some(ImportEnd { source: "crm".into(), ..ImportEnd::default() }));
+    (desk, session)
+}
+
+#[test]
+fn imported_email_is_not_stored_again() {
+    // The last email is on the second page of the history.
+    let last = HISTORY_LIMIT_MAX as u32 / 2 + 1;
+    for threading in ["threads", "sender"] {
+        let (desk, thread) = imported(threading, last);
+        let before = desk.host.events(thread).len();
+        for (id, email) in [(1, email(MIA, 1, "", "Text")), (2, scan(2, "1")), (last, email(MIA, last, "", "Text"))] {
+            let known = Arrival::Message(thread, Stored { seq: u64::from(id) * 2 - 1, dup: true });
+            for _ in 0..2 {
+                assert_eq!(desk.try_accept(email.clone()).unwrap(), known);
+            }
+        }
+        assert_eq!((desk.host.events(thread).len(), desk.filtered().len()), (before, 0));
+    }
+}
+
+#[test]
+fn other_email_with_an_imported_message_id_is_filtered_or_stored_once() {
+    let retitled = format!("From: {MIA}\r\nTo: {MAILBOX}\r\nSubject: Other\r\nMessage-ID: <1@example.org>\r\n\r\nText");
+    let retitled = Incoming::read(retitled.into()).unwrap();
+    for mut other in [email(MIA, 1, "", "Other"), retitled, scan(1, "1"), scan(2, "2"), email(MIA, 2, "", "Text")] {
+        let (desk, thread) = imported("threads", 2);
+        assert!(matches!(desk.try_accept(other.clone()).unwrap(), Arrival::Ignored(_)), "{other:?}");
+        assert_eq!(desk.filtered().len(), 1);
+        other.release(None);
+        assert_eq!(desk.texts(desk.receive(other)).len(), 1);
+        assert_eq!((desk.receive(email(MIA, 1, "", "Text")), desk.texts(thread).len()), (thread, 2));
+    }
+    let (desk, _) = imported("threads", 2);
+    for _ in 0..2 {
+        assert_eq!(desk.texts(desk.receive(email(MIA, 1, LATER, "Other"))), ["Other"]);
+    }
+}
+
+#[test]
+fn erased_import_refuses_its_own_email_but_not_a_later_one() {
+    let (desk, session) = imported("threads", 2);
+    let change = Box::new(CustomerChange::Erase { sealed_ms: 500, reason: String::new() });
+    desk.host.apply(Command::Customer { session, site: desk.account.site, change }).unwrap();
+    for _ in 0..2 {
+        let arrival = desk.try_accept(email(MIA, 1, "", "Text")).unwrap();
+        assert!(matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Erased, .. })), "{arrival:?}");
+    }
+    assert_eq!(desk.texts(desk.receive(email(MIA, 1, LATER, "Other"))), ["Other"]);
+}
