@@ -2,17 +2,17 @@ import { useState } from 'preact/hooks'
 import { ErrorMessage } from '../components/feedback.tsx'
 import type { Figure } from '../reports/figure.ts'
 import { FigureButton } from '../reports/figure-sheet.tsx'
-import { formatPercent, ratio } from '../reports/report.ts'
+import { formatPercent, ratio, shareOfFinished } from '../reports/report.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { Bot, BotReport } from './types.ts'
 
 const PERIOD_MS = 30 * 24 * 3_600_000
-/** Each count with the count that it is a share of. */
+/** Each count with its name. */
 const SHARES = [
-  ['confirmed', 'conversations'],
-  ['not_helped', 'answers'],
-  ['handed_off', 'conversations'],
+  ['confirmed', 'reports.confirmed'],
+  ['not_helped', 'accuracy.not_helped'],
+  ['handed_off', 'reports.handed_off'],
 ] as const
 
 /** How a bot did with real visitors in the last 30 days. */
@@ -30,22 +30,27 @@ export function VisitorFeedback({ bot, onOpen }: { bot: Bot; onOpen: (figure: Fi
       {report && <p class="hint">{n > 0 ? t('accuracy.visitors_hint', { n }) : t('accuracy.no_visitors')}</p>}
       {row && n > 0 && (
         <div class="accuracy-figures">
-          {SHARES.map(([part, whole]) => (
+          {SHARES.map(([part, name]) => (
             <p key={part}>
               <b class="numeric">
                 <FigureButton
                   figure={{
-                    title: t(`accuracy.${part}`),
+                    title: t(name),
                     metric: `bot_${part}`,
                     count: row[part],
                     query: { from, bot: bot.id },
                   }}
                   onOpen={onOpen}
                 >
-                  {formatPercent(ratio(row[part], row[whole]), t)}
+                  {formatPercent(
+                    part === 'not_helped'
+                      ? ratio(row[part], row.answers)
+                      : shareOfFinished(row[part], row.resolved, row.handed_off),
+                    t,
+                  )}
                 </FigureButton>
               </b>{' '}
-              {t(`accuracy.${part}`)}
+              {t(name)}
             </p>
           ))}
         </div>

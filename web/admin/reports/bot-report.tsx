@@ -5,7 +5,7 @@ import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { Figure } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
-import { formatPercent, ratio, reportPath } from './report.ts'
+import { formatPercent, reportPath, shareOfFinished } from './report.ts'
 
 const COLUMNS = ['conversations', 'answers', 'resolved', 'confirmed', 'handed_off'] as const
 const NAMES = {
@@ -36,8 +36,7 @@ export function BotReport({ onOpen, ...period }: Props) {
   if (rows.length === 0) return null
   const numbers = new Intl.NumberFormat(t.locale)
   const total = (column: Column) => rows.reduce((sum, row) => sum + row[column], 0)
-  // The percentages are based on the conversations that bots finished, so that open ones do not lower them.
-  const finished = total('resolved') + total('handed_off')
+  const shareOf = (column: Column) => shareOfFinished(total(column), total('resolved'), total('handed_off'))
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? t('reports.removed_bot')
   /** A value of one bot or of all as a button. */
@@ -62,7 +61,7 @@ export function BotReport({ onOpen, ...period }: Props) {
           <div key={column}>
             <dt>{t(NAMES[column])}</dt>
             <dd>
-              {figureOf(column, formatPercent(ratio(Math.min(total(column), finished), finished), t))}
+              {figureOf(column, formatPercent(shareOf(column), t))}
               <small>{t('reports.bot_conversations', { n: total(column) })}</small>
             </dd>
           </div>

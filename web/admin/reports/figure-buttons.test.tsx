@@ -47,6 +47,23 @@ function clickAll(children: ComponentChildren): string[] {
   })
 }
 
+/** Returns the percentages that are shown. */
+function percentages(children: ComponentChildren): string[] {
+  return toChildArray(children).flatMap(child => {
+    if (typeof child !== 'object') return String(child).match(/\d+%/g) ?? []
+    const { type, props } = child as VNode
+    return percentages(
+      typeof type === 'function' ? (type as (props: object) => ComponentChildren)(props) : props.children,
+    )
+  })
+}
+
+it("bases a bot's rates on finished conversations on both pages", () => {
+  // The bot finished 8 of its 9 conversations, and the other bot finished 1.
+  expect(percentages(<VisitorFeedback bot={{ id: 'b1' } as Bot} onOpen={onOpen} />)).toEqual(['25%', '50%', '63%'])
+  expect(percentages(<BotReport from={1} to={2} zone="UTC" onOpen={onOpen} />)).toEqual(['33%', '22%', '67%'])
+})
+
 it("opens a list for each of the bots' figures, unless it is zero", () => {
   expect(clickAll(<BotReport from={1} to={2} zone="UTC" onOpen={onOpen} />)).toEqual([
     '3 bot_resolved 1 2 UTC',

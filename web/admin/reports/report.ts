@@ -68,6 +68,12 @@ export const formatPercent = (share: number | null, t: AdminTranslator, more: In
 
 export const ratio = (part: number, whole: number) => (whole > 0 ? part / whole : null)
 
+/** A share of the conversations that bots finished, so that open ones do not lower it. */
+export function shareOfFinished(count: number, resolved: number, handedOff: number) {
+  const finished = resolved + handedOff
+  return ratio(Math.min(count, finished), finished)
+}
+
 /** Rounds up to 1, 2 or 5 times a power of ten. */
 const roundNumber = (rough: number) => {
   const size = 10 ** Math.floor(Math.log10(rough))

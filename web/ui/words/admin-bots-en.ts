@@ -158,11 +158,10 @@ export const adminBotsEn = {
   'accuracy.caveat':
     'This measures how well the bot tells your entries apart, not how it does with visitors. They use other words and ask about other things, so expect more mistakes.',
   'accuracy.visitors': 'Visitors in the last 30 days',
-  'accuracy.visitors_hint': 'Conversations: {n}. Visitors can confirm an answer only if the bot asks for feedback.',
+  'accuracy.visitors_hint':
+    'Conversations: {n}. Confirmation and handoff rates are based on those resolved or handed off. Visitors can confirm an answer only if the bot asks for feedback.',
   'accuracy.no_visitors': 'This bot had no conversations in this period.',
-  'accuracy.confirmed': 'Visitors who said that an answer helped',
   'accuracy.not_helped': 'Answers marked as not helpful',
-  'accuracy.handed_off': 'Visitors handed off to an agent',
   'accuracy.not_enough_data': 'Not enough phrasings to test',
   'accuracy.not_enough_data_hint': 'Add at least two phrasings to your entries, then check again.',
   'accuracy.top1': 'Right entry ranked first',

@@ -151,11 +151,10 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'accuracy.caveat':
     '这里衡量的是机器人区分各个条目的能力，不代表接待访客的实际效果。访客的用词不同，还会问知识库以外的问题，实际答错的比例会更高',
   'accuracy.visitors': '近 30 天的访客反馈',
-  'accuracy.visitors_hint': '共 {n} 个对话。机器人开启反馈后，访客才能确认回答是否有帮助',
+  'accuracy.visitors_hint':
+    '共 {n} 个对话。确认率和转人工率按机器人解决与转人工之和计算。机器人开启反馈后，访客才能确认回答是否有帮助',
   'accuracy.no_visitors': '该机器人在此期间没有接待对话',
-  'accuracy.confirmed': '确认回答有帮助的访客',
   'accuracy.not_helped': '被标为没有帮助的回答',
-  'accuracy.handed_off': '转人工的访客',
   'accuracy.not_enough_data': '问法太少，无法测试',
   'accuracy.not_enough_data_hint': '请为条目添加至少两个问法后再检查',
   'accuracy.top1': '正确条目排在第一位',
