@@ -12,6 +12,7 @@ use crate::state::state_hash::Note;
 use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
+use proto::model::email::EmailChange;
 use sha2::{Digest, Sha256};
 
 /// The first version that has signing keys. From this version on, logouts and merges also affect emails.
@@ -155,10 +156,23 @@ impl Shard {
         Ok(())
     }
 
-    /// Whether a valid key of the session signed this text. The expiry date is part of the text, and nodes check it.
+    /// Whether the change comes from a link that no valid key of its session has signed.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn is_email_signature(
+    pub fn is_forged_email_link(&self, rows: &dyn Rows, change: &EmailChange) -> Result<bool, ApplyError> {
+        Ok(match change {
+            EmailChange::Confirm { session, address, proof } => {
+                !self.is_email_signature(rows, *session, address, proof)?
+            }
+            EmailChange::Unsubscribe { session, secret } => {
+                !self.emails.settings(rows, *session)?.is_unsubscribe_key(secret)
+            }
+            _ => false,
+        })
+    }
+
+    /// Whether a valid key of the session signed this text. The expiry date is part of the text, and nodes check it.
+    pub(crate) fn is_email_signature(
         &self,
         rows: &dyn Rows,
         id: SessionId,

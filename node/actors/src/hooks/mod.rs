@@ -147,14 +147,16 @@ impl Hooks for NodeHooks {
             // An import has passed the filters. An actor for each of its sessions would only displace live ones.
             (_, ShardCall::Propose(command @ Command::Import { .. })) => shard.propose(command, reply),
             // Anyone can send a forged link. Once logged for an erased session, its address would need a scrub.
-            (_, ShardCall::Propose(Command::Email { change: EmailChange::Confirm { session, address, proof } })) => {
-                let (session, address, proof) = (*session, address.clone(), proof.clone());
-                let (shard, sessions, call) = (shard.clone(), self.sessions.clone(), call.clone());
+            (Some(Target::Session(session)), ShardCall::Propose(Command::Email { change }))
+                if matches!(change, EmailChange::Confirm { .. } | EmailChange::Unsubscribe { .. }) =>
+            {
+                let (shard, sessions, call, change) =
+                    (shard.clone(), self.sessions.clone(), call.clone(), change.clone());
                 self.hub.spawn(async move {
                     let checked = shard.read_or_halt(
-                        |state, rows| state.is_email_signature(rows, session, &address, &proof),
-                        |is_valid| {
-                            if is_valid { ShardReply::Done } else { ShardReply::Refused(Refused::TargetInvalid) }
+                        |state, rows| state.is_forged_email_link(rows, &change),
+                        |is_forged| {
+                            if is_forged { ShardReply::Refused(Refused::TargetInvalid) } else { ShardReply::Done }
                         },
                     );
                     match checked.await {

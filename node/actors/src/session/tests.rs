@@ -4,11 +4,12 @@ use crate::test_node;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
-use proto::log::command::{Command, Party};
+use proto::log::command::{Command, Party, SecretBytes};
+use proto::model::email::EmailChange;
 use proto::model::expiry::ExpiryKind;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 pub(super) const ONE: ShardId = ShardId(1);
@@ -110,6 +111,30 @@ async fn visitor_who_connects_keeps_a_session_that_was_about_to_expire() {
     let expire = |session| Command::Expire { session, kind: ExpiryKind::EmptySession, before_ms: 2 };
     assert!(matches!(propose(expire(returning)).await, ShardReply::Refused(_)));
     assert_eq!(propose(expire(absent)).await, ShardReply::Done);
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn forged_email_links_stay_out_of_the_log() {
+    let node = Node::start().await;
+    let applied_index = || node.cluster.router.local(ONE).unwrap().group.core.applied_index();
+    let (session, forged) = (TARGET, || SecretBytes(vec![1; 16]));
+    let confirm = EmailChange::Confirm { session, address: "eve@example.com".into(), proof: forged() };
+    for change in [confirm, EmailChange::Unsubscribe { session, secret: forged() }] {
+        // The shard also logs its own work, but a logged link would advance the index in every attempt.
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let before = applied_index();
+            let reply = node.call(ShardCall::Propose(Command::Email { change: change.clone() })).await;
+            assert_eq!(reply, ShardReply::Refused(Refused::TargetInvalid));
+            // A read waits until everything committed is applied.
+            node.call(history(TARGET, 1)).await;
+            if applied_index() == before {
+                break;
+            }
+            assert!(Instant::now() < deadline, "{change:?} is logged");
+        }
+    }
     node.cluster.stop().await;
 }
 
