@@ -3,7 +3,7 @@
 //! Invariant: nobody can read a held message before it has passed the same admission as a new one. The sender's
 //! later messages wait behind it.
 
-use crate::admission::{add_note, remember, unless_final, visitor_of};
+use crate::admission::{MAYBE_ERASED_TEXT, add_note, remember, unless_final, visitor_of};
 use crate::inbound::{Outcome, change, derive_cid, open, store_event, store_file};
 use crate::{Account, Client, Content, Context, InboundEvent, LeftOut, Media, Sender};
 use chat::admission::DEVICE_QUEUED;
@@ -124,7 +124,8 @@ pub(crate) async fn keep_holding(
 }
 
 /// Stores a placeholder for a held message or a file whose account is gone. If the session refuses the placeholder, for
-/// example because a filter fails on it, agents get a note.
+/// example because a filter fails on it, agents get a note. A message that may have been erased gets only that note,
+/// because a placeholder opens a conversation and can have a file's name.
 /// # Errors
 /// The entry must stay in the queue.
 pub async fn give_up(
@@ -134,7 +135,11 @@ pub async fn give_up(
     entry: &Download,
     why: &str,
 ) -> Result<(), Error> {
-    let stored = store_file(host, site, session, entry, Err(why.to_owned())).await;
+    let at_ms = serde_json::from_str::<Held>(&entry.id).map_or(entry.since_ms, |held| held.at_ms);
+    let (stored, why) = match host.takeover(session).may_lack_erasure(at_ms) {
+        true => (Err(Error::new(422, MAYBE_ERASED_TEXT)), format!("{why}, and {MAYBE_ERASED_TEXT}")),
+        false => (store_file(host, site, session, entry, Err(why.to_owned())).await, why.to_owned()),
+    };
     // Only erasure removes the link.
     if stored.as_ref().is_err_and(|error| !error.is_outage()) && host.find_message(session, &entry.cid).await?.is_linked
     {

@@ -12,16 +12,8 @@ use std::sync::Arc;
 
 /// An account whose visitors exceed the rate limit, and the entries that its sessions queue.
 fn limited(platform: &str) -> (Fixture, Arc<Mutex<Vec<Download>>>) {
-    let (fixture, queue) = (Fixture::new(platform, &[]), Arc::new(Mutex::new(Vec::new())));
-    let seen = queue.clone();
-    fixture.host.state().responder = Some(Box::new(move |call| {
-        if let ShardCall::Propose(Command::Channel { change, .. }) = call
-            && let ChannelChange::QueueDownload(entry) = &**change
-        {
-            seen.lock().push(entry.clone());
-        }
-        None
-    }));
+    let fixture = Fixture::new(platform, &[]);
+    let queue = fixture.record_downloads();
     fixture.host.state().moderation_error = Some(Error::new(429, "too fast"));
     (fixture, queue)
 }
@@ -194,6 +186,27 @@ fn a_filter_that_keeps_failing_holds_a_message_while_the_queue_has_room() {
     fixture.host.state().held = CROWDED;
     let outcome = release_first(&fixture, &queue);
     assert!(matches!(outcome, Ok(Outcome::LeftOut(LeftOut { code: Reason::FilterFailed, .. }))), "{outcome:?}");
+}
+
+#[test]
+fn giving_up_stores_nothing_of_a_message_that_may_have_been_erased() {
+    for is_file in [false, true] {
+        let (fixture, queue) = limited("wechat");
+        // The message is from before the erasure, but is held only after the restore.
+        fixture.host.state().now_ms = 3_000;
+        deliver(&fixture, Content::text("secret")).unwrap();
+        let file = Download { cid: "c".into(), id: "7".into(), name: "secret.png".into(), since_ms: 1 };
+        let entry = if is_file { file } else { queue.lock()[0].clone() };
+        fixture.host.state().takeover = host::Takeover { at_ms: 2_000, erased_ms: 0, dropped_ms: 1_000 };
+        let session = visitor_of(&fixture.account, "u1").session;
+        let run = || ready(give_up(&fixture.host, fixture.account.site, session, &entry, "it is gone")).unwrap();
+        run();
+        assert_eq!(only_note(&fixture), format!("A message could not be stored: it is gone, and {MAYBE_ERASED_TEXT}."));
+        fixture.host.state().links.clear();
+        fixture.host.state().events.clear();
+        run();
+        assert!(fixture.host.state().events.is_empty(), "an erased sender got a note");
+    }
 }
 
 #[test]

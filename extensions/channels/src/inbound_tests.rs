@@ -70,22 +70,15 @@ fn a_repeated_message_stores_its_text_and_file_once() {
 
 #[test]
 fn file_that_is_not_ready_or_has_no_room_is_queued_before_the_response() {
-    let (fixture, deferred) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
-    let seen = deferred.clone();
-    fixture.host.state().responder = Some(Box::new(move |call| {
-        if let ShardCall::Propose(Command::Channel { change, .. }) = call
-            && let ChannelChange::QueueDownload(file) = &**change
-        {
-            seen.lock().push(file.cid.clone());
-        }
-        None
-    }));
+    let fixture = fixture();
+    let queued = fixture.record_downloads();
     fixture.respond(503, &[], "");
     deliver(&fixture, "m1", 0, photo("")).unwrap();
     fixture.respond(200, &[], "bytes");
     fixture.host.state().storage_error = Some(Error { kind: Some("storage-full".into()), ..Error::new(503, "disk") });
     deliver(&fixture, "m2", 0, photo("")).unwrap();
-    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![derive_cid("m1"), derive_cid("m2")]));
+    let cids: Vec<String> = queued.lock().iter().map(|file| file.cid.clone()).collect();
+    assert_eq!((messages(&fixture).len(), cids), (0, vec![derive_cid("m1"), derive_cid("m2")]));
 }
 
 #[test]
@@ -177,16 +170,8 @@ fn message_for_review_keeps_its_whole_text_and_its_file_once() {
 
 #[test]
 fn queued_file_for_review_becomes_a_note_unless_its_sender_is_erased() {
-    let (fixture, queued) = (fixture_with_dropped_erasure(), Arc::new(parking_lot::Mutex::new(Vec::new())));
-    let seen = queued.clone();
-    fixture.host.state().responder = Some(Box::new(move |call| {
-        if let ShardCall::Propose(Command::Channel { change, .. }) = call
-            && let ChannelChange::QueueDownload(file) = &**change
-        {
-            seen.lock().push(file.clone());
-        }
-        None
-    }));
+    let fixture = fixture_with_dropped_erasure();
+    let queued = fixture.record_downloads();
     for id in ["m1", "m2", "m3"] {
         fixture.respond(503, &[], "");
         deliver(&fixture, id, 500, photo("")).unwrap();

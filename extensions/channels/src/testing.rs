@@ -3,9 +3,13 @@
 use crate::{Account, Body, Client, OutboundFile, Part, Settings, TokenCache, platforms};
 use futures_util::FutureExt;
 use host::{FakeHost, Request, Response};
+use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
-use proto::model::channel::QueuedSend;
+use proto::log::command::Command;
+use proto::model::channel::{ChannelChange, Download, QueuedSend};
+use proto::peer::ShardCall;
 use serde_json::Value;
+use std::sync::Arc;
 
 pub const SESSION: SessionId = SessionId(0xabcd_ef01_2345 << 80 | 7);
 
@@ -54,6 +58,21 @@ impl Fixture {
 
     pub fn respond_json(&self, status: u16, body: Value) {
         self.respond(status, &[("content-type", "application/json")], body.to_string());
+    }
+
+    /// Records the files and held messages that sessions queue, until the responder is replaced.
+    pub fn record_downloads(&self) -> Arc<Mutex<Vec<Download>>> {
+        let queue = Arc::new(Mutex::new(Vec::new()));
+        let seen = queue.clone();
+        self.host.state().responder = Some(Box::new(move |call| {
+            if let ShardCall::Propose(Command::Channel { change, .. }) = call
+                && let ChannelChange::QueueDownload(entry) = &**change
+            {
+                seen.lock().push(entry.clone());
+            }
+            None
+        }));
+        queue
     }
 
     /// The requests since the last call.
