@@ -4,7 +4,7 @@
 
 use super::Refusal;
 use super::store::{DirectoryRow, Editor, Key, Node, Placed, Section};
-use crate::limits::{CUSTOMER_DEPTH_MAX, CUSTOMER_MEMBERS_MAX, DIRECTORY_PAGE_MAX, IDENTIFIER_HOLDERS_MAX};
+use crate::limits::{CUSTOMER_DEPTH_MAX, CUSTOMER_MEMBERS_MAX, IDENTIFIER_HOLDERS_MAX};
 use crate::outcome::{ApplyError, Rejection};
 use proto::ids::SessionId;
 use proto::log::command::Mail;
@@ -227,12 +227,6 @@ impl Editor<'_> {
     pub(super) fn seal(&mut self, root: SessionId) -> Refusal {
         if self.read().node(root)?.parent.is_some() {
             return Ok(Some(Rejection::Changed));
-        }
-        if !self.read().is_sealed(root)? {
-            // These may be the same person, but nothing proves it, so the audit log lists them for review.
-            for session in self.read().suggestions(root, DIRECTORY_PAGE_MAX)? {
-                self.mails.push(Mail::ReviewMerge { site: self.site, session });
-            }
         }
         let sealed_ms = self.now_ms.max(self.directory.last_seal(self.rows, Key::LAST_SEAL)? + 1);
         self.directory.put(Key::LAST_SEAL, Some(DirectoryRow::LastSeal(sealed_ms)));

@@ -8,6 +8,7 @@ mod links;
 mod pins;
 mod reads;
 pub(crate) mod restore;
+mod review;
 pub(crate) mod store;
 
 pub(crate) use identifiers::identifier_kind;
@@ -36,6 +37,7 @@ impl Shard {
             DirectoryChange::Import(link) => Some((link.thread, link.number, link.number_max)),
             _ => None,
         };
+        self.review_kept_customers(rows, site, &change)?;
         let refusal = self.edit_directory(rows, site, |editor| match change {
             DirectoryChange::Import(link) => editor.link_imported(&link),
             DirectoryChange::Pin(pin) => editor.pin(&pin),
@@ -44,6 +46,7 @@ impl Shard {
             DirectoryChange::Block { session, until_ms } => editor.block(session, until_ms).map(|()| None),
             DirectoryChange::Seal { root } => editor.seal(root),
             DirectoryChange::Erased { root, sealed_ms, threads } => editor.erased(root, sealed_ms, &threads),
+            DirectoryChange::Review { .. } => Ok(None),
         })?;
         if let Some((session, number, number_max)) = numbered.filter(|_| refusal.is_none()) {
             self.keep_number(rows, (site, session), number, number_max)?;

@@ -43,9 +43,7 @@ impl Shard {
                 }
                 DirectoryAnswer::Sessions(found)
             }
-            DirectoryQuery::Suggestions(session) => {
-                DirectoryAnswer::Sessions(reader.suggestions(*session, IDENTIFIER_HOLDERS_MAX)?)
-            }
+            DirectoryQuery::Suggestions(session) => DirectoryAnswer::Sessions(reader.suggestions(*session)?),
         })
     }
 
@@ -89,7 +87,7 @@ impl Reader<'_> {
         Ok(Tree { members, thread_of: self.node(session)?.thread_of(), blocked_until_ms, sealed_ms })
     }
 
-    fn holders(self, hash: u128, is_trusted_only: bool, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
+    pub(super) fn holders(self, hash: u128, is_trusted_only: bool, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
         let mut found = self.list(Section::Trusted, hash, limit)?;
         if !is_trusted_only {
             found.extend(self.list(Section::Typed, hash, limit)?);
@@ -98,7 +96,7 @@ impl Reader<'_> {
     }
 
     /// The roots of the other customers who share an identifier with this one, unless a supervisor has unlinked them.
-    pub(super) fn suggestions(self, session: SessionId, limit: usize) -> Result<Vec<SessionId>, ApplyError> {
+    fn suggestions(self, session: SessionId) -> Result<Vec<SessionId>, ApplyError> {
         let own = self.tree(session)?;
         let mut hashes: Vec<u128> =
             own.iter().flat_map(|member| &member.node.identifiers.list).map(|one| one.hash).collect();
@@ -106,8 +104,8 @@ impl Reader<'_> {
         hashes.dedup();
         let (mut seen, mut found) = (vec![own[0].session], Vec::new());
         for hash in hashes {
-            for holder in self.holders(hash, false, limit)? {
-                if found.len() == limit {
+            for holder in self.holders(hash, false, IDENTIFIER_HOLDERS_MAX)? {
+                if found.len() == IDENTIFIER_HOLDERS_MAX {
                     return Ok(found);
                 }
                 let root = self.root(holder)?;

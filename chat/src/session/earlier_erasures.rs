@@ -116,11 +116,22 @@ impl Shard {
         }
     }
 
-    /// Applies `Mail::ReviewMerge`, which the directory also sends when a customer is erased.
+    /// Applies `Mail::ReviewMerge`.
     pub(crate) fn log_merge_review(&mut self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<(), ApplyError> {
+        self.log_review(rows, site, id.0, format!("review customer {id}, who may have details of an erased visitor"))
+    }
+
+    /// Adds an audit entry that asks for a review, unless one with this `id` was added in the same millisecond.
+    pub(crate) fn log_review(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        id: u128,
+        target: String,
+    ) -> Result<(), ApplyError> {
         let now_ms = self.work.clock_ms;
         let act = AuditAction {
-            act: id.0 ^ u128::from(now_ms),
+            act: id ^ u128::from(now_ms),
             phase: AuditPhase::Single { status: 200 },
             who: "system".into(),
             role: String::new(),
@@ -128,7 +139,7 @@ impl Shard {
             node: String::new(),
             method: String::new(),
             route: "erasure review".into(),
-            target: format!("review customer {id}, who may have details of an erased visitor"),
+            target,
             body: None,
         };
         self.audit_act(rows, site, act, now_ms).map(drop)

@@ -1,8 +1,9 @@
 //! Tests when a customer's addresses and numbers, including further ones such as `email_2`, link sessions.
 
-use super::directory::{MIA, PHONE, add, change, customer, on_channel, restore, roots, run, scan, typed, world};
+use super::directory::{MIA, PHONE, add, change, customer, link, on_channel, restore, roots, run, scan, typed, world};
 use super::inherited::needs_review;
 use super::world::{SITE, World, open, session};
+use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::{REST_DEVICE, Rejection, Reply};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, Party};
@@ -184,6 +185,31 @@ fn erasure_lists_unlinked_customers_with_the_same_address_for_review() {
         assert_eq!(roots(&world, [2, 3]), [2, 1]);
         assert_eq!(run(&mut world, [change(DirectoryChange::Seal { root: session(1) })]), Reply::Done);
         assert_eq!([1, 2, 3, 4].map(|id| needs_review(&world, id)), [false, true, false, false]);
+    }
+}
+
+#[test]
+fn visitor_erasure_lists_the_linked_and_suggested_sessions_that_it_keeps() {
+    let mut world = world(5);
+    run(&mut world, [add(1, &[MIA]), on_channel(2, "email", MIA), open(3), typed(3, MIA), open(4), typed(4, MIA)]);
+    run(&mut world, [link(4, 1), open(5), typed(5, PHONE)]);
+    let review = DirectoryChange::Review { sessions: vec![session(1), session(4)] };
+    assert_eq!(run(&mut world, [change(review)]), Reply::Done);
+    assert_eq!([1, 2, 3, 4, 5].map(|id| needs_review(&world, id)), [false, true, true, false, false]);
+}
+
+#[test]
+fn erasure_records_the_total_if_it_keeps_too_many_customers_to_list() {
+    for total in [DIRECTORY_PAGE_MAX, DIRECTORY_PAGE_MAX + 2] {
+        let mut world = world(5);
+        run(&mut world, [add(1, &[MIA])]);
+        run(&mut world, (2..).take(total).flat_map(|id| [open(id), typed(id, MIA)]));
+        world.checkpoint_and_evict();
+        run(&mut world, [change(DirectoryChange::Seal { root: session(1) })]);
+        let lines = world.shard.audit(&world.rows, SITE, 0, usize::MAX, usize::MAX).unwrap().lines;
+        let has_total = lines.iter().any(|line| line.entry.act.target.starts_with(&format!("review {total} sessions")));
+        assert_eq!(has_total, total > DIRECTORY_PAGE_MAX);
+        assert_eq!(lines.len(), DIRECTORY_PAGE_MAX + usize::from(has_total));
     }
 }
 

@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 /// The first format version with a directory.
 pub const DIRECTORY_SINCE: u16 = 5;
 
-/// A change of a site's directory. Each is idempotent.
+/// A change of a site's directory. Repeating one leaves the directory as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum DirectoryChange {
     Pin(Pin),
@@ -41,6 +41,11 @@ pub enum DirectoryChange {
         threads: Vec<SessionId>,
     },
     Import(ImportLink),
+    /// These sessions of one customer are about to be erased without a seal. As with `Seal`, the audit log lists the
+    /// others who share an identifier with them.
+    Review {
+        sessions: Vec<SessionId>,
+    },
 }
 
 /// Records the thread of an email. If `email` is already pinned, nothing changes.

@@ -31,6 +31,7 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
             "customer erased",
             command(DirectoryChange::Erased { root: SESSION, sealed_ms: NOW_MS, threads: vec![OTHER] }),
         ),
+        ("review kept customers", command(DirectoryChange::Review { sessions: vec![OTHER] })),
         ("report identifiers", Command::ReportIdentifiers { sessions: vec![SESSION], next: Some(OTHER) }),
     ]
 }

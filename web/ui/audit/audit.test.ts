@@ -27,6 +27,12 @@ it.each([
     'Review the customer 1f, who may have details of an erased visitor',
     '请检查客户 1f，其资料可能含有已删除访客的信息',
   ],
+  [
+    '',
+    { who: 'system', target: 'review 300 sessions with details of an erased visitor, too many to list' },
+    '300 sessions have details of an erased visitor, too many to list. Search for the rest.',
+    '300 个会话含有已删除访客的信息，无法全部列出。请搜索其余会话。',
+  ],
   ['POST /v1/filtered-emails/1f/release', {}, 'Fern released a filtered email', 'Fern 放行了一封已过滤的邮件'],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {

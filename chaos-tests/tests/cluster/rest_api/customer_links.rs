@@ -107,6 +107,13 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     let preview = shop.get(&format!("{path}/erasure")).await?;
     ensure!(count(&preview, "sessions") == 4 && preview["open"] == 1, "{preview}");
 
+    let other = shop.visitor_with(&[("email", "dee@home.example")]).await?;
+    shop.wait_for(&profile, |shown| count(shown, "suggestions") == 1).await?;
+    let other = shop.get(&format!("/v1/customers/{}", other.session)).await?;
+    shop.delete(&format!("/v1/visitors/{}", text(&other, "visitor")?)).await?;
+    let audit = shop.get("/v1/audit?limit=1000").await?.to_string();
+    ensure!(audit.contains(&format!("review customer {}", text(&dee, "session")?)), "{audit}");
+
     shop.delete(&senders[0]).await?;
     ensure!(!shop.get(&visitor.path("/events")).await?.to_string().contains("secret"));
     for path in senders.iter().chain([&path]) {

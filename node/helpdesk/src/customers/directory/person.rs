@@ -123,7 +123,12 @@ pub async fn visitor_views(app: &App, view: SessionView) -> Result<Vec<SessionVi
 /// Erases the sessions in a visitor's export. The visitor's own is last, so that a retry still finds the others.
 pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem> {
     let members = visitor_members(app, view).await?;
-    record_addresses(app, &tree(app, view.site, view.session).await?, &members, None).await?;
+    let tree = tree(app, view.site, view.session).await?;
+    // Most visitors have no identifiers, and none has before version 5.
+    if tree.members.iter().any(|member| !member.identifiers.list.is_empty()) {
+        change(app, view.site, DirectoryChange::Review { sessions: members.clone() }).await?;
+    }
+    record_addresses(app, &tree, &members, None).await?;
     for member in members.into_iter().rev() {
         let mut after = None;
         while let page @ [.., last] = &threads(app, view.site, member, after).await?[..] {
