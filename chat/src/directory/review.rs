@@ -1,5 +1,5 @@
 //! Lists in the audit log the customers that an erasure keeps although they share an identifier with the erased one.
-//! Invariant: if there are too many to list, the log has their number.
+//! Invariant: if there are too many to list, the log says so.
 
 use super::links::are_apart;
 use super::store::Reader;
@@ -42,9 +42,8 @@ impl Shard {
         for session in kept {
             self.log_merge_review(rows, site, session)?;
         }
-        let total = others.len();
-        if total > DIRECTORY_PAGE_MAX {
-            let target = format!("review {total} sessions with details of an erased visitor, too many to list");
+        if others.len() > DIRECTORY_PAGE_MAX {
+            let target = format!("review more than {DIRECTORY_PAGE_MAX} sessions with details of an erased visitor");
             // The inverted ID cannot be mistaken for a retry of that session's own entry.
             self.log_review(rows, site, !first.0, target)?;
         }
@@ -53,16 +52,19 @@ impl Shard {
 }
 
 impl Reader<'_> {
-    /// All other sessions that share an identifier with these. It reads only their keys.
+    /// Other sessions that share an identifier with these. It stops soon after it has found too many to list.
     fn other_holders(self, sessions: &[SessionId]) -> Result<BTreeSet<SessionId>, ApplyError> {
         let (mut hashes, mut others) = (BTreeSet::new(), BTreeSet::new());
         for &session in sessions {
             hashes.extend(self.node(session)?.identifiers.list.iter().map(|one| one.hash));
         }
         for hash in hashes {
-            others.extend(self.holders(hash, false, usize::MAX)?);
+            let holders = self.holders(hash, false, DIRECTORY_PAGE_MAX + sessions.len() + 1)?;
+            others.extend(holders.into_iter().filter(|holder| !sessions.contains(holder)));
+            if others.len() > DIRECTORY_PAGE_MAX {
+                break;
+            }
         }
-        others.retain(|session| !sessions.contains(session));
         Ok(others)
     }
 }

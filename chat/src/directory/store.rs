@@ -165,7 +165,7 @@ impl Directory {
         let in_memory = self.table.range(from).take_while(|(key, _)| Key { last: from.last, ..**key } == from);
         let in_memory = in_memory.filter(|(_, row)| row.0.is_some()).take(limit);
         let mut found: Vec<SessionId> = in_memory.map(|(key, _)| SessionId(key.last)).collect();
-        let (start, enough) = (from.bytes(), found.len().saturating_add(limit));
+        let (start, enough) = (from.bytes(), found.len() + limit);
         rows.scan(&start[..start.len() - size_of::<u128>()], Some(&start), false, &mut |key, _| {
             found.extend(keys::last_session(key).filter(|id| self.table.peek(&Key { last: id.0, ..from }).is_none()));
             found.len() < enough

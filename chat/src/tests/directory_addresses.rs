@@ -199,17 +199,17 @@ fn visitor_erasure_lists_the_linked_and_suggested_sessions_that_it_keeps() {
 }
 
 #[test]
-fn erasure_records_the_total_if_it_keeps_too_many_customers_to_list() {
-    for total in [DIRECTORY_PAGE_MAX, DIRECTORY_PAGE_MAX + 2] {
+fn erasure_says_so_if_it_keeps_too_many_customers_to_list() {
+    for total in [DIRECTORY_PAGE_MAX, DIRECTORY_PAGE_MAX + 1] {
         let mut world = world(5);
         run(&mut world, [add(1, &[MIA])]);
         run(&mut world, (2..).take(total).flat_map(|id| [open(id), typed(id, MIA)]));
         world.checkpoint_and_evict();
         run(&mut world, [change(DirectoryChange::Seal { root: session(1) })]);
         let lines = world.shard.audit(&world.rows, SITE, 0, usize::MAX, usize::MAX).unwrap().lines;
-        let has_total = lines.iter().any(|line| line.entry.act.target.starts_with(&format!("review {total} sessions")));
-        assert_eq!(has_total, total > DIRECTORY_PAGE_MAX);
-        assert_eq!(lines.len(), DIRECTORY_PAGE_MAX + usize::from(has_total));
+        let has_warning = lines.iter().any(|line| line.entry.act.target.starts_with("review more than 256 sessions"));
+        assert_eq!(has_warning, total > DIRECTORY_PAGE_MAX);
+        assert_eq!(lines.len(), DIRECTORY_PAGE_MAX + usize::from(has_warning));
     }
 }
 

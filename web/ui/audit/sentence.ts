@@ -71,8 +71,8 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   // The cluster adds this entry by itself, so it describes no request.
   const session = /^review customer (\w+),/.exec(entry.target)?.[1]
   if (session) return t('audit.review_merge', { session })
-  const total = /^review (\d+) sessions /.exec(entry.target)?.[1]
-  if (total) return t('audit.review_total', { total })
+  const limit = /^review more than (\d+) sessions /.exec(entry.target)?.[1]
+  if (limit) return t('audit.review_more', { limit })
   const who = actorName(entry.who, nameOf, t)
   const route = parseTarget(entry.target)
   if (!route) return t('audit.other', { who, request: `${entry.method} ${sanitizeName(decode(entry.target))}`.trim() })

@@ -35,7 +35,8 @@ export const sharedEn = {
   'audit.tried': '{who} tried to {action} {subject}',
   'audit.other': '{who} sent the request {request}',
   'audit.review_merge': 'Review the customer {session}, who may have details of an erased visitor',
-  'audit.review_total': '{total} sessions have details of an erased visitor, too many to list. Search for the rest.',
+  'audit.review_more':
+    'More than {limit} sessions have details of an erased visitor, too many to list. Search for the rest.',
   'audit.on_site': '{subject} on the site {site}',
   'audit.who_agent': 'Teammate {name}',
   'audit.who_key': 'API key {name}',

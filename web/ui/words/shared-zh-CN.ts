@@ -35,7 +35,7 @@ export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
   'audit.tried': '{who} 尝试{action}{subject}',
   'audit.other': '{who} 发送了请求 {request}',
   'audit.review_merge': '请检查客户 {session}，其资料可能含有已删除访客的信息',
-  'audit.review_total': '{total} 个会话含有已删除访客的信息，无法全部列出。请搜索其余会话。',
+  'audit.review_more': '超过 {limit} 个会话含有已删除访客的信息，无法全部列出。请搜索其余会话。',
   'audit.on_site': '{subject}（站点 {site}）',
   'audit.who_agent': '成员 {name}',
   'audit.who_key': 'API 密钥 {name}',
