@@ -11,6 +11,7 @@ use crate::limits::{
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::check_text;
+use crate::session::notes::trimmed_note_target;
 use crate::session::{Session, encrypted, marks};
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
@@ -299,7 +300,7 @@ impl Session {
             Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => {
                 self.dequeue(id, work, timers, seq);
-                return self.recall(rows, id, seq);
+                return self.recall(rows, id, seq, work.version);
             }
             Act::Snooze { until_ms, .. } => self.snooze(id, work, timers, until_ms),
             Act::Reopen { conversation } => {
@@ -332,9 +333,15 @@ impl Session {
         Ok(Vec::new())
     }
 
-    /// Clears a message, all of its edits and a reply's email headers, so that nothing of its content remains. Returns
-    /// its attachments, which must be deleted too.
-    fn recall(&mut self, rows: &dyn Rows, id: SessionId, target: u64) -> Result<Vec<AttachmentId>, ApplyError> {
+    /// Clears a message, its edits, its trimmed lines and a reply's email headers, so that nothing of its content
+    /// remains. Returns its attachments, which must be deleted too.
+    fn recall(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        target: u64,
+        version: u16,
+    ) -> Result<Vec<AttachmentId>, ApplyError> {
         let range = HistoryRange::After(target - 1);
         let page = history::read(rows, id, &self.log, range, usize::MAX, usize::MAX)?;
         let emptied = |event: &Arc<Event>| {
@@ -350,6 +357,12 @@ impl Session {
                 },
                 EventBody::Act { from, device, n, cid, act: Act::Edit { seq, .. } } if *seq == target => {
                     let act = Act::Edit { seq: target, text: String::new() };
+                    EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
+                }
+                EventBody::Act { from, device, n, cid, .. }
+                    if version >= THREADS_SINCE && trimmed_note_target(&event.body) == Some(target) =>
+                {
+                    let act = Act::Note { text: String::new(), mentions: Vec::new() };
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
                 EventBody::Encrypted(message) if event.seq == target => encrypted::recalled(message),

@@ -11,10 +11,27 @@ use crate::state::rows::Rows;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
+use proto::model::channel::DEVICE;
 use std::collections::BTreeMap;
 
 /// The first version in which notes can be changed.
 pub(super) const EDITABLE_SINCE: u16 = 4;
+const TRIMMED_CID_PREFIX: &str = "trimmed-";
+
+/// The cid of the note with the lines that were trimmed from the email at `seq`. It is stored, so it must never change.
+pub fn trimmed_note_cid(seq: u64) -> String {
+    format!("{TRIMMED_CID_PREFIX}{seq}")
+}
+
+/// The seq of the email whose trimmed lines this note holds. `None` for every other event.
+pub fn trimmed_note_target(body: &EventBody) -> Option<u64> {
+    match body {
+        EventBody::Act { from: Party::System, device, cid, act: Act::Note { .. }, .. } if device.as_str() == DEVICE => {
+            cid.as_str().strip_prefix(TRIMMED_CID_PREFIX)?.parse().ok()
+        }
+        _ => None,
+    }
+}
 
 impl Session {
     /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be

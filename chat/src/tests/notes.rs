@@ -6,6 +6,7 @@ use crate::{Effect, Rejection, Reply};
 use proto::ids::{AgentId, AttachmentId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
+use proto::model::channel::DEVICE;
 
 const ADA: Party = Party::Agent(AgentId(4));
 const BEN: Party = Party::Agent(AgentId(5));
@@ -74,6 +75,19 @@ fn editing_and_deleting_a_note_is_private_and_leaves_no_old_text_or_file() {
         assert!(!is_stored(&mut world, "second"));
         assert_eq!(world.rows.count(b'M'), files);
         assert!(matches!(world.reply(edit(ADA, "third")), Reply::Rejected(_)));
+    }
+}
+
+#[test]
+fn recalling_an_email_clears_its_trimmed_lines_from_version_5() {
+    for (version, of, is_kept) in [(5, 1, false), (5, 2, true), (4, 1, true)] {
+        let (device, cid) = (DEVICE.into(), crate::trimmed_note_cid(of).into());
+        let lines = Act::Note { text: "card 4111".into(), mentions: Vec::new() };
+        let (session, site) = (session(1), Some(SITE));
+        let note = Command::Act { session, site, from: Party::System, device, n: 0, cid, act: lines };
+        let mut world = with_note(version, note);
+        assert!(matches!(world.reply(act(Party::Visitor, "r", Act::Recall { seq: 1 })), Reply::Sent { .. }));
+        assert_eq!(is_stored(&mut world, "4111"), is_kept, "version {version}, message {of}");
     }
 }
 

@@ -33,6 +33,8 @@ pub fn push_changes(
         EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
         EventBody::Message { from, text, .. } => put(place, author_of(*from), text, false),
         EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, author_of(*from), text, false),
+        // Nearly every email reply has trimmed lines, with the same names and subjects.
+        body if chat::trimmed_note_target(body).is_some() => return Ok(()),
         // The note was deleted later.
         EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
         EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, false),
@@ -84,9 +86,7 @@ pub fn push_changes(
         | EventBody::BotRecord { .. }
         | EventBody::BotTurn(_)
         | EventBody::Closed { .. }
-        | EventBody::Queued { .. } => {
-            return Ok(());
-        }
+        | EventBody::Queued { .. } => return Ok(()),
     };
     changes.push(change);
     Ok(())

@@ -18,6 +18,7 @@ export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWind
 const emailCard = () => import('../email-cards/card.tsx')
 export const EmailHeader = lazy(() => emailCard().then(file => file.EmailHeader))
 export const EmailHtml = lazy(() => emailCard().then(file => file.EmailHtml))
+export const TrimmedContent = lazy(() => emailCard().then(file => file.TrimmedContent))
 export const AlwaysAllowed = lazy(() => emailCard().then(file => file.AlwaysAllowed))
 
 /** Loads these parts in the background, because the node that served the page may be gone when they are needed. */

@@ -21,7 +21,7 @@ import type { MessageItem } from '../desk/timeline.ts'
 import type { Email } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { DeliveryState, EmailHeader, EmailHtml, Translation } from './lazy-parts.ts'
+import { DeliveryState, EmailHeader, EmailHtml, Translation, TrimmedContent } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
 interface MessageProps {
@@ -93,6 +93,7 @@ export const Message = memo((props: MessageProps) => {
           />
         )}
       </div>
+      {item.trimmed && !item.isRecalled && <TrimmedContent text={item.trimmed} />}
       {email?.html_url && endsEmail && <EmailHtml path={email.html_url} subject={email.subject} />}
       {isTranslated && item.text && (
         <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />

@@ -38,6 +38,21 @@ it('hides the attributes that are recorded at sign-in', () => {
   expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan'])
 })
 
+it('adds trimmed lines to their email, or shows them as a note if the email is not loaded', () => {
+  const note = {
+    kind: 'note',
+    from: { kind: 'system' },
+    text: 'Trimmed from the email:\nDate: 3 May\nTo: Ada',
+  } as const
+  const events = eventsOf(
+    { kind: 'message', from: visitor, text: 'Hi' },
+    { ...note, cid: 'trimmed-1' },
+    { ...note, cid: 'trimmed-1', from: fern },
+  )
+  expect(read(events)).toMatchObject([{ text: 'Hi', trimmed: 'Date: 3 May\nTo: Ada' }, { agent: 'a1' }])
+  expect(read(events.slice(1, 2))).toMatchObject([{ kind: 'note', text: note.text }])
+})
+
 it('shows who did not get a message, but not the removal of that mark', () => {
   const mark = { kind: 'attribute', name: '$undelivered' }
   const items = read(eventsOf({ ...mark, value: 'mia@home.example' }, mark)) as ActivityItem[]

@@ -28,6 +28,8 @@ export interface MessageItem extends Item {
   bot?: Bot
   record?: BotRecord
   text: string
+  /** Lines that were removed from an email along with its quotation. */
+  trimmed?: string
   files: readonly FileInfo[]
   mentions: readonly string[]
   replyTo: number | null
@@ -127,8 +129,10 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
     const target = messages.get(event.of ?? -1)
     // After a handoff, the only note that a bot adds is the summary.
     const handoff = event.bot && event.kind === 'note' ? lastHandoff(items) : undefined
+    const trimmedEmail = messages.get(trimmedSeq(event))
     if (event.delivery) applyDelivery(messages.get(event.delivery.of), event.delivery, input)
     else if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
+    else if (trimmedEmail) trimmedEmail.trimmed = (event.text ?? '').replace(/^.*\n/, '')
     else if (handoff) handoff.summary = event.text ?? ''
     else if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
       const item = toMessageItem(event, input)
@@ -156,6 +160,10 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
   for (const entry of waiting) addUnsent(items, messages, entry, input)
   return items
 }
+
+/** The seq of the email whose trimmed lines this note has below its heading, or -1. */
+const trimmedSeq = ({ kind, from, cid = '' }: SessionEvent) =>
+  kind === 'note' && from?.kind === 'system' ? Number(/^trimmed-(\d+)$/.exec(cid)?.[1] ?? -1) : -1
 
 /** Read receipts apply only to sent messages, because the visitor's cursor also passes failed and queued ones. */
 function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, input: TimelineInput) {

@@ -79,6 +79,17 @@ export function EmailHtml({ path, subject }: { path: string; subject: string }) 
   )
 }
 
+/** Lines that the mail client probably added. The sender may have typed in them. */
+export function TrimmedContent({ text }: { text: string }) {
+  const t = useCardWords()
+  return (
+    <details class="email-trimmed">
+      <summary>{t('email_card.show_trimmed')}</summary>
+      <p dir="auto">{text}</p>
+    </details>
+  )
+}
+
 /** Lets an agent undo "Always allow". */
 export function AlwaysAllowed({ session, canChange }: { session: string; canChange: boolean }) {
   const t = useCardWords()

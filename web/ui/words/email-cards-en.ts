@@ -8,6 +8,7 @@ export const emailCardsEn = {
   'email_card.unverified': 'Unverified sender',
   'email_card.show_html': 'Show HTML',
   'email_card.hide_html': 'Hide HTML',
+  'email_card.show_trimmed': 'Show trimmed content',
   'email_card.load_images': 'Load images',
   'email_card.images_hint': 'Remote images can show the sender that you read this email.',
   'email_card.frame': 'Email: {subject}',

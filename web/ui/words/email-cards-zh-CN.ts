@@ -10,6 +10,7 @@ export const emailCardsZhCN: Record<keyof typeof emailCardsEn, string> = {
   'email_card.unverified': '发件人未验证',
   'email_card.show_html': '显示 HTML',
   'email_card.hide_html': '隐藏 HTML',
+  'email_card.show_trimmed': '显示省略的内容',
   'email_card.load_images': '加载图片',
   'email_card.images_hint': '加载远程图片后，发件人可能得知你已阅读此邮件。',
   'email_card.frame': '邮件：{subject}',

@@ -24,8 +24,7 @@ pub(super) const SUBJECT: &str = "subject";
 pub(super) fn summary(email: &Incoming, content: &Content) -> String {
     let files: String =
         content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
-    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
-    format!("Subject: {}\n{files}\n{}{omissions}", email.thread.subject, content.text)
+    format!("Subject: {}\n{files}\n{}{}", email.thread.subject, content.text, content.remarks())
 }
 
 pub(super) fn unverified_text(email: &Incoming, is_from: bool) -> String {

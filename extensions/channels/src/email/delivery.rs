@@ -7,9 +7,9 @@ use super::headers::{address, one_line};
 use super::identity::{Candidate, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
-use super::reply_body::Content;
+use super::reply_body::{Content, TRIMMED_HEADING};
 use super::reply_text::SentText;
-use crate::admission::{Written, admit, check_note_files, parts};
+use crate::admission::{Written, admit, check_note_files, parts, unless_final};
 use crate::inbound::derive_cid;
 use host::{Error, File, Host, Visitor};
 use lettre::Address;
@@ -17,7 +17,7 @@ use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
-use proto::model::channel::{DEVICE_EMAIL, InboundState};
+use proto::model::channel::{self, DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
@@ -29,6 +29,7 @@ pub const DEVICE: &str = DEVICE_EMAIL;
 pub(super) const ORIGINAL_NAME: &str = "original-email.eml";
 /// Replaces an empty text whose original was not kept.
 pub(super) const NO_TEXT: &str = "[This email has no new text]";
+const TRIMMED_REFUSED: &str = "The trimmed lines were not kept, because they did not pass the message filters.";
 const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
@@ -142,8 +143,7 @@ pub(super) async fn note_possible_duplicate(
     let (site, session, id) = (from.site, from.session, format!("{id}\nunsure"));
     let (files, has_original) = Box::pin(store_files(host, (site, session, Party::System), &id, &mut content)).await?;
     let rest = if has_original { "" } else { content.overflow.as_str() };
-    let omissions: String = content.omissions.iter().map(|omission| format!("\n\n{omission}")).collect();
-    let text = format!("{heading}\n\n{}{rest}{omissions}", content.text);
+    let text = format!("{heading}\n\n{}{rest}{}", content.text, content.remarks());
     let mut first: Option<u64> = None;
     for (number, part) in parts(&text).into_iter().enumerate() {
         let note = Command::Act {
@@ -228,8 +228,16 @@ pub(super) async fn admit_email(
     drop_unfiltered(host, from, content).await.map(|()| true)
 }
 
-/// Removes the original and the HTML if a filter would change them.
+/// Filters the trimmed lines as the visitor's text. Removes the original and the HTML if a filter would change them.
 pub(super) async fn drop_unfiltered(host: &impl Host, from: Visitor, content: &mut Content) -> Result<(), Error> {
+    let trimmed = std::mem::take(&mut content.trimmed);
+    if !trimmed.is_empty() {
+        let filtered = unless_final(host.filter(from, &trimmed, false).await)?;
+        match filtered {
+            Some(masked) => content.trimmed = masked.unwrap_or(trimmed),
+            None => content.omissions.push(TRIMMED_REFUSED.to_owned()),
+        }
+    }
     let has_copy = content.original.is_some() || content.html.is_some();
     if !has_copy || passes_filters(host, from, content.original_text.as_deref()).await? {
         return Ok(());
@@ -314,12 +322,31 @@ pub(super) async fn store(
         }
         None => send_each(host, (session, device), all).await?,
     };
+    if !content.trimmed.is_empty() {
+        let noted = Box::pin(add_trimmed(host, (site, session), stored.seq, &content.trimmed)).await;
+        if unless_final(noted)?.is_none() {
+            content.omissions.push(TRIMMED_REFUSED.to_owned());
+        }
+    }
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
         add_note(host, site, session, &format!("{id}\nnote"), text).await?;
     }
     Ok(stored)
+}
+
+/// Stores the trimmed lines of the message at `seq` as a private note, which the console shows inside that message.
+async fn add_trimmed(
+    host: &impl Host,
+    (site, session): (SiteId, SessionId),
+    seq: u64,
+    lines: &str,
+) -> Result<Stored, Error> {
+    let act = Act::Note { text: format!("{TRIMMED_HEADING}{lines}"), mentions: Vec::new() };
+    // A session refuses the notes of this device once it is erased.
+    let (device, cid) = (channel::DEVICE.into(), chat::trimmed_note_cid(seq).into());
+    append(host, session, Command::Act { session, site: Some(site), from: Party::System, device, n: 0, cid, act }).await
 }
 
 /// Returns the attachments, and whether the last one is the original.

@@ -192,3 +192,45 @@ fn the_original_is_kept_only_if_the_filters_leave_it_unchanged() {
         assert_eq!(events(&host).concat().contains("The original was not kept"), files == 0, "{signature:.9}");
     }
 }
+
+/// A reply whose attribution begins with `typed`.
+fn quoting(typed: &str) -> String {
+    let link = format!("https://chat.example/v1/unsubscribe/{}", SessionId(0));
+    format!("\r\nBlue.\r\n\r\n{typed} 3 nov. skrev Shop <desk@shop.example>:\r\n> {link}")
+}
+
+#[test]
+fn trimmed_lines_are_filtered_and_stored_once_without_a_file() {
+    let host = FakeHost::default();
+    host.state().filter = Some(|text| Ok(text.replace("4111", "****")));
+    for _ in 0..2 {
+        deliver_body(&host, "ada@example.org", &quoting("kort 4111")).unwrap();
+    }
+    let note = format!("note: {TRIMMED_HEADING}kort **** 3 nov. skrev Shop <desk@shop.example>:");
+    assert_eq!(events(&host), ["message: Blue. (0 files)", note.as_str()]);
+}
+
+#[test]
+fn trimmed_lines_that_a_filter_rejects_are_reported() {
+    let host = FakeHost::default();
+    host.state().filter = Some(|text| if text.contains("4111") { Err(Error::new(422, "no")) } else { Ok(text.into()) });
+    deliver_body(&host, "ada@example.org", &quoting("kort 4111")).unwrap();
+    let all = events(&host).concat();
+    assert!(all.contains("Blue.") && all.contains(TRIMMED_REFUSED) && !all.contains("4111"), "{all}");
+}
+
+#[test]
+fn too_many_trimmed_lines_keep_the_original() {
+    let host = FakeHost::default();
+    deliver_body(&host, "ada@example.org", &quoting(&"avboka ".repeat(600))).unwrap();
+    let [message, note] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
+    assert!(message == "message: Blue. (1 files)" && note.contains("quotation:\navboka"), "{message} {note}");
+}
+
+#[test]
+fn trimmed_lines_have_no_reply_address() {
+    let (host, zero) = (FakeHost::default(), "A".repeat(26));
+    deliver_body(&host, "ada@example.org", &quoting(&format!("r+{zero}.{}@shop", "B".repeat(26)))).unwrap();
+    let all = events(&host).concat();
+    assert!(all.contains(TRIMMED_HEADING) && !all.contains("BB"), "{all}");
+}

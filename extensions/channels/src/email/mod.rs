@@ -21,6 +21,7 @@ mod mailbox;
 mod mime;
 pub mod oauth;
 mod outgoing;
+mod own_links;
 mod placement;
 pub mod probe;
 mod reply;

@@ -1,5 +1,5 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
-//! Invariant: if any text other than our own email is left out, the original is kept.
+//! Invariant: if any text other than our own email is left out, the original is kept or the text is in `trimmed`.
 
 use super::headers::{one_line, subject_line};
 use super::html_text::{html_to_text, read_html};
@@ -23,6 +23,8 @@ const HTML_BYTES_MAX: usize = 2 << 20;
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
 const EXCERPT_BYTES_MAX: usize = 2_000;
+/// Bytes of trimmed lines that are stored without the original.
+const TRIMMED_BYTES_MAX: usize = 4 << 10;
 /// Words of the HTML version that are looked up in the plain text.
 const COMPARED_WORDS_MAX: usize = 200;
 /// Subtypes of parts that only mail clients use.
@@ -37,12 +39,17 @@ const ENTITIES: [(&str, &str); 5] = [("&nbsp;", " "), ("&lt;", "<"), ("&gt;", ">
 /// The start of the omission that reports a changed subject.
 pub(super) const SUBJECT_OMISSION: &str = "The subject is:";
 
+/// The first line of the note with the trimmed lines. The console does not show it.
+pub(super) const TRIMMED_HEADING: &str = "Trimmed from the email:\n";
+
 /// What is stored of a reply.
 #[derive(Debug, Default)]
 pub struct Content {
     pub text: String,
     /// The rest of a text that is too long for one message.
     pub overflow: String,
+    /// Removed lines that the mail client probably added, such as `On Monday, Shop wrote:`.
+    pub trimmed: String,
     pub files: Vec<File>,
     /// The email with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
@@ -110,6 +117,10 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     if own.text.is_empty() && content.files.is_empty() {
         omissions.push("No new text was found in the body.".to_owned());
     }
+    content.trimmed = without_reply_address(&own.trimmed, session);
+    if content.trimmed.len() > TRIMMED_BYTES_MAX {
+        own.left_out = format!("{}\n{}", own.left_out, std::mem::take(&mut content.trimmed)).trim().to_owned();
+    }
     if !own.left_out.is_empty() {
         let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];
         omissions.push(format!("This text was left out as a signature or quotation:\n{excerpt}"));
@@ -149,6 +160,12 @@ impl Content {
             self.content_ids.extend(part.headers.content_id().map(|id| (self.files.len(), id.to_owned())));
             self.files.push(File { name: name.to_owned(), bytes: bytes.into_owned() });
         }
+    }
+
+    /// The omissions and the trimmed lines as paragraphs, for an email that becomes a note.
+    pub(super) fn remarks(&self) -> String {
+        let trimmed = (!self.trimmed.is_empty()).then(|| format!("{TRIMMED_HEADING}{}", self.trimmed));
+        self.omissions.iter().chain(&trimmed).map(|remark| format!("\n\n{remark}")).collect()
     }
 
     /// Records that a file was not stored.
@@ -208,6 +225,15 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         extract_reply_text(&all, sent),
         reasons.iter().filter(|(applies, _)| *applies).map(|(_, why)| (*why).to_owned()).collect(),
     )
+}
+
+/// Redacts a decoded text, because a charset such as UTF-16 hides the address in the bytes of a part.
+fn without_reply_address(text: &str, session: SessionId) -> String {
+    let (mut bytes, prefix) = (text.as_bytes().to_vec(), reply_address::encode_base32(session.0));
+    for prefix in [prefix.to_ascii_uppercase(), prefix] {
+        redact(&mut bytes, &prefix, reply_address::DIGITS + 1);
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 /// Overwrites the digits of the credential that follows each `prefix`.

@@ -1,8 +1,11 @@
 //! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and
 //! text, in any language.
-//! Invariant: only our own text and what the mail client clearly added are removed silently. Every other line is
-//! returned, either as the visitor's text or as left out.
+//! Invariant: only our own text is removed silently. Every other line is returned as the visitor's text, as left out or
+//! as trimmed.
 
+use super::own_links::{
+    after_credential, has_ignored_text, is_own_link, is_wrapped_link_tail, normalized, without_own_links,
+};
 use std::ops::Range;
 
 /// Lines of a reply that are examined.
@@ -32,10 +35,6 @@ const SUBJECT: usize = 3;
 const ATTRIBUTION_OPENERS: [&str; 9] = ["On ", "At ", "Am ", "Le ", "El ", "Em ", "Op ", "Il giorno ", "在 "];
 /// Maximum number of lines in a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
-/// Paths of the links in our emails.
-const LINK_PATHS: [&str; 2] = ["/v1/unsubscribe/", "/v1/files/"];
-/// Minimum length of the last line of a wrapped link, in bytes. A shorter line could be an answer.
-const LINK_TAIL_BYTES_MIN: usize = 8;
 /// Titles that QQ Mail puts above a quotation, without dashes.
 const QUOTE_TITLES: [&str; 3] = ["原始邮件", "原始郵件", "Original"];
 /// Lines that phones add below every text.
@@ -70,6 +69,8 @@ pub struct ReplyText {
     pub text: String,
     /// The signature, quoted lines that we did not write, and lines that may not belong to an attribution.
     pub left_out: String,
+    /// Lines that the mail client probably added or changed, without our links. The visitor may have typed in them.
+    pub trimmed: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -89,6 +90,7 @@ struct Line<'a> {
     text: &'a str,
     has_quote_marker: bool,
     starts_attribution: bool,
+    is_link_tail: bool,
     kind: Kind,
 }
 
@@ -113,7 +115,8 @@ pub fn extract_reply_text(text: &str, sent: &SentText) -> ReplyText {
         lines[at].kind = if lines[at].has_quote_marker { Kind::LeftOut } else { Kind::Visitor };
     }
     let (text, left_out) = (join_lines(&lines, Kind::Visitor), join_lines(&lines, Kind::LeftOut));
-    if text.is_empty() { ReplyText { text: left_out, left_out: text } } else { ReplyText { text, left_out } }
+    let (text, left_out) = if text.is_empty() { (left_out, text) } else { (text, left_out) };
+    ReplyText { text, left_out, trimmed: trimmed_lines(&lines, &sent.session) }
 }
 
 impl<'a> Line<'a> {
@@ -125,6 +128,7 @@ impl<'a> Line<'a> {
             text: text.trim_end(),
             has_quote_marker,
             starts_attribution: false,
+            is_link_tail: false,
             kind: if text.is_empty() { Kind::Blank } else { Kind::Visitor },
         }
     }
@@ -157,6 +161,7 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let texts: Vec<String> = lines.iter().map(|line| normalized(line.text, &sent.session)).collect();
     for (at, line) in lines.iter_mut().enumerate() {
         let is_wrapped_link = after_link == Some(line.has_quote_marker) && is_wrapped_link_tail(line.text);
+        line.is_link_tail = is_wrapped_link;
         let has_link = is_wrapped_link || is_own_link(line.text, &sent.session);
         after_link = has_link.then_some(line.has_quote_marker);
         let text = &texts[at];
@@ -198,33 +203,6 @@ fn keep_above_quotation(lines: &mut [Line<'_>], sent: &SentText) {
     let attribution = lines.iter().position(|line| line.kind == Kind::Attribution);
     let start = attribution.unwrap_or_else(|| if has_link() { 0 } else { lines.len() });
     lines[..start].iter_mut().filter(|line| line.kind == Kind::Sent).for_each(|line| line.kind = Kind::Visitor);
-}
-
-/// Whether the text has one of our links, which may be wrapped inside the session id.
-fn is_own_link(text: &str, session: &str) -> bool {
-    text.contains(session)
-        || LINK_PATHS.iter().filter_map(|path| text.split_once(path)).any(|(_, rest)| session.starts_with(rest))
-}
-
-/// Whether a line can be the end of one of our links: hexadecimal digits and parameter names, but not just a number or
-/// a word.
-fn is_wrapped_link_tail(text: &str) -> bool {
-    text.len() >= LINK_TAIL_BYTES_MIN
-        && text.bytes().all(|byte| b"0123456789abcdef?&=/kyuntilsgx".contains(&byte))
-        && !text.bytes().all(|byte| byte.is_ascii_digit())
-        && text.contains(|c: char| c.is_ascii_digit() || matches!(c, '=' | 'x'))
-}
-
-/// A text without what mail clients change when they quote it: spaces, emphasis, link targets, and our own links.
-fn normalized(text: &str, session: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for piece in text.split_whitespace().flat_map(|word| word.split_inclusive('>')) {
-        let target = ["<http", "<mailto:", "<tel:"].iter().filter_map(|start| piece.find(start)).min();
-        let piece = &piece[..target.unwrap_or(piece.len())];
-        let link = piece.find("http").filter(|_| is_own_link(piece, session));
-        out.extend(piece[..link.unwrap_or(piece.len())].chars().filter(|c| !matches!(c, '*' | ',' | '>' | '\u{200b}')));
-    }
-    out
 }
 
 /// The lines that introduce our email, if the line at `at` names us as its sender: a header, or a sentence like
@@ -418,6 +396,28 @@ fn mark_left_out(lines: &mut [Line<'_>], sent: &SentText) {
     }
 }
 
+/// The removed lines that are not provably our own text.
+fn trimmed_lines(lines: &[Line<'_>], session: &str) -> String {
+    let (mut trimmed, mut link) = (Vec::new(), String::new());
+    for line in lines {
+        let is_doubtful = if line.is_link_tail {
+            // A complete link does not continue on the next line.
+            let is_complete = after_credential(&link).is_some();
+            if !is_complete {
+                link.push_str(line.text);
+            }
+            is_complete
+        } else {
+            link = line.text.rsplit([' ', '<']).find(|word| is_own_link(word, session)).unwrap_or_default().to_owned();
+            has_ignored_text(line.text, session)
+        };
+        if line.kind == Kind::Attribution || line.kind == Kind::Sent && is_doubtful {
+            trimmed.push(without_own_links(line.text, session));
+        }
+    }
+    trimmed.join("\n")
+}
+
 fn join_lines(lines: &[Line<'_>], kind: Kind) -> String {
     let kept = lines.iter().filter(|line| line.kind == kind || line.kind == Kind::Blank);
     let mut kept: Vec<&str> = kept.map(|line| if line.text.is_empty() { "" } else { line.raw.trim_end() }).collect();
@@ -448,3 +448,7 @@ pub fn is_subject_changed(subject: &str, sent: &SentText) -> bool {
     let is_prefix = |piece: &str| piece.ends_with([':', '：', ']', '】']) && piece.split_whitespace().count() <= 2;
     rest.split_inclusive([':', '：', ']', '】']).any(|piece| !is_prefix(piece) && piece.contains(char::is_alphanumeric))
 }
+
+#[cfg(test)]
+#[path = "reply_text_tests.rs"]
+mod tests;

@@ -62,6 +62,9 @@ async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     let replies: Vec<String> = events.iter().map(Value::to_string).filter(|text| text.contains("Thank you")).collect();
     ensure!(replies.len() == 1, "{replies:?}");
     ensure!(replies[0].contains("\"Thank you!\"") && replies[0].contains("address.txt"), "{replies:?}");
+    let cid = format!("trimmed-{}", again["seq"]);
+    let trimmed: Vec<&Value> = events.iter().filter(|event| event["cid"] == cid.as_str()).collect();
+    ensure!(trimmed.len() == 1 && trimmed[0].to_string().contains("On Mon, Nov 3"), "{history}");
 
     let auto_reply = reply_email("ada@example.com", to, 2).replacen(
         "Content-Type",
