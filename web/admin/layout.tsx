@@ -10,7 +10,7 @@ import { EmptyState } from './components/section.tsx'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
 import { groupsFor, sections } from './sections.ts'
-import { SettingSearch } from './setting-search.tsx'
+import { SearchButton, SettingSearch } from './setting-search.tsx'
 import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
 import { useWords } from './words.ts'
@@ -20,6 +20,7 @@ export function Layout() {
   const t = useWords()
   const sectionId = useHashRoute()
   const [isMenuOpen, setMenuOpen] = useState(false)
+  const [isSearchOpen, setSearchOpen] = useState(false)
   const main = useRef<HTMLElement>(null)
   const section = sections.find(({ id }) => id === sectionId)
   useEffect(() => {
@@ -46,11 +47,12 @@ export function Layout() {
         </button>
         <span class="truncate">{t(section.name)}</span>
       </header>
-      <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} />
+      <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} onSearch={() => setSearchOpen(true)} />
       <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
         <section.View key={section.id} failed={<LoadFailure />} />
       </main>
+      <SettingSearch isOpen={isSearchOpen} setOpen={setSearchOpen} />
       <ConfirmDialog page={sectionId} />
     </div>
   )
@@ -70,7 +72,7 @@ function LoadFailure() {
   )
 }
 
-function Navigation({ sectionId, onPick }: { sectionId: string; onPick: () => void }) {
+function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick: () => void; onSearch: () => void }) {
   const t = useWords()
   const site = useSite()
   const nav = useRef<HTMLElement>(null)
@@ -105,7 +107,7 @@ function Navigation({ sectionId, onPick }: { sectionId: string; onPick: () => vo
           </>
         )}
       </MenuRoot>
-      <SettingSearch />
+      <SearchButton onClick={onSearch} />
       <a class="nav-item" href="../console/">
         <Icon path={external} size={16} />
         <span>{t('admin.open_console')}</span>

@@ -17,7 +17,9 @@ function searchAtOnce(): void {
   observer.observe(document.body, { childList: true, subtree: true })
 }
 
-test.each(['/desk/console/', '/desk/admin/'])('Ctrl+K opens the search as soon as %s is shown', async path => {
+test.each(['/desk/console/', '/desk/admin/'])('Ctrl+K opens the search in %s at once, at any width', async path => {
   const page = await site.logIn(path, 'fern', searchAtOnce)
   await expect.poll(() => page.getByRole('dialog').getByRole('combobox').count(), { timeout: WITHIN_MS }).toBe(1)
+  await page.setViewportSize({ width: 375, height: 740 })
+  expect(await page.getByRole('dialog').getByRole('combobox').isVisible()).toBe(true)
 })
