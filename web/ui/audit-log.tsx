@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { Filters, matchesFilter, NO_FILTER } from './audit/filters.tsx'
 import { actionsOf, type Read, readBefore, seqAt } from './audit/read.ts'
-import { actorName, type Entry, type NameOf, outcomeOf, sentenceOf } from './audit/sentence.ts'
+import { actorName, customerToReview, type Entry, type NameOf, outcomeOf, sentenceOf } from './audit/sentence.ts'
 import { SUBJECTS, type Topic } from './audit/subjects.ts'
 import './audit-log.css'
 import { useSharedWords } from './shared-words.ts'
@@ -15,6 +15,8 @@ interface AuditLogProps {
   nameOf?: NameOf
   /** People to offer in the filter besides those in the loaded entries, such as `agent:a17`. */
   actors?: readonly string[]
+  /** The URL of a customer's page. */
+  customerUrl?: (session: string) => string
   isCluster?: boolean
 }
 
@@ -33,7 +35,14 @@ const SEARCHED_MAX = 10_000
 const RESULT_DISTANCE = 200
 
 /** Lists the actions of admins or operators, newest first. */
-export function AuditLog({ read, act, nameOf = () => undefined, actors = [], isCluster = false }: AuditLogProps) {
+export function AuditLog({
+  read,
+  act,
+  nameOf = () => undefined,
+  actors = [],
+  customerUrl,
+  isCluster = false,
+}: AuditLogProps) {
   const t = useSharedWords()
   const [filter, setFilter] = useState(NO_FILTER)
   const [loaded, setLoaded] = useState<Loaded | null>(null)
@@ -90,7 +99,13 @@ export function AuditLog({ read, act, nameOf = () => undefined, actors = [], isC
       {found.length > 0 && (
         <ol class="audit">
           {found.slice(0, clicks * ROWS).map(entry => (
-            <Row key={entry.seq} entry={entry} sentence={describe(entry)} time={time.format(entry.ts_ms)} />
+            <Row
+              key={entry.seq}
+              entry={entry}
+              sentence={describe(entry)}
+              time={time.format(entry.ts_ms)}
+              customerUrl={customerUrl}
+            />
           ))}
         </ol>
       )}
@@ -107,9 +122,17 @@ export function AuditLog({ read, act, nameOf = () => undefined, actors = [], isC
   )
 }
 
-function Row({ entry, sentence, time }: { entry: Entry; sentence: string; time: string }) {
+interface RowProps {
+  entry: Entry
+  sentence: string
+  time: string
+  customerUrl: AuditLogProps['customerUrl']
+}
+
+function Row({ entry, sentence, time, customerUrl }: RowProps) {
   const t = useSharedWords()
   const outcome = outcomeOf(entry)
+  const session = customerToReview(entry)
   return (
     <li>
       <details>
@@ -126,6 +149,11 @@ function Row({ entry, sentence, time }: { entry: Entry; sentence: string; time: 
           {entry.method} {entry.target} {entry.status > 0 && `→ ${entry.status}`}
         </code>
       </details>
+      {session && customerUrl && (
+        <a class="btn small" href={customerUrl(session)} target="_blank" rel="noopener">
+          {t('audit.view_customer')}
+        </a>
+      )}
     </li>
   )
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { parseTarget } from '../../ui/audit/sentence.ts'
+import { customerToReview, parseTarget } from '../../ui/audit/sentence.ts'
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SectionTitle } from '../components/section.tsx'
@@ -27,7 +27,10 @@ export function Audit() {
   }
   const read = async (query: string) => {
     const page = await site.api.get<AuditPage>(`audit?${query}`)
-    const ids = page.entries.map(({ target }) => parseTarget(target)).map(to => (to?.kind === 'session' ? to.id : ''))
+    const ids = page.entries.map(entry => {
+      const route = parseTarget(entry.target)
+      return route?.kind === 'session' ? route.id : (customerToReview(entry) ?? '')
+    })
     const sessions = [...new Set(ids)].filter(id => /^[0-9a-f]{32}$/.test(id) && !customers.has(id))
     for (let from = 0; from < sessions.length; from += SESSIONS_MAX) {
       const path = `inbox/lines?sessions=${sessions.slice(from, from + SESSIONS_MAX).join()}`
@@ -42,7 +45,13 @@ export function Audit() {
       <SectionTitle text={t('tab.audit')} />
       <p class="description">{t('audit.description')}</p>
       <ErrorMessage problem={problem} />
-      <AuditLog read={read} act={act} nameOf={nameOf} actors={people.map(({ agent }) => `agent:${agent}`)} />
+      <AuditLog
+        read={read}
+        act={act}
+        nameOf={nameOf}
+        actors={people.map(({ agent }) => `agent:${agent}`)}
+        customerUrl={session => `../console/#customers/${session}`}
+      />
     </>
   )
 }

@@ -3,10 +3,11 @@ import type { useSharedWords } from '../shared-words.ts'
 import { sharedEn } from '../words/shared-en.ts'
 import { sharedZhCN } from '../words/shared-zh-CN.ts'
 import { createTranslator } from '../words.ts'
+import { matchesFilter, NO_FILTER } from './filters.tsx'
 import { type AuditPage, readBefore, seqAt } from './read.ts'
 import { type Entry, sentenceOf } from './sentence.ts'
 
-const NAMES: Record<string, string> = { a1: 'Fern', a2: 'Moss', t2: 'Sales' }
+const NAMES: Record<string, string> = { a1: 'Fern', a2: 'Moss', t2: 'Sales', '1f': 'Mia' }
 const languages = [createTranslator(sharedEn, 'en'), createTranslator(sharedZhCN, 'zh-CN')]
 
 it.each([
@@ -24,8 +25,8 @@ it.each([
   [
     '',
     { who: 'system', target: 'review customer 1f, who may have details of an erased visitor' },
-    'Review the customer 1f, who may have details of an erased visitor',
-    '请检查客户 1f，其资料可能含有已删除访客的信息',
+    'Review the customer “Mia”, who may have details of an erased visitor',
+    '请检查客户“Mia”，其资料可能含有已删除访客的信息',
   ],
   [
     '',
@@ -40,6 +41,12 @@ it.each([
   const entry = { who: 'agent:a1', phase: 'done', status: 200, method, target, ...more } as Entry
   const sentence = (t: unknown) => sentenceOf(entry, (_, id) => NAMES[id], t as ReturnType<typeof useSharedWords>)
   expect(languages.map(sentence)).toEqual(expected)
+})
+
+it('lists a customer to review under the topic of customers', () => {
+  const entry = { target: 'review customer 1f, who may have details of an erased visitor' } as Entry
+  const matches = (topic: string) => matchesFilter(entry, { ...NO_FILTER, topic }, () => '')
+  expect(['customers', 'team'].map(matches)).toEqual([true, false])
 })
 
 /** A log with the entries 6 to 30, one per second, whose pages have at most three entries. */

@@ -1,6 +1,6 @@
 import { matchesQuery } from '../find-text.ts'
 import { useSharedWords } from '../shared-words.ts'
-import { type Entry, outcomeOf, parseTarget } from './sentence.ts'
+import { type Entry, outcomeOf, topicOf } from './sentence.ts'
 import type { Topic } from './subjects.ts'
 
 /** An empty field matches everything. `until` is the last day, as `YYYY-MM-DD`. */
@@ -10,7 +10,7 @@ export type Filter = typeof NO_FILTER
 export const matchesFilter = (entry: Entry, { text, who, topic, outcome }: Filter, sentence: () => string) =>
   (!who || entry.who === who) &&
   (!outcome || outcomeOf(entry) === outcome) &&
-  (!topic || parseTarget(entry.target)?.topic === topic) &&
+  (!topic || topicOf(entry) === topic) &&
   (!text || matchesQuery(`${sentence()} ${entry.target} ${entry.address}`, text))
 
 type Option = readonly [value: string, label: string]

@@ -46,6 +46,12 @@ export function parseTarget(target: string) {
   return (segments[0] === 'sites' && find(segments.slice(2), segments[1])) || find(segments)
 }
 
+/** The session of the customer whom an erasure kept for review. The cluster adds such an entry without a request. */
+export const customerToReview = ({ target }: Entry) => /^review customer (\w+),/.exec(target)?.[1]
+
+export const topicOf = (entry: Entry): Topic | undefined =>
+  entry.target.startsWith('review ') ? 'customers' : parseTarget(entry.target)?.topic
+
 export function outcomeOf({ phase, status }: Entry): Outcome {
   if (phase === 'begun') return 'unknown'
   if (phase === 'refused') return 'denied'
@@ -68,9 +74,8 @@ function isPreview({ method, target }: Entry): boolean {
 
 /** Only an action that is known to have succeeded is described as done. */
 export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
-  // The cluster adds this entry by itself, so it describes no request.
-  const session = /^review customer (\w+),/.exec(entry.target)?.[1]
-  if (session) return t('audit.review_merge', { session })
+  const session = customerToReview(entry)
+  if (session) return t('audit.review_merge', { name: sanitizeName(nameOf('session', session) ?? session) })
   const limit = /^review more than (\d+) sessions /.exec(entry.target)?.[1]
   if (limit) return t('audit.review_more', { limit })
   const who = actorName(entry.who, nameOf, t)

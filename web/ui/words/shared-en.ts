@@ -34,7 +34,8 @@ export const sharedEn = {
   'audit.did': '{who} {action} {subject}',
   'audit.tried': '{who} tried to {action} {subject}',
   'audit.other': '{who} sent the request {request}',
-  'audit.review_merge': 'Review the customer {session}, who may have details of an erased visitor',
+  'audit.review_merge': 'Review the customer “{name}”, who may have details of an erased visitor',
+  'audit.view_customer': 'View customer',
   'audit.review_more':
     'More than {limit} sessions have details of an erased visitor, too many to list. Search for the rest.',
   'audit.on_site': '{subject} on the site {site}',
