@@ -1,14 +1,32 @@
 import type { SiteResponse } from '../api/schemas.ts'
+import type { SiteApi } from '../api/site-api.ts'
+import { sanitizeName } from './text.ts'
 import type { erasureEn } from './words/erasure-en.ts'
 
-type Translate = (key: keyof typeof erasureEn, placeholders?: { n: number }) => string
+type Translate = (key: keyof typeof erasureEn, placeholders?: { n: number } | { names: string }) => string
+
+const NAMES_MAX = 5
 
 /** Describes what erasing a customer removes, and what it keeps. */
-export function erasureText(preview: SiteResponse<'ErasurePreview'>, t: Translate): string {
+export async function fetchErasureText(api: Pick<SiteApi, 'get'>, session: string, t: Translate): Promise<string> {
+  const [preview, profile] = await Promise.all([
+    api.get<SiteResponse<'ErasurePreview'>>(`customers/${session}/erasure`),
+    // The profile also reads other customers, whose outage must not prevent this erasure.
+    api.get<SiteResponse<'CustomerProfile'>>(`customers/${session}/profile`).catch(() => null),
+  ])
+  const names = namesOf(profile?.identities.map(({ details }) => details) ?? [])
+  const shown = names.length > NAMES_MAX ? [...names.slice(0, NAMES_MAX), '…'] : names
   const sentences = [
     t('erasure.warning', { n: preview.conversations }),
+    names.length > 1 && t('erasure.identities', { names: shown.join(', ') }),
     preview.open > 0 && t('erasure.open', { n: preview.open }),
     preview.may_remain_in_other_threads && t('erasure.other_threads'),
+    profile?.suggestions.length !== 0 && t('erasure.kept'),
   ]
   return sentences.filter(Boolean).join(' ')
+}
+
+function namesOf(customers: readonly SiteResponse<'Customer'>[]): string[] {
+  const names = customers.map(({ name, email, phone, user }) => sanitizeName(name ?? email ?? phone ?? user ?? ''))
+  return [...new Set(names)].filter(Boolean)
 }

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { fetchCustomerExport } from '../../api/customer-export.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { erasureText } from '../../ui/erasure-text.ts'
+import { fetchErasureText } from '../../ui/erasure-text.ts'
 import { visitorName } from '../../ui/names.ts'
 import { withWords } from '../../ui/page-words.ts'
 import { saveFile } from '../../ui/save-file.ts'
@@ -38,15 +38,14 @@ export function Visitors() {
   const erase = async (customer: Customer) => {
     setHasErased(false)
     const name = nameOf(customer)
-    const path = `customers/${customer.session}`
     const question = {
       title: t('erase.confirm', { name }),
-      text: erasureText(await site.api.get(`${path}/erasure`), erasureWords),
+      text: await fetchErasureText(site.api, customer.session, erasureWords),
       confirmLabel: t('erase.submit'),
       cancelLabel: t('cancel'),
     }
     if (!(await site.confirm(question))) return
-    await site.write('DELETE', path)
+    await site.write('DELETE', `customers/${customer.session}`)
     setHasErased(true)
     if (found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }

@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import { fetchCustomerExport } from '../../api/customer-export.ts'
-import type { SiteResponse } from '../../api/schemas.ts'
-import { erasureText } from '../../ui/erasure-text.ts'
+import { fetchErasureText } from '../../ui/erasure-text.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import { useScreen } from '../use-screen.ts'
 import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
@@ -13,10 +12,10 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
   const t = useCustomerWords()
   const { desk } = useScreen()
   const { run, problem } = useAction()
-  const [preview, setPreview] = useState<SiteResponse<'ErasurePreview'> | null>(null)
+  const [preview, setPreview] = useState<string | null>(null)
   const save = async () =>
     saveFile(`customer-${session}.json`, await fetchCustomerExport(desk.api, session), 'application/json')
-  const ask = async () => setPreview(await desk.api.get<SiteResponse<'ErasurePreview'>>(`customers/${session}/erasure`))
+  const ask = async () => setPreview(await fetchErasureText(desk.api, session, t))
   const erase = async () => {
     await desk.api.write('DELETE', `customers/${session}`)
     onErased()
@@ -41,7 +40,7 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
           onSubmit={erase}
           onClose={() => setPreview(null)}
         >
-          <p>{erasureText(preview, t)}</p>
+          <p>{preview}</p>
         </FormDialog>
       )}
     </section>

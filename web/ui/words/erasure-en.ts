@@ -7,6 +7,9 @@ export const erasureEn = {
     other: 'Their details, files, and {n} conversations will be permanently erased, on all channels.',
   },
   'erasure.open': { one: '1 unresolved conversation will end.', other: '{n} unresolved conversations will end.' },
+  'erasure.identities': 'This includes all linked identities: {names}.',
+  'erasure.kept':
+    'Customers who are only possibly the same person are not erased. Review them in the audit log afterward.',
   'erasure.done': "The customer's data was erased.",
   'erasure.other_threads':
     "They get no more emails from other customers' threads. Emails already in those threads stay, with their address.",

@@ -1,0 +1,28 @@
+import { expect, it, vi } from 'vitest'
+import { fetchErasureText } from './erasure-text.ts'
+import { erasureEn } from './words/erasure-en.ts'
+import { createTranslator } from './words.ts'
+
+function textFor(profile: Promise<object>) {
+  const get = vi.fn().mockResolvedValueOnce({ conversations: 1, open: 0 }).mockReturnValueOnce(profile)
+  return fetchErasureText({ get }, '1f', createTranslator(erasureEn, 'en'))
+}
+
+const profileOf = async (names: string[], suggestions: object[]) => ({
+  identities: names.map(name => ({ details: { name } })),
+  suggestions,
+})
+
+it('names the linked identities, and says that similar customers are kept', async () => {
+  const text = await textFor(profileOf(['Mia', 'Bo'], [{ name: 'Dee' }]))
+  expect(text).toContain('linked identities: Mia, Bo.')
+  expect(text).toContain(erasureEn['erasure.kept'])
+})
+
+it('mentions nobody else for a customer with one name and no suggestions', async () => {
+  expect(await textFor(profileOf(['Mia', 'Mia'], []))).toMatch(/on all channels\.$/)
+})
+
+it('allows the erasure if the profile is unavailable', async () => {
+  expect(await textFor(Promise.reject(new Error('503')))).toContain(erasureEn['erasure.kept'])
+})
