@@ -34,8 +34,8 @@ export function DeadLetters({ name, ownerPath, onClose }: { name: string; ownerP
                   <li key={letter}>
                     <div>
                       <b>{letter}</b> <span class="muted">{timeFormats(t.locale).ago(at_ms, t('now'))}</span>
-                      <span class="truncate" lang="en">
-                        {replays ? t('webhook.resending') : why}
+                      <span class="truncate" lang={why && !replays ? 'en' : undefined}>
+                        {replays ? t('webhook.resending') : why || t('webhook.reason_erased')}
                       </span>
                     </div>
                     {!replays && (

@@ -36,6 +36,7 @@ export const adminSystemsEn = {
   'webhook.rotate_secret': 'Rotate secret',
   'webhook.rotate_secret_warning': 'For the next 24 hours, events will be signed with both the old and the new secret.',
   'webhook.undelivered_title': 'Undelivered events for {name}',
+  'webhook.reason_erased': 'The reason was erased with the conversation.',
   'webhook.no_undelivered': 'No undelivered events',
   'webhook.resend': 'Resend',
   'webhook.resend_all': 'Resend all',

@@ -35,6 +35,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'webhook.rotate_secret': '轮换密钥',
   'webhook.rotate_secret_warning': '接下来 24 小时内，事件将同时使用新旧密钥签名',
   'webhook.undelivered_title': '{name} 的未送达事件',
+  'webhook.reason_erased': '失败原因已随对话一并删除',
   'webhook.no_undelivered': '没有未送达的事件',
   'webhook.resend': '重新推送',
   'webhook.resend_all': '全部重新推送',
