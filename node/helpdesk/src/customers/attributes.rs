@@ -152,9 +152,13 @@ impl Definitions {
     }
 
     /// Returns the attribute's defined name and the value's stored text. A null value has no text.
+    /// A further address or number, such as `email_2`, needs no definition, because imports store it without one.
     pub(super) fn checked(&self, whose: Whose, name: &str, value: &Value) -> Result<(String, Option<String>), Problem> {
         let refused = |name, reason: &str| Problem::refused(format!("{}: {reason}", item_name(whose, name)));
-        let (name, attribute) = self.find(whose, name).ok_or_else(|| refused(name, "no such attribute"))?;
+        let plain = AttributeBody { kind: Kind::Text, title: String::new(), options: Vec::new() };
+        let is_further = whose == Whose::Visitor && chat::further_identifier(name).is_some();
+        let found = self.find(whose, name).or(is_further.then_some((name, &plain)));
+        let (name, attribute) = found.ok_or_else(|| refused(name, "no such attribute"))?;
         let text = (!value.is_null()).then(|| attribute.text_of(value)).transpose();
         Ok((name.to_owned(), text.map_err(|expected| refused(name, &format!("must be {expected}")))?))
     }
@@ -274,6 +278,18 @@ mod tests {
     fn of(kind: Kind, options: &[&str]) -> AttributeBody {
         let options = options.iter().map(|option| (*option).to_owned()).collect();
         AttributeBody { kind, title: String::new(), options }
+    }
+
+    #[test]
+    fn further_addresses_and_numbers_need_no_definition() {
+        let definitions = Definitions(BTreeMap::from([("visitor/phone_3".to_owned(), of(Kind::Number, &[]))]));
+        let text_of = |whose, name: &str, value: Value| definitions.checked(whose, name, &value).ok().map(|set| set.1);
+        assert_eq!(text_of(Whose::Visitor, "email_2", json!("a@b.example")), Some(Some("a@b.example".to_owned())));
+        assert_eq!(text_of(Whose::Visitor, "phone_2", Value::Null), Some(None));
+        // A definition still decides the type.
+        assert_eq!(text_of(Whose::Visitor, "phone_3", json!("555")), None);
+        assert_eq!(text_of(Whose::Visitor, "plan_2", json!("pro")), None);
+        assert_eq!(text_of(Whose::Conversation, "email_2", json!("a@b.example")), None);
     }
 
     #[test]
