@@ -72,6 +72,14 @@ fn last_question(events: &[Event]) -> String {
     turns(events).into_iter().rfind(|turn| turn.from_visitor).map(|turn| turn.text).unwrap_or_default()
 }
 
+/// Leaves out the trimmed lines of emails, which the visitor wrote and which would displace the team's notes.
+fn notes(events: &[Event]) -> Vec<String> {
+    let trimmed = events.iter().filter(|event| chat::trimmed_note_target(&event.body).is_some());
+    let trimmed: Vec<u64> = trimmed.map(|event| event.seq).collect();
+    let lines = transcript::lines(events, true, |_| String::new()).into_iter();
+    lines.filter(|line| line.note && !trimmed.contains(&line.seq)).filter_map(|line| line.text).collect()
+}
+
 /// The lowercase names of the bots whose conditions the visitor meets.
 fn bots_for(app: &App, bots: &Bots, site: SiteId, view: &SessionView) -> Vec<String> {
     let facts = view.facts.iter().map(|fact| (fact.name.clone(), fact.value.clone()));
@@ -171,13 +179,7 @@ impl AssistBody {
                 let style = self.style.ok_or_else(|| Problem::refused("style is required to rewrite a text"))?;
                 (Task::Rewrite { text: text?, style }, "rewrite")
             }
-            AssistTask::Summary => {
-                let notes = transcript::lines(events, true, |_| String::new()).into_iter().filter(|line| line.note);
-                (
-                    Task::Summary { history: turns(events), notes: notes.filter_map(|line| line.text).collect() },
-                    "summary",
-                )
-            }
+            AssistTask::Summary => (Task::Summary { history: turns(events), notes: notes(events) }, "summary"),
             AssistTask::Translate => {
                 let language = self.language.filter(|language| (1..=64).contains(&language.len()));
                 let language = language.ok_or_else(|| Problem::refused("language must be 1 to 64 bytes"))?;
@@ -245,4 +247,23 @@ pub async fn assist(
         .content_type("text/event-stream")
         .insert_header(("cache-control", "no-store"))
         .streaming(events))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::log::command::{EventBody, Party};
+    use proto::model::action::Act;
+    use proto::model::channel::DEVICE;
+
+    #[test]
+    fn summary_reads_notes_but_not_the_trimmed_lines_of_emails() {
+        let note = |seq: u64, cid: String, text: &str| {
+            let act = Act::Note { text: text.to_owned(), mentions: Vec::new() };
+            let body = EventBody::Act { from: Party::System, device: DEVICE.into(), n: 0, cid: cid.into(), act };
+            Event { seq, ts_ms: 0, body }
+        };
+        let events = [note(2, chat::trimmed_note_cid(1), "On Monday, Shop wrote:"), note(3, "c".into(), "Refunded")];
+        assert_eq!(notes(&events), ["Refunded"]);
+    }
 }
