@@ -325,7 +325,10 @@ pub(super) async fn store(
     if !content.trimmed.is_empty() {
         let noted = Box::pin(add_trimmed(host, (site, session), stored.seq, &content.trimmed)).await;
         if unless_final(noted)?.is_none() {
-            content.omissions.push(TRIMMED_REFUSED.to_owned());
+            // Filters skip this device. One that failed on the lines would also refuse any other note.
+            let (key, text) = (format!("{id}\ntrimmed"), TRIMMED_REFUSED.to_owned());
+            let sender = (channel::DEVICE_LEFT_OUT, key.as_str());
+            unless_final(Box::pin(crate::admission::add_note(host, site, session, sender, text)).await)?;
         }
     }
     if !content.omissions.is_empty() {

@@ -220,6 +220,25 @@ fn trimmed_lines_that_a_filter_rejects_are_reported() {
 }
 
 #[test]
+fn trimmed_lines_that_cannot_be_written_are_retried_or_reported() {
+    let lines = format!("{TRIMMED_HEADING}Den 3 nov. skrev Shop <desk@shop.example>:");
+    for (status, note) in [(503, lines.as_str()), (422, TRIMMED_REFUSED)] {
+        let host = FakeHost::default();
+        host.state().responder = Some(Box::new(move |call| {
+            let ShardCall::Propose(Command::Act { device, .. }) = call else { return None };
+            (device.as_str() != channel::DEVICE_LEFT_OUT).then(|| Err(Error::new(status, "no")))
+        }));
+        let stored = deliver_body(&host, "ada@example.org", &quoting("Den"));
+        assert_eq!(stored.is_err(), status == 503);
+        if stored.is_err() {
+            host.state().responder = None;
+            deliver_body(&host, "ada@example.org", &quoting("Den")).unwrap();
+        }
+        assert_eq!(events(&host), ["message: Blue. (0 files)".to_owned(), format!("note: {note}")]);
+    }
+}
+
+#[test]
 fn too_many_trimmed_lines_keep_the_original() {
     let host = FakeHost::default();
     deliver_body(&host, "ada@example.org", &quoting(&"avboka ".repeat(600))).unwrap();
