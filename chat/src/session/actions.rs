@@ -296,6 +296,12 @@ impl Session {
                 for agent in mentions {
                     work.mail(Mail::Mentioned { agent, site: self.site, session: id, seq });
                 }
+                if party == Party::System
+                    && work.version >= THREADS_SINCE
+                    && let Some(email) = self.recalled_email_of_note(rows, id, seq)?
+                {
+                    return self.recall(rows, id, email, work.version);
+                }
             }
             Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => {

@@ -34,6 +34,21 @@ pub fn trimmed_note_target(body: &EventBody) -> Option<u64> {
 }
 
 impl Session {
+    /// If the note at `seq` has the trimmed lines of an email that was recalled before they were stored, its seq.
+    pub(crate) fn recalled_email_of_note(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seq: u64,
+    ) -> Result<Option<u64>, ApplyError> {
+        let target = self.log.find(rows, id, seq)?.and_then(|note| trimmed_note_target(&note.body));
+        let Some(target) = target.filter(|target| *target > self.log.archived.last()) else { return Ok(None) };
+        let is_recalled = self.log.find(rows, id, target)?.is_some_and(|email| {
+            matches!(&email.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())
+        });
+        Ok(is_recalled.then_some(target))
+    }
+
     /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be
     /// changed.
     pub(crate) fn private_if_about_note(

@@ -78,14 +78,23 @@ fn editing_and_deleting_a_note_is_private_and_leaves_no_old_text_or_file() {
     }
 }
 
+fn trimmed_note(of: u64) -> Command {
+    let (device, cid) = (DEVICE.into(), crate::trimmed_note_cid(of).into());
+    let act = Act::Note { text: "card 4111".into(), mentions: Vec::new() };
+    Command::Act { session: session(1), site: Some(SITE), from: Party::System, device, n: 0, cid, act }
+}
+
+#[test]
+fn trimmed_lines_that_arrive_after_the_recall_are_not_kept() {
+    let mut world = with_note(5, act(Party::Visitor, "r", Act::Recall { seq: 1 }));
+    assert!(matches!(world.reply(trimmed_note(1)), Reply::Sent { .. }));
+    assert!(!is_stored(&mut world, "4111"));
+}
+
 #[test]
 fn recalling_an_email_clears_its_trimmed_lines_from_version_5() {
     for (version, of, is_kept) in [(5, 1, false), (5, 2, true), (4, 1, true)] {
-        let (device, cid) = (DEVICE.into(), crate::trimmed_note_cid(of).into());
-        let lines = Act::Note { text: "card 4111".into(), mentions: Vec::new() };
-        let (session, site) = (session(1), Some(SITE));
-        let note = Command::Act { session, site, from: Party::System, device, n: 0, cid, act: lines };
-        let mut world = with_note(version, note);
+        let mut world = with_note(version, trimmed_note(of));
         assert!(matches!(world.reply(act(Party::Visitor, "r", Act::Recall { seq: 1 })), Reply::Sent { .. }));
         assert_eq!(is_stored(&mut world, "4111"), is_kept, "version {version}, message {of}");
     }

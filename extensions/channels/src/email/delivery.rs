@@ -4,7 +4,7 @@
 
 use super::comparison::Verdict;
 use super::headers::{address, one_line};
-use super::identity::{Candidate, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
+use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::{Content, TRIMMED_HEADING};
@@ -119,7 +119,7 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
             let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
             return Ok(Stored { seq: first.map(|(_, seq)| seq).or(candidate.duplicate_of).unwrap_or(0), dup: true });
         }
-        let stored = Box::pin(store(host, (to.site, to.session, DEVICE), id, content, None)).await?;
+        let stored = Box::pin(store(host, (to.site, to.session, DEVICE), &identity, content, None)).await?;
         if !identity.needs_comparison(stored) {
             return Ok(stored);
         }
@@ -292,10 +292,11 @@ pub(super) async fn mask(host: &impl Host, from: Visitor, content: &mut Content)
 pub(super) async fn store(
     host: &impl Host,
     (site, session, device): (SiteId, SessionId, &str),
-    id: &str,
+    identity: &Identity,
     mut content: Content,
     whole: Option<Box<EmailSend>>,
 ) -> Result<Stored, Error> {
+    let id = identity.id.as_str();
     let (attachments, has_original) =
         Box::pin(store_files(host, (site, session, Party::Visitor), id, &mut content)).await?;
     if content.text.is_empty() && attachments.is_empty() {
@@ -322,6 +323,10 @@ pub(super) async fn store(
         }
         None => send_each(host, (session, device), all).await?,
     };
+    // The stored message may be another email's, so the notes wait for the comparison.
+    if identity.needs_comparison(stored) {
+        return Ok(stored);
+    }
     if !content.trimmed.is_empty() {
         let noted = Box::pin(add_trimmed(host, (site, session), stored.seq, &content.trimmed)).await;
         if unless_final(noted)?.is_none() {

@@ -239,6 +239,21 @@ fn trimmed_lines_that_cannot_be_written_are_retried_or_reported() {
 }
 
 #[test]
+fn trimmed_lines_are_not_added_to_another_email_that_won_a_race() {
+    let host = host_with_first_reply();
+    let history = host.state().responder.take().unwrap();
+    // The first email is stored only after this one has looked for it.
+    host.state().events.clear();
+    host.state().responder = Some(Box::new(move |call| match call {
+        ShardCall::Propose(Command::Send { .. }) => Some(Ok(ShardReply::Sent { seq: 1, ts_ms: 0, dup: true })),
+        _ => history(call),
+    }));
+    deliver_body(&host, "ada@example.org", &quoting("Den")).unwrap();
+    let [note] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
+    assert!(note.contains(UNSURE_TEXT) && note.contains("Den 3 nov."), "{note}");
+}
+
+#[test]
 fn too_many_trimmed_lines_keep_the_original() {
     let host = FakeHost::default();
     deliver_body(&host, "ada@example.org", &quoting(&"avboka ".repeat(600))).unwrap();

@@ -88,7 +88,7 @@ pub async fn accept(
             Some(Verdict::Unsure) => Some(UNSURE_TEXT),
             _ => may_be_erased(host, account, author, email.arrived_ms()).then_some(MAYBE_ERASED_TEXT),
         };
-        let intake = Intake { host, account, sent_from, has_headers, doubt };
+        let intake = Intake { host, account, sent_from, has_headers, doubt, identity: &identity };
         match Box::pin(intake.sort(email.clone(), contact.clone())).await? {
             Arrival::Message(_, stored) if identity.needs_comparison(stored) => {
                 candidate.duplicate_of = Some(stored.seq)
@@ -116,6 +116,7 @@ struct Intake<'a, H> {
     has_headers: bool,
     /// Why an agent must decide whether the email is stored.
     doubt: Option<&'static str>,
+    identity: &'a Identity,
 }
 
 /// An email that may be stored.
@@ -276,7 +277,7 @@ impl<H: Host> Intake<'_, H> {
         if let Some(whole) = whole.as_mut().filter(|_| place.is_thread && is_trusted) {
             whole.customer_attributes = Box::pin(customer_attributes(host, own.visitor)).await?;
         }
-        let stored = Box::pin(store(host, (account.site, session, device), id, content, whole)).await?;
+        let stored = Box::pin(store(host, (account.site, session, device), self.identity, content, whole)).await?;
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
         set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
