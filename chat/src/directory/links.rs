@@ -153,7 +153,7 @@ impl Editor<'_> {
         }
         match is_corrected {
             true => self.rematch(&tree)?,
-            false => self.find_matches(session)?,
+            false => self.find_matches(session, &[])?,
         }
         // A restore discards mail, and then has every session report again.
         let blocked_ms = self.read().node(self.read().root(session)?)?.blocked_ms;
@@ -170,12 +170,31 @@ impl Editor<'_> {
             })?;
         }
         // The root comes last, so that it stays the root among equals.
-        members.iter().rev().try_for_each(|member| self.find_matches(member.session))
+        members.iter().rev().try_for_each(|member| self.find_matches(member.session, members))
     }
 
-    fn find_matches(&mut self, session: SessionId) -> Result<(), ApplyError> {
+    /// The sessions that a trusted identifier may link. If it has more holders than a customer can have, it is probably
+    /// a placeholder, and comparing their customers is slow. It then only keeps the `former` members together.
+    fn candidates(&self, one: Identifier, former: &[Placed]) -> Result<Vec<SessionId>, ApplyError> {
+        let mut holders = self.read().list(Section::Trusted, one.hash, CUSTOMER_MEMBERS_MAX + 1)?;
+        if holders.len() > CUSTOMER_MEMBERS_MAX {
+            holders.clear();
+            for member in former {
+                if self.read().node(member.session)?.identifiers.list.contains(&one) {
+                    holders.push(member.session);
+                }
+                if holders.len() == IDENTIFIER_HOLDERS_MAX {
+                    break;
+                }
+            }
+        }
+        holders.truncate(IDENTIFIER_HOLDERS_MAX);
+        Ok(holders)
+    }
+
+    fn find_matches(&mut self, session: SessionId, former: &[Placed]) -> Result<(), ApplyError> {
         for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
-            let holders = self.read().list(Section::Trusted, one.hash, IDENTIFIER_HOLDERS_MAX)?;
+            let holders = self.candidates(one, former)?;
             for holder in holders.into_iter().filter(|holder| *holder != session) {
                 let (own, other) = (self.read().root(session)?, self.read().root(holder)?);
                 if own == other {

@@ -4,7 +4,7 @@
 use super::links::are_apart;
 use super::store::{DirectoryRow, Key, Placed, Reader, Section};
 use crate::apply::Shard;
-use crate::limits::{DIRECTORY_PAGE_MAX, IDENTIFIER_HOLDERS_MAX};
+use crate::limits::{CUSTOMER_MEMBERS_MAX, DIRECTORY_PAGE_MAX, IDENTIFIER_HOLDERS_MAX};
 use crate::outcome::ApplyError;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
@@ -103,8 +103,10 @@ impl Reader<'_> {
         hashes.sort_unstable();
         hashes.dedup();
         let (mut seen, mut found) = (vec![own[0].session], Vec::new());
+        // Each customer, including this one, can have many sessions with the identifier.
+        let holders_max = (IDENTIFIER_HOLDERS_MAX + 1) * CUSTOMER_MEMBERS_MAX;
         for hash in hashes {
-            for holder in self.holders(hash, false, IDENTIFIER_HOLDERS_MAX)? {
+            for holder in self.holders(hash, false, holders_max)? {
                 if found.len() == IDENTIFIER_HOLDERS_MAX {
                     return Ok(found);
                 }

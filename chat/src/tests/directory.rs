@@ -155,6 +155,17 @@ fn sessions_with_different_users_or_a_shared_phone_are_not_linked() {
 }
 
 #[test]
+fn address_of_too_many_sessions_is_only_suggested_and_keeps_its_links() {
+    let mut world = world(5);
+    run(&mut world, (101..=164).chain([1, 2, 201]).map(|id| add(id, &[MIA])));
+    assert_eq!(roots(&world, [102, 164, 1, 2, 201]), [101, 101, 1, 2, 201]);
+    assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(101))), sessions(&[1, 2, 201]));
+    run(&mut world, [erase(164)]);
+    assert_eq!(tree(&world, 101).members.len(), 63);
+    assert_eq!(roots(&world, [1, 2, 201]), [1, 2, 201]);
+}
+
+#[test]
 fn opposite_links_make_one_customer_of_limited_depth() {
     let mut world = world(5);
     assert_eq!(run(&mut world, [link(1, 2), link(2, 1)]), Reply::Done);
