@@ -128,12 +128,12 @@ impl Shard {
         if details.is_empty() {
             return Ok(None);
         }
-        if details.len() > room || !are_attributes(&details) {
+        if !are_attributes(&details) {
             return Ok(Some(Rejection::ActInvalid));
         }
         // Without all its events, the session cannot tell a new address from one that was removed.
         let has_all_events = guard.erased == 0 && guard.log.archived.last() == 0;
-        if !has_all_events || guard.merged_into.is_some() || guard.conversations > 0 {
+        if !has_all_events || guard.merged_into.is_some() || guard.conversations > 0 || details.len() > room {
             return Ok(Some(Rejection::Changed));
         }
         let session = guard.change();

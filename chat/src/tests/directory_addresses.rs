@@ -3,7 +3,7 @@
 use super::directory::{MIA, PHONE, add, change, customer, link, on_channel, restore, roots, run, scan, typed, world};
 use super::inherited::needs_review;
 use super::world::{SITE, World, open, session};
-use crate::limits::DIRECTORY_PAGE_MAX;
+use crate::limits::{ATTRIBUTES_MAX, DIRECTORY_PAGE_MAX};
 use crate::{REST_DEVICE, Rejection, Reply};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, Party};
@@ -152,6 +152,21 @@ fn repeated_import_adds_new_addresses_but_no_removed_one() {
     run(&mut world, [import(&[other]), add(3, &[PHONE]), customer(1, CustomerChange::Merge { into: session(3) })]);
     assert_eq!(run(&mut world, [import(&[other])]), Reply::Done);
     assert_eq!(run(&mut world, [import(&[other, MIA.1])]), Reply::Rejected(Rejection::Changed));
+}
+
+/// The importer continues with the customer's conversations only after `Changed`.
+#[test]
+fn repeated_import_treats_a_customer_without_room_as_changed() {
+    let import = |email: &str| {
+        let mut details = vec![("email".to_owned(), email.to_owned())];
+        details.extend((1..ATTRIBUTES_MAX).map(|number| (format!("field{number}"), "value".to_owned())));
+        let change = Box::new(ImportChange::Customer { visitor: VisitorId(1), details, is_verified: true });
+        Command::Import { session: session(1), site: SITE, change }
+    };
+    let mut world = world(5);
+    assert_eq!(run(&mut world, [import(MIA.1)]), Reply::Done);
+    assert_eq!(run(&mut world, [import(MIA.1)]), Reply::Done);
+    assert_eq!(run(&mut world, [import("mia@work.example")]), Reply::Rejected(Rejection::Changed));
 }
 
 #[test]

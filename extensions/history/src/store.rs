@@ -107,7 +107,8 @@ impl<H: Host> Destination<'_, H> {
         let is_verified = has_identifier && !customer.unverified;
         match self.import(session, ImportChange::Customer { visitor: id, details, is_verified }).await {
             Err(error) if error.status == 409 && !error.is_temporary() => {
-                let cause = "the customer has changed on this site, so their new addresses and numbers were not added";
+                let cause = "the new addresses and numbers were not added: \
+                    the customer has changed on this site, or would have more than 32 details and attributes";
                 Ok((
                     Some(session),
                     Some(Rejected { line: item.customer_line.unwrap_or(item.line), cause: cause.into() }),
