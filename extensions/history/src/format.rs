@@ -3,7 +3,7 @@
 
 use crate::is_default;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 pub const FORMAT: u32 = 1;
 /// The source of all exports, because session IDs are unique across sites. A conversation's ID is `SESSION-SEQ`.
@@ -190,7 +190,9 @@ impl Customer {
         all.retain(|(_, value)| !value.is_empty());
         for (name, values) in [("email", &self.emails), ("phone", &self.phones)] {
             let numbered = |at: usize| if at == 0 { name.to_owned() } else { format!("{name}_{}", at + 1) };
-            all.extend(values.iter().enumerate().map(|(at, value)| (numbered(at), value.clone())));
+            let mut seen = HashSet::new();
+            let distinct = values.iter().filter(|value| seen.insert(value.trim().to_lowercase()));
+            all.extend(distinct.enumerate().map(|(at, value)| (numbered(at), value.clone())));
         }
         for (name, value) in &self.attributes {
             let prefix = if chat::further_identifier(name).is_some() { "typed_" } else { "" };
@@ -203,5 +205,18 @@ impl Customer {
 impl Message {
     pub fn agent(&self) -> Option<&str> {
         self.from.strip_prefix("agent:")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn repeated_address_is_stored_once() {
+        let emails = ["mia@home.example", "Mia@Home.example", "mia@work.example"].map(String::from).to_vec();
+        let details = Customer { emails, ..Customer::default() }.details();
+        assert_eq!(json!(details), json!([["email", "mia@home.example"], ["email_2", "mia@work.example"]]));
     }
 }
