@@ -2,14 +2,16 @@
 //! Invariant: if there are too many to list, the log says so.
 
 use super::links::are_apart;
-use super::store::Reader;
+use super::store::{DirectoryRow, Reader, Section};
 use crate::apply::Shard;
 use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::outcome::ApplyError;
-use crate::state::rows::Rows;
+use crate::state::keys;
+use crate::state::kinds::Kind;
+use crate::state::rows::{self, Rows};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::DirectoryChange;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Shard {
     /// Adds the entries if the change begins an erasure. Call it before the change is applied.
@@ -27,8 +29,47 @@ impl Shard {
             }
             _ => Vec::new(),
         };
-        let Some(&first) = erased.first() else { return Ok(()) };
-        let (own, others) = (reader.tree(first)?, reader.other_holders(&erased)?);
+        self.review_holders(rows, site, &erased, &erased.iter().copied().collect())
+    }
+
+    /// Adds the entries for the sessions that a restore has erased, in any shard. Call it after a checkpoint, and before
+    /// the reconciliation removes their identifiers.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn repeat_reviews(
+        &mut self,
+        rows: &dyn Rows,
+        now_ms: u64,
+        erased: &BTreeSet<SessionId>,
+    ) -> Result<(), ApplyError> {
+        let mut customers: BTreeMap<(SiteId, SessionId), Vec<SessionId>> = BTreeMap::new();
+        let nodes = [Kind::Directory as u8, Section::Node as u8];
+        rows::each(rows, "directory", &nodes, usize::MAX, |key, _: DirectoryRow| {
+            let Some(session) = keys::last_session(key).filter(|id| erased.contains(id)) else { return Ok(()) };
+            // The site follows the kind and the section.
+            let reader = Reader { directory: &self.directory, rows, site: keys::site_of(&key[1..]) };
+            let root = reader.root(session)?;
+            // A backup that has the seal also has its entries.
+            if !reader.is_sealed(root)? {
+                customers.entry((reader.site, root)).or_default().push(session);
+            }
+            Ok(())
+        })?;
+        self.begin(now_ms);
+        customers.into_iter().try_for_each(|((site, _), sessions)| self.review_holders(rows, site, &sessions, erased))
+    }
+
+    /// `sessions` belong to one customer. `erased` has them, and all others that are erased at the same time.
+    fn review_holders(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        sessions: &[SessionId],
+        erased: &BTreeSet<SessionId>,
+    ) -> Result<(), ApplyError> {
+        let Some(&first) = sessions.first() else { return Ok(()) };
+        let reader = Reader { directory: &self.directory, rows, site };
+        let (own, others) = (reader.tree(first)?, reader.other_holders(sessions, erased)?);
         let mut kept = BTreeSet::new();
         for &holder in others.iter().take(DIRECTORY_PAGE_MAX) {
             let root = reader.root(holder)?;
@@ -36,7 +77,7 @@ impl Shard {
                 // Erasing a visitor keeps the sessions that were linked automatically.
                 kept.insert(holder);
             } else if !are_apart(&own, &reader.subtree(root)?) {
-                kept.insert(root);
+                kept.insert(if erased.contains(&root) { holder } else { root });
             }
         }
         for session in kept {
@@ -52,15 +93,19 @@ impl Shard {
 }
 
 impl Reader<'_> {
-    /// Other sessions that share an identifier with these. It stops soon after it has found too many to list.
-    fn other_holders(self, sessions: &[SessionId]) -> Result<BTreeSet<SessionId>, ApplyError> {
+    /// The kept sessions that share an identifier with these. It stops soon after it has found too many to list.
+    fn other_holders(
+        self,
+        sessions: &[SessionId],
+        erased: &BTreeSet<SessionId>,
+    ) -> Result<BTreeSet<SessionId>, ApplyError> {
         let (mut hashes, mut others) = (BTreeSet::new(), BTreeSet::new());
         for &session in sessions {
             hashes.extend(self.node(session)?.identifiers.list.iter().map(|one| one.hash));
         }
         for hash in hashes {
-            let holders = self.holders(hash, false, DIRECTORY_PAGE_MAX + sessions.len() + 1)?;
-            others.extend(holders.into_iter().filter(|holder| !sessions.contains(holder)));
+            let holders = self.holders(hash, false, DIRECTORY_PAGE_MAX + erased.len() + 1)?;
+            others.extend(holders.into_iter().filter(|holder| !erased.contains(holder)));
             if others.len() > DIRECTORY_PAGE_MAX {
                 break;
             }

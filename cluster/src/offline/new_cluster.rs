@@ -160,6 +160,7 @@ impl ClusterBuilder {
         self.check_filled()?;
         let is_listed = |id: SessionId| self.erased.contains(&id) || self.meta.erasures.contains_key(&id);
         super::merged_erasures::complete(&mut self.reopen(), is_listed, self.at_ms)?;
+        revocations::review_erasures(&mut self.reopen(), &self.erased, self.at_ms)?;
         let (reconciled, unknown_agents) = self.reconcile()?;
         let without_identity_keys = self.meta.without_identity_keys();
         let mut revoked = RevokedCredentials::default();

@@ -1,5 +1,5 @@
-//! Repeats sign-outs, blocks, resets, recalls, merges, audit pruning and the erasure of a site in shards that are being
-//! restored.
+//! Repeats sign-outs, blocks, resets, recalls, merges, erasure reviews, audit pruning and the erasure of a site in
+//! shards that are being restored.
 //! Invariant: nothing here gives anyone access that they did not have in the original cluster.
 
 use super::{Erasure, OfflineError, ShardBuilder};
@@ -8,6 +8,7 @@ use proto::log::command::{Command, Target};
 use proto::model::audit::has_customer_data;
 use proto::model::desk::SiteRules;
 use proto::model::resources::{Item, ItemKind};
+use std::collections::BTreeSet;
 
 /// The number of sessions that are read at once.
 const SESSIONS_PER_PAGE: usize = 1_000;
@@ -57,6 +58,30 @@ pub(super) fn merge(
         })
     })?;
     Ok(outcome)
+}
+
+/// Lists in the audit logs the customers who are kept although they share an identifier with a repeated erasure.
+/// `builders` has all data shards, in their order, and their rows are written.
+pub(super) fn review_erasures(
+    builders: &mut [ShardBuilder],
+    listed: &BTreeSet<SessionId>,
+    now_ms: u64,
+) -> Result<(), OfflineError> {
+    let mut erased = BTreeSet::new();
+    for &session in listed {
+        let shard = Target::Session(session).shard(builders.len() as u32);
+        // A visitor may have returned after the erasure.
+        if !builders[shard.0 as usize - 1].with_state(|state, rows| state.has_visitor(rows, session))? {
+            erased.insert(session);
+        }
+    }
+    if erased.is_empty() {
+        return Ok(());
+    }
+    builders.iter_mut().try_for_each(|builder| {
+        builder.with_state(|state, rows| state.repeat_reviews(rows, now_ms, &erased))?;
+        builder.flush()
+    })
 }
 
 impl ShardBuilder {

@@ -70,6 +70,37 @@ fn details_of_an_erased_session_are_removed_without_its_link() {
 }
 
 #[test]
+fn repeated_erasure_lists_only_the_customers_that_it_keeps() {
+    use proto::model::desk::{About, Channel};
+    let dir = tempfile::tempdir().unwrap();
+    let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
+    let (table, _) = StateTable::open(engine, ReplicaId(1)).unwrap();
+    let (mut draft, site) = (ShardBuilder::new(ShardId(1), 1, table), SiteId(1));
+    let mut commands = vec![Command::SetShardVersion { version: 5 }];
+    for (id, email) in [(1, "mia"), (2, "mia"), (3, "mia"), (4, "dee"), (5, "dee")] {
+        let (session, facts) = (SessionId(id), vec![("email".into(), format!("{email}@home.example"))]);
+        commands.push(Command::OpenSession { session, site, visitor: VisitorId(id), token: [7; 32] });
+        commands.push(Command::SetVisitorInfo { session, about: About { team: None, facts, channel: Channel::WEB } });
+    }
+    draft.replay(&codec::encode(&Batch { now_ms: 100, commands })).unwrap();
+    for (seq, message) in draft.with_state(|state, rows| state.outbox(rows, ShardId(1), 0, 100)).unwrap() {
+        let commands = vec![Command::DeliverMail { from: ShardId(1), seq, message }];
+        draft.replay(&codec::encode(&Batch { now_ms: 100, commands })).unwrap();
+    }
+    // The backup has visitor 4 only from after their erasure.
+    for (id, erasure) in [(1, Erasure::After), (2, Erasure::After), (4, Erasure::Before(50))] {
+        draft.erase(SessionId(id), erasure, 200).unwrap();
+    }
+    draft.flush().unwrap();
+    let listed = draft.erased.iter().copied().collect();
+    crate::offline::revocations::review_erasures(std::slice::from_mut(&mut draft), &listed, 200).unwrap();
+    let mut restored = ShardBuilder::new(ShardId(1), 1, draft.table.clone());
+    let lines = restored.with_state(|state, rows| state.audit(rows, site, 0, 10, usize::MAX)).unwrap().lines;
+    assert_eq!(lines.len(), 1);
+    assert!(lines[0].entry.act.target.starts_with(&format!("review customer {},", SessionId(3))));
+}
+
+#[test]
 fn audit_chain_is_pruned_up_to_its_last_entry_with_customer_data() {
     use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
     let dir = tempfile::tempdir().unwrap();
