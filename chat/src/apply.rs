@@ -412,8 +412,8 @@ impl Shard {
         if self.work.version < index::VERSION && version >= index::VERSION {
             self.begin_inbox(rows)?;
         }
-        if self.work.version < index::CONTACTS_SINCE && version >= index::CONTACTS_SINCE {
-            self.begin_contacts(rows)?;
+        if self.work.version < version.min(index::SENDERS_SINCE) && version >= index::CONTACTS_SINCE {
+            self.begin_contacts(rows, version)?;
         }
         self.retire_legacy_email_keys(rows, version)?;
         self.begin_merge_scan(rows, version)?;

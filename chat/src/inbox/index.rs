@@ -10,12 +10,15 @@ use crate::state::keys::{self, Dated};
 use crate::state::rows::{self, Changes, InboxRow, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
 use proto::model::action::Whose;
+use proto::model::desk::Channel;
 use proto::peer::search::Standing;
 
 /// The first version that has the index.
 pub(crate) const VERSION: u16 = 2;
 /// The first version that lists customers who never had a conversation.
 pub(crate) const CONTACTS_SINCE: u16 = 4;
+/// The first version that lists a platform's senders who never had a conversation.
+pub(crate) const SENDERS_SINCE: u16 = 5;
 /// Facts that the widget reports automatically. They do not identify a visitor.
 const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
 /// These details identify a visitor best, so they come first in the searchable text, whose length is limited.
@@ -96,7 +99,7 @@ impl IndexBackfill {
 
 /// Whether activating this version can add an index row for the session.
 fn is_added_by(version: u16, session: &SessionRow) -> bool {
-    version < CONTACTS_SINCE || session.is_contact()
+    version < CONTACTS_SINCE || session.is_listed_contact(version)
 }
 
 /// The index section that holds a session's row.
@@ -128,9 +131,18 @@ pub(crate) struct Indexed {
 }
 
 impl SessionRow {
-    /// Whether this is a customer who was added, imported or verified, but never had a conversation.
+    /// Whether this is a customer who never had a conversation. They were added, imported or verified, or a platform
+    /// reported their details, for example with a message that was left out.
     pub(crate) fn is_contact(&self) -> bool {
-        self.conversations == 0 && self.merged_into.is_none() && !self.attributes.is_empty()
+        // An email's sender is listed through their threads.
+        let is_on_platform = !self.about.channel.is_visitor_selectable() && self.about.channel != Channel::EMAIL;
+        let has_details = !self.attributes.is_empty() || (is_on_platform && !self.about.facts.is_empty());
+        self.conversations == 0 && self.merged_into.is_none() && has_details
+    }
+
+    /// Whether this version lists the session as a contact. An older node would not delete a newer kind of index row.
+    pub(crate) fn is_listed_contact(&self, version: u16) -> bool {
+        self.is_contact() && version >= if self.attributes.is_empty() { SENDERS_SINCE } else { CONTACTS_SINCE }
     }
 }
 
@@ -195,7 +207,7 @@ impl Session {
     }
 
     pub(crate) fn save_index(&mut self, id: SessionId, version: u16, out: &mut Changes) {
-        let index_position = self.index_position().filter(|_| version >= CONTACTS_SINCE || !self.is_contact());
+        let index_position = self.index_position().filter(|_| !self.is_contact() || self.is_listed_contact(version));
         if let Some(before) = self.indexed.written.filter(|before| Some(*before) != index_position) {
             out.extend(before.keys(self.site, id).map(|key| (key, None)));
         }
@@ -233,16 +245,16 @@ impl Shard {
         Ok(())
     }
 
-    /// Starts to list the customers who never had a conversation when version 4 becomes active.
-    pub(crate) fn begin_contacts(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.contact_index = self.begin_index(rows, CONTACTS_SINCE)?;
+    /// Starts to list the customers who never had a conversation when version 4 or 5 becomes active.
+    pub(crate) fn begin_contacts(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
+        self.contact_index = self.begin_index(rows, version)?;
         Ok(())
     }
 
     /// Returns the scans that the current checkpoint needs. Call it after [`Shard::begin_checkpoint`].
     pub fn index_backfill(&self) -> IndexBackfill {
         let mut scans = Vec::new();
-        for (version, index) in [(VERSION, &self.inbox_index), (CONTACTS_SINCE, &self.contact_index)] {
+        for (version, index) in [(VERSION, &self.inbox_index), (self.work.version, &self.contact_index)] {
             if let Index::Writing(skipped) = index {
                 scans.push((version, skipped.clone()));
             }

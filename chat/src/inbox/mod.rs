@@ -179,7 +179,7 @@ impl Shard {
         let (mut conversations, mut contacts, mut stats) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (id, session) in self.sessions.unwritten().filter(|(_, session)| session.site == site) {
             conversations.insert(*id, session.inbox_row());
-            contacts.insert(*id, session.is_contact().then(|| session.current_row()));
+            contacts.insert(*id, session.is_listed_contact(self.work.version).then(|| session.current_row()));
             if sla.is_some() {
                 stats.insert(*id, (*session.stats.row(), session.stats.tenure()));
             }

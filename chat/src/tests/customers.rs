@@ -54,6 +54,27 @@ fn added_customers_are_listed_as_contacts_until_they_write() {
 }
 
 #[test]
+fn platform_sender_without_a_conversation_is_found_by_name_until_erased() {
+    use super::directory::{erase, on_channel};
+    let filter = InboxFilter { contacts: true, search_terms: vec!["mia".into()], ..ALL };
+    let mut world = world(4);
+    world.apply(on_channel(1, "telegram", ("name", "Mia")));
+    world.checkpoint_and_evict();
+    assert_eq!(world.rows.count(b'i'), 0, "an older node would not delete the row");
+    world.apply(Command::SetShardVersion { version: 5 });
+    world.apply(on_channel(2, "telegram", ("name", "Mia Lin")));
+    world.apply(on_channel(3, "email", ("name", "Mia")));
+    world.checkpoint_and_evict();
+    let mut found = list(&world, &filter, InboxOrder::Activity, 2);
+    found.sort_unstable();
+    assert_eq!(found, [1, 2]);
+    assert!(customer(&world, 1).is_some());
+    world.apply(erase(1));
+    world.checkpoint_and_evict();
+    assert_eq!((contacts(&world), world.rows.count(b'i')), (vec![2], 1));
+}
+
+#[test]
 fn verified_visitors_of_version_3_become_customers_with_version_4() {
     let mut world = world(3);
     for id in 1..=3 {
