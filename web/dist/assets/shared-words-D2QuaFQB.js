@@ -1,1 +1,0 @@
-import{at as e}from"./admin-Ce1X_Cyl.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{at as e}from"./admin-BaWYrlFR.js";var t=()=>e();export{t};
