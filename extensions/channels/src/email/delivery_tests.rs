@@ -264,7 +264,8 @@ fn too_many_trimmed_lines_keep_the_original() {
 #[test]
 fn trimmed_lines_have_no_reply_address() {
     let (host, zero) = (FakeHost::default(), "A".repeat(26));
-    deliver_body(&host, "ada@example.org", &quoting(&format!("r+{zero}.{}@shop", "B".repeat(26)))).unwrap();
+    let addresses = format!("r+{zero}.{0}@shop r+{zero}- {0}@shop", "B".repeat(26));
+    deliver_body(&host, "ada@example.org", &quoting(&addresses)).unwrap();
     let all = events(&host).concat();
     assert!(all.contains(TRIMMED_HEADING) && !all.contains("BB"), "{all}");
 }

@@ -33,6 +33,7 @@ pub mod safe_html;
 #[cfg(test)]
 mod shard_host;
 mod thread;
+mod wrapped_credentials;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
 pub use erased_recipients::{erased_address_id, is_erased_since, take_erased};

@@ -6,7 +6,7 @@ use super::html_text::{html_to_text, read_html};
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
 use super::reply_text::{LINES_MAX, ReplyText, SentText, decode_format_flowed, extract_reply_text, is_subject_changed};
-use super::{charset, reply_address};
+use super::{charset, reply_address, wrapped_credentials};
 use host::File;
 use mail_parser::MimeHeaders;
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
@@ -91,6 +91,8 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     for part in email.leaves()? {
         if part.is_text() {
             let mut bytes = part.decoded().into_owned();
+            wrapped_credentials::redact_keys(&mut bytes, &sent.session);
+            wrapped_credentials::redact_addresses(&mut bytes, session);
             redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
             redact(&mut bytes, &reply_address::encode_base32(session.0), reply_address::DIGITS + 1);
             texts.push(Text { part, bytes });
@@ -230,6 +232,7 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
 /// Redacts a decoded text, because a charset such as UTF-16 hides the address in the bytes of a part.
 fn without_reply_address(text: &str, session: SessionId) -> String {
     let (mut bytes, prefix) = (text.as_bytes().to_vec(), reply_address::encode_base32(session.0));
+    wrapped_credentials::redact_addresses(&mut bytes, session);
     for prefix in [prefix.to_ascii_uppercase(), prefix] {
         redact(&mut bytes, &prefix, reply_address::DIGITS + 1);
     }

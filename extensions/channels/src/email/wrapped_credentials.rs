@@ -1,0 +1,104 @@
+//! Overwrites credentials that a mail client has split with line breaks or `<wbr>` tags.
+//! Invariant: only a complete credential is overwritten, because the next line may be the visitor's text.
+
+use super::reply_address::{DIGITS, encode_base32};
+use proto::ids::SessionId;
+
+/// Gmail adds this tag to long words.
+const WORD_BREAK: &[u8] = b"<wbr>";
+const KEY_DIGITS: usize = 2 * chat::EMAIL_SIGNATURE_BYTES;
+
+/// Overwrites the key of each unsubscribe link of the session with this id.
+pub(super) fn redact_keys(bytes: &mut [u8], session: &str) {
+    if !session.is_empty() {
+        redact(bytes, &format!("{session}?key="), KEY_DIGITS, u8::is_ascii_hexdigit, "");
+    }
+}
+
+/// Overwrites the signature of each reply address of the session.
+pub(super) fn redact_addresses(bytes: &mut [u8], session: SessionId) {
+    for separator in ['-', '.'] {
+        redact(bytes, &format!("{}{separator}", encode_base32(session.0)), DIGITS, u8::is_ascii_alphanumeric, "@");
+    }
+}
+
+/// Overwrites `count` digits between `prefix` and `suffix`, in any letter case.
+fn redact(bytes: &mut [u8], prefix: &str, count: usize, is_digit: fn(&u8) -> bool, suffix: &str) {
+    let Some(first) = prefix.bytes().next() else { return };
+    let mut start = 0;
+    while let Some(found) = memchr::memchr2(first, first.to_ascii_uppercase(), &bytes[start..]) {
+        let mut reader = Reader { bytes, at: start + found };
+        start += found + 1;
+        if !reader.skip_text(prefix) {
+            continue;
+        }
+        let digits: Option<Vec<usize>> = (0..count).map(|_| reader.next_if(is_digit)).collect();
+        if let Some(digits) = digits
+            && reader.skip_text(suffix)
+        {
+            digits.into_iter().for_each(|at| bytes[at] = b'x');
+        }
+    }
+}
+
+/// Reads a text without its spaces, quote markers and word breaks.
+struct Reader<'a> {
+    bytes: &'a [u8],
+    at: usize,
+}
+
+impl Reader<'_> {
+    /// Returns the position of the next byte, if it is as expected.
+    fn next_if(&mut self, is_expected: impl Fn(&u8) -> bool) -> Option<usize> {
+        loop {
+            let (at, byte) = (self.at, *self.bytes.get(self.at)?);
+            let is_word_break = self.bytes[at..].starts_with(WORD_BREAK);
+            self.at += if is_word_break { WORD_BREAK.len() } else { 1 };
+            if !(is_word_break || byte.is_ascii_whitespace() || byte == b'>') {
+                return is_expected(&byte).then_some(at);
+            }
+        }
+    }
+
+    fn skip_text(&mut self, text: &str) -> bool {
+        text.bytes().all(|expected| self.next_if(|byte| byte.eq_ignore_ascii_case(&expected)).is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn redacted(text: &str) -> String {
+        let mut bytes = text.as_bytes().to_vec();
+        redact_keys(&mut bytes, &SessionId(0).to_string());
+        redact_addresses(&mut bytes, SessionId(0));
+        String::from_utf8(bytes).unwrap()
+    }
+
+    fn link(digits: &str) -> String {
+        format!("/v1/unsubscribe/{}?key={digits}", SessionId(0))
+    }
+
+    fn address(digits: &str) -> String {
+        format!("r+{}-{digits}@shop.example", encode_base32(0))
+    }
+
+    #[test]
+    fn a_credential_is_overwritten_wherever_it_is_split() {
+        let address = address(&"7".repeat(DIGITS));
+        for whole in [link(&"7".repeat(KEY_DIGITS)), address.to_uppercase(), address] {
+            for (at, gap) in (0..whole.len()).flat_map(|at| ["\r\n", "\n> > ", "<wbr>"].map(|gap| (at, gap))) {
+                let text = format!("{}{gap}{}\nadd 2", &whole[..at], &whole[at..]);
+                assert_eq!(redacted(&text), text.replace('7', "x"));
+            }
+        }
+    }
+
+    #[test]
+    fn text_after_an_incomplete_credential_is_kept() {
+        for text in [link("77\nadd 2"), address("77\nplease cancel both of my orders and write to ada")] {
+            assert_eq!(redacted(&text), text);
+        }
+    }
+}
