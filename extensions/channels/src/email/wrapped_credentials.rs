@@ -7,18 +7,20 @@ use proto::ids::SessionId;
 /// Gmail adds this tag to long words.
 const WORD_BREAK: &[u8] = b"<wbr>";
 const KEY_DIGITS: usize = 2 * chat::EMAIL_SIGNATURE_BYTES;
+/// The start of a link's query, also as link scanners encode it.
+const KEY_PREFIXES: [&str; 4] = ["?key=", "%3Fkey%3D", "%253Fkey%253D", "-3Fkey-3D"];
 
 /// Overwrites the key of each unsubscribe link of the session with this id.
 pub(super) fn redact_keys(bytes: &mut [u8], session: &str) {
-    if !session.is_empty() {
-        redact(bytes, &format!("{session}?key="), KEY_DIGITS, u8::is_ascii_hexdigit, "");
+    for prefix in KEY_PREFIXES.iter().filter(|_| !session.is_empty()) {
+        redact(bytes, &format!("{session}{prefix}"), KEY_DIGITS, u8::is_ascii_hexdigit, "");
     }
 }
 
 /// Overwrites the signature of each reply address of the session.
 pub(super) fn redact_addresses(bytes: &mut [u8], session: SessionId) {
-    for separator in ['-', '.'] {
-        redact(bytes, &format!("{}{separator}", encode_base32(session.0)), DIGITS, u8::is_ascii_alphanumeric, "@");
+    for (separator, at) in [('-', "@"), ('.', "@"), ('-', "%40"), ('.', "%40")] {
+        redact(bytes, &format!("{}{separator}", encode_base32(session.0)), DIGITS, u8::is_ascii_alphanumeric, at);
     }
 }
 
@@ -87,7 +89,8 @@ mod tests {
     #[test]
     fn a_credential_is_overwritten_wherever_it_is_split() {
         let address = address(&"7".repeat(DIGITS));
-        for whole in [link(&"7".repeat(KEY_DIGITS)), address.to_uppercase(), address] {
+        let links = KEY_PREFIXES.map(|prefix| link(&"7".repeat(KEY_DIGITS)).replace("?key=", prefix));
+        for whole in links.into_iter().chain([address.to_uppercase(), address.replace('@', "%40"), address]) {
             for (at, gap) in (0..whole.len()).flat_map(|at| ["\r\n", "\n> > ", "<wbr>"].map(|gap| (at, gap))) {
                 let text = format!("{}{gap}{}\nadd 2", &whole[..at], &whole[at..]);
                 assert_eq!(redacted(&text), text.replace('7', "x"));
