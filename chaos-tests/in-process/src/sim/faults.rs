@@ -337,7 +337,7 @@ impl Faults {
                 self.replace(world, machine, id);
                 self.restart(world, machine);
             }
-            repair => self.repair = repair.filter(|repair| !repair.advance(world)),
+            repair => self.repair = repair.and_then(|mut repair| (!repair.advance(world)).then_some(repair)),
         }
     }
 
