@@ -77,6 +77,15 @@ pub fn replace(dir: &Path, file: &'static str, parts: &[&[u8]]) -> Result<(), Fi
     write(dir, file, parts).map_err(|cause| FileError::Io { what: "cannot write", file, cause })
 }
 
+/// Removes a file if it exists. The removal is on the disk once this returns.
+pub(crate) fn remove(dir: &Path, file: &'static str) -> Result<(), FileError> {
+    let removed = match std::fs::remove_file(dir.join(file)) {
+        Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(()),
+        removed => removed.and_then(|()| File::open(dir)?.sync_all()),
+    };
+    removed.map_err(|cause| FileError::Io { what: "cannot remove", file, cause })
+}
+
 fn write(dir: &Path, file: &str, parts: &[&[u8]]) -> std::io::Result<()> {
     let temporary = dir.join(format!("{file}.new"));
     let mut output = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;

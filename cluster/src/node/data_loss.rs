@@ -73,14 +73,7 @@ async fn is_dialed_by_peer(listener: &Listener) -> bool {
 
 /// Call this once the identity is on the disk.
 pub(super) fn finish_creating(dir: &Path) -> Result<(), FileError> {
-    match std::fs::remove_file(dir.join(CREATING_FILE)) {
-        Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        removed => removed.and_then(|()| std::fs::File::open(dir)?.sync_all()).map_err(|cause| FileError::Io {
-            what: "cannot remove",
-            file: CREATING_FILE,
-            cause,
-        }),
-    }
+    atomic_file::remove(dir, CREATING_FILE)
 }
 
 #[cfg(test)]

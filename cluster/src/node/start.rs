@@ -6,8 +6,8 @@ use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
 use super::versions::{read_version_marker, write_version_marker};
-use super::{ClusterNode, Identity, duplicates, origin};
-use crate::atomic_file::FileError;
+use super::{ClusterNode, Identity, duplicates, on_disk, origin};
+use crate::atomic_file::{self, FileError};
 use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
 use crate::router::Router;
@@ -18,8 +18,8 @@ use proto::ids::{ClusterId, META_SHARD, NodeId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
 use proto::peer::MetaReply;
 use proto::testing::failpoints::FailPoint;
-use proto::version::{VERSION_FIRST, Versions};
-use std::path::PathBuf;
+use proto::version::{VERSION_FIRST, VERSION_MAX, Versions};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::Duration;
@@ -27,6 +27,10 @@ use storage::{Engine, LogWriter, RocksEngine, RocksOptions, StorageError, Waterm
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+/// This file holds the version of a new cluster until that version is active. It distinguishes an interrupted founding
+/// from an upgrade, which only the operator may finalize.
+const FOUNDING_FILE: &str = "founding";
 
 /// How to join an existing cluster.
 #[derive(Debug, Clone)]
@@ -211,8 +215,10 @@ impl ClusterNode {
         admin_password: impl FnOnce() -> Result<String, String>,
     ) -> Result<(), StartError> {
         if self.with_meta(|state| state.cluster.is_some()) == Some(true) {
-            return Ok(());
+            return self.finalize_new_cluster().await;
         }
+        let dir = self.data_dir.clone();
+        on_disk(move || mark_founding(&dir, VERSION_MAX)).await?;
         let command = MetaCommand::Bootstrap {
             cluster: self.cluster.0,
             shards: self.shards,
@@ -223,8 +229,7 @@ impl ClusterNode {
         match self.meta_propose(command, Duration::from_secs(30)).await {
             MetaReply::Done => {
                 self.founded.store(true, Ordering::Release);
-                self.finalize_single_node().await;
-                Ok(())
+                self.finalize_new_cluster().await
             }
             MetaReply::Refused { reason } if self.identity.lock().incarnation == 1 => Err(StartError::Invalid(reason)),
             // Either the outcome is unknown, or an earlier start had already logged this. The next start checks again.
@@ -233,12 +238,21 @@ impl ClusterNode {
     }
 
     /// Activates the newest version, because a new cluster has no nodes with older builds to wait for.
-    async fn finalize_single_node(&self) {
+    async fn finalize_new_cluster(&self) -> Result<(), StartError> {
+        if atomic_file::read(&self.data_dir, FOUNDING_FILE)? != Some(VERSION_MAX.to_be_bytes().to_vec()) {
+            return Ok(());
+        }
         let within = Duration::from_secs(10);
         let report = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::SUPPORTED };
         self.meta_propose(report, within).await;
         // One version at a time, until the command is refused. An operator can repeat this at any time.
         while self.finalize(within).await == MetaReply::Done {}
+        if self.version() < VERSION_MAX {
+            tracing::warn!("the new cluster is not at the newest version: run `everdesk admin upgrade finalize`");
+            return Ok(());
+        }
+        let dir = self.data_dir.clone();
+        on_disk(move || atomic_file::remove(&dir, FOUNDING_FILE)).await
     }
 
     fn spawn_tasks(self: Arc<Self>, address: NodeAddress, zone: String) {
@@ -285,6 +299,10 @@ impl ClusterNode {
         };
         self.stop.run_until_cancelled(wake).await;
     }
+}
+
+fn mark_founding(dir: &Path, version: u16) -> Result<(), FileError> {
+    atomic_file::save_bytes(dir, FOUNDING_FILE, &version.to_be_bytes())
 }
 
 async fn open_storage(config: &NodeConfig, known: Option<Identity>) -> Result<Storage, StartError> {
@@ -411,4 +429,42 @@ fn assemble(
             stop,
         }
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_node::{config, start_alone};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_restart_finalizes_an_interrupted_founding_but_not_an_upgrade() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = config(dir.path(), "127.0.0.1:1".to_owned(), Compaction::default());
+        // Found the cluster by hand, to stop right after its first command.
+        let (identity, credentials, _) = create_cluster(&config).unwrap();
+        credentials.save(dir.path()).unwrap();
+        Identity { founder: false, ..identity }.save(dir.path()).unwrap();
+        let node = start_alone(dir.path(), Compaction::default()).await;
+        node.start_meta_replica(FOUNDING_REPLICA, true).await.unwrap();
+        let command = MetaCommand::Bootstrap {
+            cluster: node.cluster.0,
+            shards: node.shards,
+            address: config.address.clone(),
+            admin_token: config.admin_token,
+            admin_password: String::new(),
+        };
+        assert_eq!(node.meta_propose(command, Duration::from_secs(30)).await, MetaReply::Done);
+
+        for (marker, expected) in
+            [(None, VERSION_FIRST), (Some(VERSION_MAX - 1), VERSION_FIRST), (Some(VERSION_MAX), VERSION_MAX)]
+        {
+            if let Some(version) = marker {
+                mark_founding(dir.path(), version).unwrap();
+            }
+            node.bootstrap(&config, || Ok(String::new())).await.unwrap();
+            assert_eq!(node.version(), expected, "with the marker {marker:?}");
+        }
+        assert!(!dir.path().join(FOUNDING_FILE).exists());
+        node.stop().await;
+    }
 }
