@@ -177,6 +177,9 @@ impl ClusterNode {
         if marked.is_none() {
             write_version_marker(&config.data_dir, version)?;
         }
+        if identity.founder && identity.incarnation == 1 {
+            mark_founding(&config.data_dir, VERSION_MAX)?;
+        }
         credentials.save(&config.data_dir)?;
         identity.save(&config.data_dir)?;
         finish_creating(&config.data_dir)?;
@@ -217,8 +220,6 @@ impl ClusterNode {
         if self.with_meta(|state| state.cluster.is_some()) == Some(true) {
             return self.finalize_new_cluster().await;
         }
-        let dir = self.data_dir.clone();
-        on_disk(move || mark_founding(&dir, VERSION_MAX)).await?;
         let command = MetaCommand::Bootstrap {
             cluster: self.cluster.0,
             shards: self.shards,
@@ -233,7 +234,7 @@ impl ClusterNode {
             }
             MetaReply::Refused { reason } if self.identity.lock().incarnation == 1 => Err(StartError::Invalid(reason)),
             // Either the outcome is unknown, or an earlier start had already logged this. The next start checks again.
-            _ => Ok(()),
+            _ => self.finalize_new_cluster().await,
         }
     }
 
