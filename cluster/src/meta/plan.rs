@@ -60,8 +60,14 @@ impl GroupPlan {
         };
         best.sort_by_key(rank_of);
         let zone_of = |replica: &u64| row_of(replica).map_or("", |row| row.zone.as_str());
+        // A node reports its zone before its versions. Until then, it may be in any zone.
+        let has_zones = members.keys().any(|replica| !zone_of(replica).is_empty());
+        let is_pending = |replica: &u64| {
+            let has_reported = members.get(replica).is_some_and(|node| state.versions.contains_key(node));
+            has_zones && zone_of(replica).is_empty() && !has_reported
+        };
         let voters: Option<BTreeSet<u64>> = (best.len() >= voters_max).then(|| match shard {
-            META_SHARD => spread_over_zones(best, voters_max, rank_of, zone_of),
+            META_SHARD => spread_over_zones(best, voters_max, rank_of, zone_of, is_pending),
             _ => best.into_iter().take(voters_max).collect(),
         });
         let leaders =
@@ -82,21 +88,26 @@ impl GroupPlan {
 
 /// Chooses the meta group's voters by rank, then by the fewest voters in the zone, then by ID.
 /// Chooses only three if that is the only way to keep every zone below a majority.
+/// A node whose zone is still pending comes last in its rank, and is never the fourth or fifth voter.
 fn spread_over_zones<'a>(
     mut candidates: Vec<u64>,
     count: usize,
     rank_of: impl Fn(&u64) -> u8,
     zone_of: impl Fn(&u64) -> &'a str,
+    is_pending: impl Fn(&u64) -> bool,
 ) -> BTreeSet<u64> {
     let mut chosen: Vec<u64> = Vec::new();
     while chosen.len() < count {
         let in_zone = |id: &u64| chosen.iter().filter(|other| zone_of(other) == zone_of(id)).count();
-        let Some(next) = candidates.iter().copied().min_by_key(|id| (rank_of(id), in_zone(id), *id)) else { break };
+        let order = |id: &u64| (rank_of(id), is_pending(id), in_zone(id), *id);
+        let Some(next) = candidates.iter().copied().min_by_key(order) else { break };
         candidates.retain(|id| *id != next);
         chosen.push(next);
     }
     let is_crowded = |voters: &[u64]| majority_zone(voters.iter().map(&zone_of)).is_some();
-    if chosen.len() > REPLICATION && is_crowded(&chosen) && !is_crowded(&chosen[..REPLICATION]) {
+    if chosen.len() > REPLICATION
+        && (chosen[REPLICATION..].iter().any(&is_pending) || is_crowded(&chosen) && !is_crowded(&chosen[..REPLICATION]))
+    {
         chosen.truncate(REPLICATION);
     }
     chosen.into_iter().collect()

@@ -256,6 +256,9 @@ fn meta_voters_are_spread_over_zones() {
     assert_eq!(voters(&["a", "a", "a", "b", "b", "c", "c"]), [1, 2, 4, 5, 6]);
     assert_eq!(voters(&["a", "a", "a", "b", "c"]), [1, 4, 5], "five voters would put three into zone a");
     assert_eq!(voters(&["a", "a", "a", "b", "b"]), [1, 2, 3, 4, 5]);
+    // The last node has not reported its zone, which may be a.
+    assert_eq!(voters(&["a", "c", "b", "a", "c", "b", ""]), [1, 2, 3, 4, 5]);
+    assert_eq!(voters(&["a", "c", "b", "a", ""]), [1, 2, 3]);
 }
 
 proptest::proptest! {
