@@ -175,11 +175,17 @@ pub async fn list_paths(place: &BackupLocation, name: ClusterId) -> Result<Vec<S
 async fn read(place: &BackupLocation, path: &str) -> Result<Erasures, BackupError> {
     let Some(bytes) = place.get(path, BYTES_MAX).await? else { return Ok(Erasures::default()) };
     let damaged = |reason: String| BackupError::Damaged(format!("the erasure list {path} {reason}"));
-    let list: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
+    let parsed = blocking(move || serde_json::from_slice::<Erasures>(&bytes)).await?;
+    let list = parsed.map_err(|error| damaged(format!("is damaged: {error}")))?;
     if list.format > FORMAT {
         return Err(damaged(format!("has format {}: use a newer version of Everdesk", list.format)));
     }
     Ok(list)
+}
+
+/// A list can have over 10 MB, and parsing or encoding it on a Raft thread would delay messages and heartbeats.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, BackupError> {
+    cluster::blocking(work).await.map_err(|error| BackupError::Busy(error.to_string()))
 }
 
 /// Merges the lists of all nodes.
@@ -241,14 +247,28 @@ pub async fn write(
     index: u64,
     confirmed_ms: Option<u64>,
 ) -> Result<(), BackupError> {
-    let Erasures { mut sessions, mut erased_ms, snapshot, mut unrecorded, .. } = read(place, path).await?;
+    let (old, now) = (read(place, path).await?, now.clone());
+    let (parts, list) = blocking(move || encode_update(old, &now, index, confirmed_ms)).await?;
+    // A part is stored before its sessions leave the list, so a failure in between only duplicates them.
+    for (hash, part) in parts {
+        place.put(&format!("{}-{hash}.json", path.trim_end_matches(".json")), part).await?;
+    }
+    place.put(path, list).await
+}
+
+/// A part of a list with its hash. Its name includes the hash, so it never replaces a different part.
+type Part = (String, Vec<u8>);
+
+/// Returns the new parts, and the updated list without their sessions.
+fn encode_update(old: Erasures, now: &CurrentState, index: u64, confirmed_ms: Option<u64>) -> (Vec<Part>, Vec<u8>) {
+    let Erasures { mut sessions, mut erased_ms, snapshot, mut unrecorded, .. } = old;
     // The node's queue is empty after a restart, so the list keeps what it had.
     unrecorded.extend(&now.unrecorded);
     let unrecorded = unrecorded.into_iter().rev().filter(|change| !now.access.includes(change));
     let unrecorded = unrecorded.take(UNRECORDED_MAX).collect();
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
-    // A part is stored before its sessions leave the list, so a failure in between only duplicates them.
+    let mut parts = Vec::new();
     let forgotten: Vec<SessionId> = sessions.iter().filter(|id| !now.erased.contains_key(*id)).copied().collect();
     for ids in forgotten.chunks_exact(SESSIONS_PER_PART) {
         let mut part = Erasures { format: FORMAT, ..Erasures::default() };
@@ -256,24 +276,19 @@ pub async fn write(
             part.sessions.extend(sessions.take(id));
             part.erased_ms.extend(erased_ms.remove_entry(id));
         }
-        write_part(place, path, &part).await?;
+        let bytes = serde_json::to_vec(&part).expect("the list is plain data");
+        let hash = hex::encode(&Sha256::digest(&bytes)[..16]);
+        parts.push((hash, bytes));
     }
     let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
     let confirmed_ms = confirmed_ms.or(snapshot.map(|snapshot| snapshot.confirmed_ms)).unwrap_or(0);
     let snapshot = Some(Snapshot { lineage_ms: now.lineage_ms, index, confirmed_ms, access: now.access.clone() });
     let list = Erasures { format: FORMAT, sessions, erased_ms, agents, snapshot, unrecorded };
-    place.put(path, serde_json::to_vec(&list).expect("the list is plain data")).await
-}
-
-/// Stores a part of the list at `path`. Its name includes its hash, so it never replaces a different part.
-async fn write_part(place: &BackupLocation, path: &str, part: &Erasures) -> Result<(), BackupError> {
-    let bytes = serde_json::to_vec(part).expect("the list is plain data");
-    let hash = hex::encode(&Sha256::digest(&bytes)[..16]);
-    place.put(&format!("{}-{hash}.json", path.trim_end_matches(".json")), bytes).await
+    (parts, serde_json::to_vec(&list).expect("the list is plain data"))
 }
 
 /// The erasures and access rights that a node currently knows.
-#[derive(Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 pub struct CurrentState {
     lineage_ms: u64,
     erased: BTreeMap<SessionId, u64>,
@@ -317,6 +332,7 @@ impl CurrentState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use node_base::telemetry::cpu_time::thread_time;
 
     const MINE: ClusterId = ClusterId(7);
 
@@ -383,6 +399,25 @@ mod tests {
         assert_eq!(times, [None, Some(40), Some(9), Some(20)]);
         assert_eq!((changes.lists, changes.snapshots.len(), changes.updated_ms), (3, 1, 50));
         assert!(!changes.is_from_older_build);
+    }
+
+    #[tokio::test]
+    async fn updating_a_large_list_does_not_block_the_async_thread() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let (path, erased) = (list_path(MINE, "n1"), (0..100_000).map(|id| (SessionId(id), 9)).collect());
+        let mut now = CurrentState { erased, ..CurrentState::default() };
+        write(&place, &path, &now, 5, None).await.unwrap();
+        now.access.amendments.push(((SessionId(1), Amendment::Edited { seq: 1, sent_ms: 1 }), 20));
+        let before = thread_time();
+        write(&place, &path, &now, 6, None).await.unwrap();
+        let updating = thread_time() - before;
+        let bytes = std::fs::read(dir.path().join(&path)).unwrap();
+        let before = thread_time();
+        let list: Erasures = serde_json::from_slice(&bytes).unwrap();
+        let parsing = thread_time() - before;
+        assert!(updating < parsing, "the update used this thread for {updating:?}, and parsing takes {parsing:?}");
+        assert!(list.erased_ms == now.erased && list.snapshot.unwrap().access == now.access);
     }
 
     #[tokio::test]
