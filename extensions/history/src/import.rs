@@ -52,6 +52,12 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     if retention_days > 0 && expired > 0 {
         eprintln!("warning: the site erases messages after {retention_days} days, and {expired} of these are older");
     }
+    if index.has_emails && options.mailbox.is_none() {
+        eprintln!(
+            "warning: without --mailbox, email conversations cannot be continued, and a mailbox that delivers their \
+            emails stores them again; a later run cannot change that"
+        );
+    }
     report.progress.messages = index.messages.len() as u64;
     let settings = Batch {
         source: index.source.clone(),

@@ -22,6 +22,7 @@ pub struct Index {
     /// Sorted by conversation, then by time, then by line.
     pub messages: Vec<IndexedMessage>,
     pub number_max: u64,
+    pub has_emails: bool,
     /// Positions in the lists above, by the hash of the ID.
     customer_ids: HashMap<u128, usize>,
     conversation_ids: HashMap<u128, usize>,
@@ -92,6 +93,7 @@ impl Index {
                     customer = Some(self.customers[at].0);
                 }
                 self.number_max = self.number_max.max(one.number.unwrap_or(0));
+                self.has_emails |= one.channel == "email";
                 self.conversation_ids.insert(id, self.conversations.len());
                 self.conversations.push((place, customer));
             }

@@ -16,6 +16,11 @@ fn scan(id: u32, bytes: &str) -> Incoming {
 
 /// A desk with an imported thread of `count` emails that say "Text". The second has a file.
 fn imported(threading: &str, count: u32) -> (Desk, SessionId) {
+    import_thread(threading, count, true)
+}
+
+/// Without `has_mailbox`, only the pins are stored, as when just a later run of the import names the mailbox.
+fn import_thread(threading: &str, count: u32, has_mailbox: bool) -> (Desk, SessionId) {
     let desk = Desk { account: mailbox(threading), ..Desk::new() };
     let (host, account) = (&desk.host, &desk.account);
     let Visitor { site, session, id: visitor, .. } = visitor_of(account, "imported thread");
@@ -55,7 +60,7 @@ fn imported(threading: &str, count: u32) -> (Desk, SessionId) {
         pins,
         aliases: Vec::new(),
     });
-    import(messages, mailbox, Some(ImportEnd { source: "crm".into(), ..ImportEnd::default() }));
+    import(messages, mailbox.filter(|_| has_mailbox), Some(ImportEnd { source: "crm".into(), ..ImportEnd::default() }));
     (desk, session)
 }
 
@@ -92,6 +97,14 @@ fn other_email_with_an_imported_message_id_is_filtered_or_stored_once() {
     for _ in 0..2 {
         assert_eq!(desk.texts(desk.receive(email(MIA, 1, LATER, "Other"))), ["Other"]);
     }
+}
+
+#[test]
+fn reply_to_a_thread_imported_without_its_mailbox_starts_a_new_one() {
+    let (desk, thread) = import_thread("threads", 2, false);
+    assert!(matches!(desk.try_accept(email(MIA, 1, "", "Text")).unwrap(), Arrival::Ignored(_)));
+    assert_eq!(desk.texts(desk.receive(email(MIA, 3, &answering(1), "Any news?"))), ["Any news?"]);
+    assert_eq!(desk.texts(thread), ["Text", "Text"]);
 }
 
 #[test]

@@ -133,6 +133,7 @@ async fn history_survives_export_and_a_killed_import_and_nothing_is_sent() -> an
         let output = old.run(args, &source).await?;
         let (out, errors) = (String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?);
         ensure!(!output.status.success() && errors.contains("line 8: from: must be"), "{errors}");
+        ensure!(errors.contains("warning: without --mailbox"), "{errors}");
         ensure!(out.contains(&format!("4 conversations and {} messages", LONG + 13)), "{out} {errors}");
         ensure!(old.sessions().await == Some(sessions), "{args:?}");
     }
@@ -193,6 +194,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
     let counts =
         ["#42", "#101", "#102", "#103"].map(|number| Some(exported.get(number)?["messages"].as_array()?.len()));
     ensure!(counts == [3, 5, LONG as usize, 5].map(Some), "{counts:?} {errors}");
+    ensure!(!errors.contains("without --mailbox"), "{errors}");
 
     let head = format!("From: noa@home.example\r\nTo: {MAILBOX}\r\nSubject: Re: My parcel");
     let reply =
