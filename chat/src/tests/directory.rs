@@ -261,6 +261,24 @@ fn a_new_leader_resumes_an_erasure_and_a_pinned_email_is_refused() {
 }
 
 #[test]
+fn erasure_reaches_more_threads_than_an_export_covers() {
+    let (mut world, root, mut count) = (world(5), session(1), 0);
+    let pin = |id| Pin { email: id, message_id: Some(id), thread: session(id), parent: Some(root), quota: None };
+    run(&mut world, [add(1, &[MIA])]);
+    run(&mut world, (100..10_101).map(|id| change(DirectoryChange::Pin(pin(id)))));
+    run(&mut world, [change(DirectoryChange::Seal { root })]);
+    let sealed_ms = tree(&world, 1).sealed_ms.unwrap();
+    while tree(&world, 1).sealed_ms.is_some() {
+        let page = ask(&world, DirectoryQuery::Threads { parent: root, after: None });
+        let DirectoryAnswer::Sessions(threads) = page else { panic!() };
+        count += threads.len();
+        assert!(count <= 10_001, "a thread is listed again");
+        assert_eq!(run(&mut world, [change(DirectoryChange::Erased { root, sealed_ms, threads })]), Reply::Done);
+    }
+    assert_eq!(count, 10_001);
+}
+
+#[test]
 fn delayed_duplicate_of_an_erasure_keeps_newer_messages() {
     let mut world = world(5);
     let upto = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
