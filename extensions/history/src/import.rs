@@ -55,7 +55,7 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     if index.has_emails && options.mailbox.is_none() {
         eprintln!(
             "warning: without --mailbox, email conversations cannot be continued, and a mailbox that delivers their \
-            emails stores them again; a later run cannot change that"
+            emails stores them again; a later run cannot connect them to a mailbox"
         );
     }
     report.progress.messages = index.messages.len() as u64;
