@@ -93,8 +93,12 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
             let mut bytes = part.decoded().into_owned();
             wrapped_credentials::redact_keys(&mut bytes, &sent.session);
             wrapped_credentials::redact_addresses(&mut bytes, session);
-            redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
-            redact(&mut bytes, &reply_address::encode_base32(session.0), reply_address::DIGITS + 1);
+            wrapped_credentials::redact_unwrapped(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
+            wrapped_credentials::redact_unwrapped(
+                &mut bytes,
+                &reply_address::encode_base32(session.0),
+                reply_address::DIGITS + 1,
+            );
             texts.push(Text { part, bytes });
         } else {
             content.add_file(&part);
@@ -234,26 +238,9 @@ fn without_reply_address(text: &str, session: SessionId) -> String {
     let (mut bytes, prefix) = (text.as_bytes().to_vec(), reply_address::encode_base32(session.0));
     wrapped_credentials::redact_addresses(&mut bytes, session);
     for prefix in [prefix.to_ascii_uppercase(), prefix] {
-        redact(&mut bytes, &prefix, reply_address::DIGITS + 1);
+        wrapped_credentials::redact_unwrapped(&mut bytes, &prefix, reply_address::DIGITS + 1);
     }
     String::from_utf8_lossy(&bytes).into_owned()
-}
-
-/// Overwrites the digits of the credential that follows each `prefix`.
-fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
-    if prefix.is_empty() {
-        return;
-    }
-    let (finder, mut at) = (memchr::memmem::Finder::new(prefix), 0);
-    while let Some(found) = finder.find(&bytes[at..]) {
-        at += found + prefix.len();
-        if !bytes.get(at).is_some_and(|byte| b"?%.-".contains(byte)) {
-            continue;
-        }
-        let credential = bytes[at..].iter_mut().take(credential_bytes);
-        let credential = credential.take_while(|byte| byte.is_ascii_alphanumeric() || b"?=%.-".contains(byte));
-        credential.filter(|byte| byte.is_ascii_alphanumeric()).for_each(|byte| *byte = b'x');
-    }
 }
 
 /// The HTML parts, unless they are too long to show.

@@ -1,5 +1,5 @@
-//! Overwrites credentials that a mail client has split with line breaks or `<wbr>` tags.
-//! Invariant: only a complete credential is overwritten, because the next line may be the visitor's text.
+//! Overwrites credentials, including those that a mail client has split with line breaks or `<wbr>` tags.
+//! Invariant: a split credential is overwritten only if it is complete, because the next line may be the visitor's text.
 
 use super::reply_address::{DIGITS, encode_base32};
 use proto::ids::SessionId;
@@ -21,6 +21,23 @@ pub(super) fn redact_keys(bytes: &mut [u8], session: &str) {
 pub(super) fn redact_addresses(bytes: &mut [u8], session: SessionId) {
     for (separator, at) in [('-', "@"), ('.', "@"), ('-', "%40"), ('.', "%40")] {
         redact(bytes, &format!("{}{separator}", encode_base32(session.0)), DIGITS, u8::is_ascii_alphanumeric, at);
+    }
+}
+
+/// Overwrites the digits of the credential that follows each `prefix` on the same line, even if it is incomplete.
+pub(super) fn redact_unwrapped(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
+    if prefix.is_empty() {
+        return;
+    }
+    let (finder, mut at) = (memchr::memmem::Finder::new(prefix), 0);
+    while let Some(found) = finder.find(&bytes[at..]) {
+        at += found + prefix.len();
+        if !bytes.get(at).is_some_and(|byte| b"?%.-".contains(byte)) {
+            continue;
+        }
+        let credential = bytes[at..].iter_mut().take(credential_bytes);
+        let credential = credential.take_while(|byte| byte.is_ascii_alphanumeric() || b"?=%.-".contains(byte));
+        credential.filter(|byte| byte.is_ascii_alphanumeric()).for_each(|byte| *byte = b'x');
     }
 }
 
