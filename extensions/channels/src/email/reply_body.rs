@@ -91,6 +91,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
     for part in email.leaves()? {
         if part.is_text() {
             let mut bytes = part.decoded().into_owned();
+            wrapped_credentials::redact_file_links(&mut bytes, &sent.session);
             wrapped_credentials::redact_keys(&mut bytes, &sent.session);
             wrapped_credentials::redact_addresses(&mut bytes, session);
             wrapped_credentials::redact_unwrapped(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);

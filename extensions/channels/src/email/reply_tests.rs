@@ -358,6 +358,15 @@ fn removed_text_is_reported_and_stored_without_credentials() {
 }
 
 #[test]
+fn the_original_has_no_signature_of_a_quoted_file_link() {
+    let link = format!("https://chat.example/v1/files/{SESSION}/{}?until=1800000000&sign=", "ab".repeat(16));
+    let quoted = with_quote_markers(&format!("{}{link}{}", sent_email_text(), "5e".repeat(16)));
+    let found = plain(&format!("Yes\n-- \nAda\n\n{ATTRIBUTION}\n{quoted}"));
+    assert_eq!(found.text, "Yes");
+    assert!(String::from_utf8(found.original.unwrap()).unwrap().contains(&format!("{link}{}", "x".repeat(32))));
+}
+
+#[test]
 fn html_conversion_separates_cells_and_preserves_links() {
     assert_eq!(html("<table><tr><td>4410</td><td>2</td></tr><tr><td>7</td></tr></table>"), "4410 | 2\n7");
     assert_eq!(
