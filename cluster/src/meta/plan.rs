@@ -62,12 +62,12 @@ impl GroupPlan {
         let zone_of = |replica: &u64| row_of(replica).map_or("", |row| row.zone.as_str());
         // A node reports its zone before its versions. Until then, it may be in any zone.
         let has_zones = members.keys().any(|replica| !zone_of(replica).is_empty());
-        let is_pending = |replica: &u64| {
+        let is_zone_unreported = |replica: &u64| {
             let has_reported = members.get(replica).is_some_and(|node| state.versions.contains_key(node));
             has_zones && zone_of(replica).is_empty() && !has_reported
         };
         let voters: Option<BTreeSet<u64>> = (best.len() >= voters_max).then(|| match shard {
-            META_SHARD => spread_over_zones(best, voters_max, rank_of, zone_of, is_pending),
+            META_SHARD => spread_over_zones(best, voters_max, rank_of, zone_of, is_zone_unreported),
             _ => best.into_iter().take(voters_max).collect(),
         });
         let leaders =
@@ -88,25 +88,26 @@ impl GroupPlan {
 
 /// Chooses the meta group's voters by rank, then by the fewest voters in the zone, then by ID.
 /// Chooses only three if that is the only way to keep every zone below a majority.
-/// A node whose zone is still pending comes last in its rank, and is never the fourth or fifth voter.
+/// A node that has not reported its zone comes last in its rank, and is never the fourth or fifth voter.
 fn spread_over_zones<'a>(
     mut candidates: Vec<u64>,
     count: usize,
     rank_of: impl Fn(&u64) -> u8,
     zone_of: impl Fn(&u64) -> &'a str,
-    is_pending: impl Fn(&u64) -> bool,
+    is_zone_unreported: impl Fn(&u64) -> bool,
 ) -> BTreeSet<u64> {
     let mut chosen: Vec<u64> = Vec::new();
     while chosen.len() < count {
         let in_zone = |id: &u64| chosen.iter().filter(|other| zone_of(other) == zone_of(id)).count();
-        let order = |id: &u64| (rank_of(id), is_pending(id), in_zone(id), *id);
+        let order = |id: &u64| (rank_of(id), is_zone_unreported(id), in_zone(id), *id);
         let Some(next) = candidates.iter().copied().min_by_key(order) else { break };
         candidates.retain(|id| *id != next);
         chosen.push(next);
     }
     let is_crowded = |voters: &[u64]| majority_zone(voters.iter().map(&zone_of)).is_some();
     if chosen.len() > REPLICATION
-        && (chosen[REPLICATION..].iter().any(&is_pending) || is_crowded(&chosen) && !is_crowded(&chosen[..REPLICATION]))
+        && (chosen[REPLICATION..].iter().any(&is_zone_unreported)
+            || is_crowded(&chosen) && !is_crowded(&chosen[..REPLICATION]))
     {
         chosen.truncate(REPLICATION);
     }
@@ -140,9 +141,13 @@ pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
 pub fn next_placements(state: &MetaState, all_nodes_up: bool) -> Vec<MetaCommand> {
     let missing = missing_replicas(state);
     // A node reports its zone before its versions. A move before that could put two replicas into one zone.
-    let knows_zones = state.members().all(|(node, _)| state.versions.contains_key(&node));
+    let all_zones_reported = state.members().all(|(node, _)| state.versions.contains_key(&node));
     // While a node is down, a move could delete a live replica and keep the one on that node.
-    if missing.is_empty() && knows_zones && all_nodes_up { next_move(state).into_iter().collect() } else { missing }
+    if missing.is_empty() && all_zones_reported && all_nodes_up {
+        next_move(state).into_iter().collect()
+    } else {
+        missing
+    }
 }
 
 /// The next move of one replica that spreads its shard over more zones, or balances replicas between nodes. `None`
