@@ -488,8 +488,8 @@ async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::R
     ensure!(mail.accepted_for("bea@example.com")?.len() == 1, "the confirmation must be sent only once");
     let at = confirmation.text.find("/v1/confirm/").context("no confirmation link")?;
     let path = confirmation.text[at..].split_whitespace().next().context("no URL")?;
-    let forged = path.replace("bea", "eve");
-    ensure!(mail.call("", "POST", &forged, None).await?.status == 404, "the link confirmed another address");
+    ensure!(mail.call("", "POST", &path.replace("bea", "eve"), None).await?.status == 404, "another address");
+    ensure!(mail.call("", "POST", &path.replace("until=", "until=9"), None).await?.status == 404, "out of range");
     ensure!(mail.call("", "GET", path, None).await?.status == 200);
     ensure!(mail.call("", "POST", path, None).await?.status == 200);
     let emails = mail.wait_for_emails("bea@example.com", 2).await?;

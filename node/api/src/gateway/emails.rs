@@ -329,7 +329,7 @@ struct ConfirmQuery {
     key: String,
     address: String,
     /// The last day on which the link is valid, counted from 1970. Legacy links have none.
-    until: Option<u16>,
+    until: Option<String>,
 }
 
 /// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
@@ -342,6 +342,7 @@ async fn confirmed(
     let invalid_link = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| invalid_link())?;
     let ConfirmQuery { key, address: to, until } = query.into_inner();
+    let until = until.map(|day| day.parse::<u16>()).transpose().map_err(|_| invalid_link())?;
     let to = address(&to).ok_or_else(invalid_link)?.to_string();
     let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
