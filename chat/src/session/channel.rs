@@ -458,7 +458,7 @@ impl Shard {
             ChannelChange::QueueDownload(_) if link.downloads.len() >= PENDING_MAX => {
                 refusal = Some(Rejection::TooOften)
             }
-            ChannelChange::QueueDownload(file) => link.downloads.push(file),
+            ChannelChange::QueueDownload(file) => session.queue_download(rows, id, work, file)?,
             ChannelChange::Downloaded { cid } => link.downloads.retain(|known| known.cid != cid),
             ChannelChange::Sent { queued_send, completes, platform_id, choices }
                 if link.queue.first() == Some(&queued_send) =>

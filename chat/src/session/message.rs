@@ -2,6 +2,7 @@
 //! Invariant: each (session, party, device, n or cid) has one permanent reply, either a seq or a rejection, regardless
 //! of what a retry contains.
 
+use crate::admission::DEVICE_QUEUED;
 use crate::apply::{Shard, Work};
 use crate::attachments::Attachments;
 use crate::desk::matches_all;
@@ -17,7 +18,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
-use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS};
+use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, Download, HELD_SINCE};
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
 use proto::model::notice::Notice;
@@ -231,6 +232,30 @@ impl Shard {
 }
 
 impl Session {
+    /// Queues a file or a held message, and remembers its cid, because erasure empties the queue. The session must have
+    /// a link.
+    pub(super) fn queue_download(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        work: &Work,
+        file: Download,
+    ) -> Result<(), ApplyError> {
+        // Nodes hold messages only once the cluster is at that version, which its shards reach a little later.
+        if work.version >= HELD_SINCE || file.is_held() {
+            let at = self.devices.load(rows, id, Party::Visitor, DEVICE_QUEUED)?.unwrap_or_else(|at| {
+                self.devices.add(at, Party::Visitor, DEVICE_QUEUED);
+                at
+            });
+            if self.devices.get(at).sent(rows, id, 0, &file.cid)?.is_none() {
+                let marker = reply_to_duplicate(Some(&Rejection::Blocked), self.log.head(), work.clock_ms);
+                self.devices.record(at, work.tick, (0, file.cid.as_str()), marker);
+            }
+        }
+        self.link.change_or_create().downloads.push(file);
+        Ok(())
+    }
+
     /// Handles a newly appended message. A visitor's message opens a conversation if none is open.
     fn on_message(
         &mut self,

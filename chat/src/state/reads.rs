@@ -377,7 +377,8 @@ impl Shard {
             }
         }
         let was_left_out = self.find_reply(rows, id, (Party::Visitor, DEVICE_LEFT_OUT), 0, cid)?.is_some();
-        let was_queued = self.find_reply(rows, id, (Party::Visitor, DEVICE_QUEUED), 0, cid)?.is_some();
+        let find_queued = |cid: &str| self.find_reply(rows, id, (Party::Visitor, DEVICE_QUEUED), 0, cid);
+        let was_queued = find_queued(cid)?.is_some() || find_queued(&Download::held_cid(cid))?.is_some();
         let state = self.with_session(rows, id, |session| {
             // Only erasure removes a link.
             let is_linked = session.link.get().is_some();

@@ -212,6 +212,25 @@ fn pending_download_or_delayed_message_counts_as_erased_after_erasure() {
 }
 
 #[test]
+fn command_that_queues_a_download_or_delayed_message_also_remembers_it() {
+    let held = || Download { cid: Download::held_cid(&"c".repeat(64)), ..download() };
+    let file = || Download { cid: "c".repeat(64), ..download() };
+    for (version, queued, is_remembered) in
+        [(5, file(), true), (5, held(), true), (4, held(), true), (4, file(), false)]
+    {
+        let mut world = world();
+        world.apply(Command::SetShardVersion { version });
+        assert_eq!(world.reply(change(1, ChannelChange::QueueDownload(queued))), Reply::Done);
+        let state = |world: &World| world.shard.inbound_state(&world.rows, session(1), &"c".repeat(64)).unwrap();
+        assert!(!state(&world).is_erased);
+        world.apply(close(1, Party::System));
+        world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+        world.checkpoint_and_evict();
+        assert_eq!(state(&world).is_erased, is_remembered, "version {version}");
+    }
+}
+
+#[test]
 fn note_or_download_that_finishes_after_erasure_is_refused_from_version_5() {
     for version in [4, 5] {
         let mut world = world();

@@ -3,10 +3,9 @@
 //! Invariant: nobody can read a held message before it has passed the same admission as a new one. The sender's
 //! later messages wait behind it.
 
-use crate::admission::{MAYBE_ERASED_TEXT, add_note, remember, unless_final, visitor_of};
+use crate::admission::{MAYBE_ERASED_TEXT, add_note, unless_final, visitor_of};
 use crate::inbound::{Outcome, change, derive_cid, open, store_event, store_file};
 use crate::{Account, Client, Content, Context, InboundEvent, LeftOut, Media, Sender};
-use chat::admission::DEVICE_QUEUED;
 use host::{Error, Host, Visitor};
 use proto::ids::{SessionId, SiteId};
 use proto::model::channel::{ChannelChange, DEVICE_LEFT_OUT, Download, InboundState};
@@ -71,8 +70,7 @@ pub(crate) async fn hold(host: &impl Host, account: &Account, event: InboundEven
     let entry = Download { cid: Download::held_cid(&cid), id, name: String::new(), since_ms: host.now_ms() };
     let Some(session) = unless_final(open(host, account, &from).await)? else { return Ok(false) };
     match change(host, account, session, ChannelChange::QueueDownload(entry)).await {
-        // Erasure empties the queue, so only this lets the session recognize the message later.
-        Ok(_) => remember(host, session, DEVICE_QUEUED, &cid).await.map(|()| true),
+        Ok(_) => Ok(true),
         Err(error) if error.is_outage() => Err(error),
         Err(_) => Ok(false),
     }

@@ -405,7 +405,7 @@ pub(crate) async fn copy_or_defer(
             None => store_file(host, site, session, &file, Err(full.detail)).await,
         },
         Err(error) => Err(error),
-        // Erasure empties the queue, so only this lets the session recognize the file later.
+        // Before version 5, a shard does not remember the cid by itself, and its version can lag behind the cluster's.
         Ok(_) => remember(host, session, DEVICE_QUEUED, &file.cid).await.map(|()| false),
     }
 }
