@@ -3,7 +3,7 @@
 //! Parsers and filters change, so a true duplicate can look different.
 
 use super::context::SUBJECT;
-use super::delivery::{NO_TEXT, ORIGINAL_NAME, message_cid};
+use super::delivery::{NO_TEXT, ORIGINAL_NAME, TRIMMED_NAME, message_cid};
 use super::identity::Candidate;
 use super::reply_body::{Content, SUBJECT_OMISSION, content_of};
 use super::reply_text::SentText;
@@ -175,7 +175,7 @@ async fn has_same_files(
         if event.seq != seq && !cids.iter().any(|known| known.as_str() == &**cid) {
             continue;
         }
-        for file in attachments {
+        for file in attachments.iter().filter(|file| file.name != TRIMMED_NAME) {
             let call = ShardCall::Attachment { session, attachment: file.id, token: None };
             let Some(ShardReply::Attachment(state)) = unless_final(host.call(Target::Session(session), call).await)?
             else {

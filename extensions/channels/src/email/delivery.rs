@@ -19,7 +19,7 @@ use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::{self, DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
-use proto::model::thread::{EmailPart, EmailSend};
+use proto::model::thread::{EmailPart, EmailSend, THREADS_SINCE};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 
@@ -27,6 +27,8 @@ use std::sync::Arc;
 pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
 pub(super) const ORIGINAL_NAME: &str = "original-email.eml";
+/// The name of the attachment with the trimmed lines, before version 5.
+pub(super) const TRIMMED_NAME: &str = "trimmed-content.txt";
 /// Replaces an empty text whose original was not kept.
 pub(super) const NO_TEXT: &str = "[This email has no new text]";
 const TRIMMED_REFUSED: &str = "The trimmed lines were not kept, because they did not pass the message filters.";
@@ -297,6 +299,11 @@ pub(super) async fn store(
     whole: Option<Box<EmailSend>>,
 ) -> Result<Stored, Error> {
     let id = identity.id.as_str();
+    // Before version 5, a recall deletes the message's files, but would keep a note.
+    if host.version() < THREADS_SINCE && !content.trimmed.is_empty() {
+        let bytes = format!("{TRIMMED_HEADING}{}", std::mem::take(&mut content.trimmed)).into_bytes();
+        content.files.push(File { name: TRIMMED_NAME.into(), bytes });
+    }
     let (attachments, has_original) =
         Box::pin(store_files(host, (site, session, Party::Visitor), id, &mut content)).await?;
     if content.text.is_empty() && attachments.is_empty() {

@@ -5,6 +5,7 @@ use crate::email::{Received, Wrapping, read};
 use futures_util::FutureExt;
 use host::FakeHost;
 use proto::log::command::{EventBody, Party};
+use proto::model::directory::DirectoryAnswer;
 use proto::peer::Refused;
 
 const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nBlue, please.\r\n\
@@ -199,9 +200,20 @@ fn quoting(typed: &str) -> String {
     format!("\r\nBlue.\r\n\r\n{typed} 3 nov. skrev Shop <desk@shop.example>:\r\n> {link}")
 }
 
+fn no_pins(call: &ShardCall) -> Option<Result<ShardReply, Error>> {
+    matches!(call, ShardCall::Directory { .. }).then(|| Ok(ShardReply::Directory(DirectoryAnswer::Pins(Vec::new()))))
+}
+
+fn host_at_version_5() -> FakeHost {
+    let host = FakeHost::default();
+    host.state().version = Some(5);
+    host.state().responder = Some(Box::new(no_pins));
+    host
+}
+
 #[test]
 fn trimmed_lines_are_filtered_and_stored_once_without_a_file() {
-    let host = FakeHost::default();
+    let host = host_at_version_5();
     host.state().filter = Some(|text| Ok(text.replace("4111", "****")));
     for _ in 0..2 {
         deliver_body(&host, "ada@example.org", &quoting("kort 4111")).unwrap();
@@ -223,15 +235,15 @@ fn trimmed_lines_that_a_filter_rejects_are_reported() {
 fn trimmed_lines_that_cannot_be_written_are_retried_or_reported() {
     let lines = format!("{TRIMMED_HEADING}Den 3 nov. skrev Shop <desk@shop.example>:");
     for (status, note) in [(503, lines.as_str()), (422, TRIMMED_REFUSED)] {
-        let host = FakeHost::default();
+        let host = host_at_version_5();
         host.state().responder = Some(Box::new(move |call| {
-            let ShardCall::Propose(Command::Act { device, .. }) = call else { return None };
+            let ShardCall::Propose(Command::Act { device, .. }) = call else { return no_pins(call) };
             (device.as_str() != channel::DEVICE_LEFT_OUT).then(|| Err(Error::new(status, "no")))
         }));
         let stored = deliver_body(&host, "ada@example.org", &quoting("Den"));
         assert_eq!(stored.is_err(), status == 503);
         if stored.is_err() {
-            host.state().responder = None;
+            host.state().responder = Some(Box::new(no_pins));
             deliver_body(&host, "ada@example.org", &quoting("Den")).unwrap();
         }
         assert_eq!(events(&host), ["message: Blue. (0 files)".to_owned(), format!("note: {note}")]);
@@ -263,7 +275,7 @@ fn too_many_trimmed_lines_keep_the_original() {
 
 #[test]
 fn trimmed_lines_have_no_reply_address() {
-    let (host, zero) = (FakeHost::default(), "A".repeat(26));
+    let (host, zero) = (host_at_version_5(), "A".repeat(26));
     let addresses = format!("r+{zero}.{0}@shop r+{zero}- {0}@shop", "B".repeat(26));
     deliver_body(&host, "ada@example.org", &quoting(&addresses)).unwrap();
     let all = events(&host).concat();

@@ -16,7 +16,6 @@ use std::sync::Arc;
 pub(super) const MAILBOX: &str = "support@shop.example";
 pub(super) const PASS: &str =
     "Authentication-Results: mx.shop.example; spf=pass;\r\n dmarc=pass (p=none) header.from=example.org\r\n";
-const TRIMMED_NOTE: &str = "note: Trimmed from the email:\nOn 3 Nov, Shop <support@shop.example> wrote:";
 
 /// The fake host has no directory, so the cluster is at version 4.
 pub(super) fn fixture() -> Fixture {
@@ -115,7 +114,7 @@ fn quoted_reply_is_stripped_from_later_email() {
     let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Your order has left."));
     let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Your order has left.";
     accept_after(&fixture, &[ours], email(PASS, 1, body));
-    assert_eq!(stored(&fixture), ["channel: Thanks!", TRIMMED_NOTE, "subject: Order 7"]);
+    assert_eq!(stored(&fixture), ["channel: Thanks!", "subject: Order 7"]);
 }
 
 #[test]
@@ -123,7 +122,7 @@ fn short_quoted_reply_is_not_reported_as_omitted() {
     let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Hi Eva,\n\nSorry."));
     let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Hi Eva,\n>\n> Sorry.";
     accept_after(&fixture, &[ours], email(PASS, 1, body));
-    assert_eq!(stored(&fixture), ["channel: Thanks!", TRIMMED_NOTE, "subject: Order 7"]);
+    assert_eq!(stored(&fixture), ["channel: Thanks!", "subject: Order 7"]);
 }
 
 #[test]

@@ -244,6 +244,28 @@ fn conversation_from_version_4_continues_and_a_late_intake_retries() {
 }
 
 #[test]
+fn trimmed_lines_are_a_file_that_a_recall_deletes_before_version_5() {
+    let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    desk.reply(session, "rest");
+    let body = format!("Thanks!\n\nOn 3 Nov, Shop <{MAILBOX}> wrote:\n> Our answer");
+    for _ in 0..2 {
+        assert_eq!(desk.receive(email(MIA, 2, "", &body)), session);
+    }
+    assert_eq!(desk.texts(session), ["Hello", "Thanks!"]);
+    let events = desk.host.events(session);
+    assert!(!events.iter().any(|event| event.body.note().is_some_and(|(_, text, _)| text.contains("wrote:"))));
+    let message = events.iter().find(|event| !event.body.attachments().is_empty()).unwrap();
+    let file = message.body.attachments()[0].id;
+    let stored = || desk.host.read(|shard, rows| shard.attachment(rows, session, file)).unwrap();
+    let lines = format!("Trimmed from the email:\nOn 3 Nov, Shop <{MAILBOX}> wrote:");
+    assert_eq!(stored().unwrap().attachment.bytes, lines.len() as u64);
+    let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq: message.seq });
+    desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
+    assert!(stored().is_none());
+}
+
+#[test]
 fn reply_reopens_a_closed_thread_with_its_labels() {
     let desk = Desk::new();
     let session = desk.receive(email(MIA, 1, PASS, "Hello"));
