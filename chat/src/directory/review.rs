@@ -4,7 +4,7 @@
 use super::links::are_apart;
 use super::store::{DirectoryRow, Reader, Section};
 use crate::apply::Shard;
-use crate::limits::DIRECTORY_PAGE_MAX;
+use crate::limits::IDENTIFIER_HOLDERS_MAX;
 use crate::outcome::ApplyError;
 use crate::state::keys;
 use crate::state::kinds::Kind;
@@ -69,9 +69,9 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let Some(&first) = sessions.first() else { return Ok(()) };
         let reader = Reader { directory: &self.directory, rows, site };
-        let (own, others) = (reader.tree(first)?, reader.other_holders(sessions, erased)?);
+        let (own, (others, has_more)) = (reader.tree(first)?, reader.other_holders(sessions, erased)?);
         let mut kept = BTreeSet::new();
-        for &holder in others.iter().take(DIRECTORY_PAGE_MAX) {
+        for holder in others {
             let root = reader.root(holder)?;
             if root == own[0].session {
                 // Erasing a visitor keeps the sessions that were linked automatically.
@@ -83,8 +83,9 @@ impl Shard {
         for session in kept {
             self.log_merge_review(rows, site, session)?;
         }
-        if others.len() > DIRECTORY_PAGE_MAX {
-            let target = format!("review more than {DIRECTORY_PAGE_MAX} sessions with details of an erased visitor");
+        if has_more {
+            let target =
+                format!("review more than {IDENTIFIER_HOLDERS_MAX} sessions with details of an erased visitor");
             // The inverted ID cannot be mistaken for a retry of that session's own entry.
             self.log_review(rows, site, !first.0, target)?;
         }
@@ -93,23 +94,27 @@ impl Shard {
 }
 
 impl Reader<'_> {
-    /// The kept sessions that share an identifier with these. It stops soon after it has found too many to list.
+    /// The kept sessions that share an identifier with these. An identifier with too many to list, such as a
+    /// placeholder address, is skipped. The flag is true if one was.
     fn other_holders(
         self,
         sessions: &[SessionId],
         erased: &BTreeSet<SessionId>,
-    ) -> Result<BTreeSet<SessionId>, ApplyError> {
-        let (mut hashes, mut others) = (BTreeSet::new(), BTreeSet::new());
+    ) -> Result<(BTreeSet<SessionId>, bool), ApplyError> {
+        let (mut hashes, mut others, mut has_more) = (BTreeSet::new(), BTreeSet::new(), false);
         for &session in sessions {
             hashes.extend(self.node(session)?.identifiers.list.iter().map(|one| one.hash));
         }
         for hash in hashes {
-            let holders = self.holders(hash, false, DIRECTORY_PAGE_MAX + erased.len() + 1)?;
-            others.extend(holders.into_iter().filter(|holder| !erased.contains(holder)));
-            if others.len() > DIRECTORY_PAGE_MAX {
-                break;
+            let holders = self.holders(hash, false, IDENTIFIER_HOLDERS_MAX + erased.len() + 1)?;
+            let mut all = others.clone();
+            all.extend(holders.into_iter().filter(|holder| !erased.contains(holder)));
+            if all.len() > IDENTIFIER_HOLDERS_MAX {
+                has_more = true;
+            } else {
+                others = all;
             }
         }
-        Ok(others)
+        Ok((others, has_more))
     }
 }

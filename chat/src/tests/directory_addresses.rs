@@ -3,7 +3,7 @@
 use super::directory::{MIA, PHONE, add, change, customer, link, on_channel, restore, roots, run, scan, typed, world};
 use super::inherited::needs_review;
 use super::world::{SITE, World, open, session};
-use crate::limits::{ATTRIBUTES_MAX, DIRECTORY_PAGE_MAX};
+use crate::limits::{ATTRIBUTES_MAX, IDENTIFIER_HOLDERS_MAX};
 use crate::{REST_DEVICE, Rejection, Reply};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, Party};
@@ -215,16 +215,17 @@ fn visitor_erasure_lists_the_linked_and_suggested_sessions_that_it_keeps() {
 
 #[test]
 fn erasure_says_so_if_it_keeps_too_many_customers_to_list() {
-    for total in [DIRECTORY_PAGE_MAX, DIRECTORY_PAGE_MAX + 1] {
+    for total in [IDENTIFIER_HOLDERS_MAX - 1, IDENTIFIER_HOLDERS_MAX + 1, 300] {
         let mut world = world(5);
-        run(&mut world, [add(1, &[MIA])]);
-        run(&mut world, (2..).take(total).flat_map(|id| [open(id), typed(id, MIA)]));
+        run(&mut world, [add(1, &[MIA, PHONE]), open(2), typed(2, PHONE)]);
+        run(&mut world, (3..).take(total).flat_map(|id| [open(id), typed(id, MIA)]));
         world.checkpoint_and_evict();
         run(&mut world, [change(DirectoryChange::Seal { root: session(1) })]);
         let lines = world.shard.audit(&world.rows, SITE, 0, usize::MAX, usize::MAX).unwrap().lines;
-        let has_warning = lines.iter().any(|line| line.entry.act.target.starts_with("review more than 256 sessions"));
-        assert_eq!(has_warning, total > DIRECTORY_PAGE_MAX);
-        assert_eq!(lines.len(), DIRECTORY_PAGE_MAX + usize::from(has_warning));
+        let has_warning = lines.iter().any(|line| line.entry.act.target.starts_with("review more than 16 sessions"));
+        assert_eq!(has_warning, total > IDENTIFIER_HOLDERS_MAX);
+        assert_eq!(lines.len(), if has_warning { 2 } else { IDENTIFIER_HOLDERS_MAX });
+        assert!(needs_review(&world, 2), "a common address must not hide who shares the number");
     }
 }
 
