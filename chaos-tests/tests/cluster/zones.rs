@@ -76,6 +76,9 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     let is_available =
         |session| !stopped.contains(&u64::from(Target::Session(session).shard(status.data_shards().count() as u32).0));
     let customer = add_customer(&cluster, &owner, is_available).await?;
+    let (_, shop_owner) = add_account(&cluster, &shop, "sam", "owner").await?;
+    let shop_key =
+        create_key(&cluster.node(1).client, &shop_owner, "privacy", &["visitors:erase", "audit:read"]).await?;
 
     let survivors = kill(&mut cluster, &victims);
     for &number in &survivors {
@@ -101,6 +104,25 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
             sent.with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
         }
     }
+    // The restart ends the term of the desk's last replica, so nobody can report that shard's scan as complete.
+    let (leader, addr) = (desk.leader.context("the desk has no leader")?, addr.clone());
+    let visitor = http::create_visitor(&addr, &shop).await?.visitor.to_string();
+    cluster.kill(leader);
+    cluster.spawn(leader).await?;
+    check_erasure_warns(&addr, &shop_key, &visitor).await
+}
+
+/// Both visitor routes erase although the directory may lack sessions, and say so in the response and the audit log.
+async fn check_erasure_warns(addr: &str, key: &str, visitor: &str) -> anyhow::Result<()> {
+    let send = async |method: &str, path: &str, body: Option<&Value>| {
+        let attempt = async || call(addr, key, method, path, body).await.ok().filter(|response| response.status == 200);
+        json_of(&wait::until(path, HEALTHY_TIMEOUT, attempt).await?)
+    };
+    let (path, body) = (format!("/v1/visitors/{visitor}"), json!({ "visitors": [visitor] }));
+    let (one, many) = tokio::try_join!(send("DELETE", &path, None), send("POST", "/v1/visitors/erase", Some(&body)))?;
+    ensure!(one["erased"] == json!([visitor]) && one == many, "{one} {many}");
+    let audit = send("GET", "/v1/audit?limit=1000", None).await?.to_string();
+    ensure!(audit.contains(one["warning"].as_str().context("no warning")?), "{audit}");
     Ok(())
 }
 

@@ -907,6 +907,7 @@ export interface components {
         readonly Erased: {
             readonly erased: readonly string[];
             readonly unknown: readonly string[];
+            readonly warning?: string;
         };
         readonly ErasurePreview: {
             readonly conversations: number;

@@ -34,6 +34,12 @@ it.each([
     'More than 256 sessions have details of an erased visitor, too many to list. Search for the rest.',
     '超过 256 个会话含有已删除访客的信息，无法全部列出。请搜索其余会话。',
   ],
+  [
+    '',
+    { who: 'system', target: 'review list may be incomplete' },
+    sharedEn['audit.review_incomplete'],
+    sharedZhCN['audit.review_incomplete'],
+  ],
   ['POST /v1/filtered-emails/1f/release', {}, 'Fern released a filtered email', 'Fern 放行了一封已过滤的邮件'],
   ['PUT /v1/new/%', {}, 'Fern sent the request PUT /v1/new/%', 'Fern 发送了请求 PUT /v1/new/%'],
 ])('describes %s in both languages', (request, more, ...expected) => {

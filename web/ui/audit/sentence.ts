@@ -78,6 +78,7 @@ export function sentenceOf(entry: Entry, nameOf: NameOf, t: Words): string {
   if (session) return t('audit.review_merge', { name: sanitizeName(nameOf('session', session) ?? session) })
   const limit = /^review more than (\d+) sessions /.exec(entry.target)?.[1]
   if (limit) return t('audit.review_more', { limit })
+  if (entry.target.startsWith('review list ')) return t('audit.review_incomplete')
   const who = actorName(entry.who, nameOf, t)
   const route = parseTarget(entry.target)
   if (!route) return t('audit.other', { who, request: `${entry.method} ${sanitizeName(decode(entry.target))}`.trim() })

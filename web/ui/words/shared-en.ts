@@ -38,6 +38,8 @@ export const sharedEn = {
   'audit.view_customer': 'View customer',
   'audit.review_more':
     'More than {limit} sessions have details of an erased visitor, too many to list. Search for the rest.',
+  'audit.review_incomplete':
+    'An erasure may not have listed all customers to review. Search the customers for each erased address and number.',
   'audit.on_site': '{subject} on the site {site}',
   'audit.who_agent': 'Teammate {name}',
   'audit.who_key': 'API key {name}',

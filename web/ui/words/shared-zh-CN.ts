@@ -37,6 +37,7 @@ export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
   'audit.review_merge': '请检查客户“{name}”，其资料可能含有已删除访客的信息',
   'audit.view_customer': '查看客户',
   'audit.review_more': '超过 {limit} 个会话含有已删除访客的信息，无法全部列出。请搜索其余会话。',
+  'audit.review_incomplete': '删除访客时可能未列出全部需要检查的客户。请在客户中搜索已删除的邮箱和电话号码。',
   'audit.on_site': '{subject}（站点 {site}）',
   'audit.who_agent': '成员 {name}',
   'audit.who_key': 'API 密钥 {name}',

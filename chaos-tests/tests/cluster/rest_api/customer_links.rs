@@ -112,6 +112,7 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     let other = shop.get(&format!("/v1/customers/{}", other.session)).await?;
     shop.delete(&format!("/v1/visitors/{}", text(&other, "visitor")?)).await?;
     let audit = shop.get("/v1/audit?limit=1000").await?.to_string();
+    ensure!(!audit.contains("may be incomplete"), "{audit}");
     ensure!(audit.contains(&format!("review customer {}", text(&dee, "session")?)), "{audit}");
 
     shop.delete(&senders[0]).await?;

@@ -3,6 +3,7 @@
 
 use super::directory::if_exists;
 use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_views};
+use super::directory::scan::wait_for_links;
 use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -14,6 +15,7 @@ use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::audit::new_action_id;
 use node_services::auth::access::Caller;
 use node_services::auth::restore_record::record_for_restore;
 use node_services::http::extractors::Answer;
@@ -27,6 +29,7 @@ use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::model::audit::{AuditAction, AuditPhase};
 use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
@@ -44,6 +47,9 @@ const CLOSE_TRIES: usize = 5;
 const BLOCK_S_MAX: u64 = 315_360_000;
 /// Maximum number of events per page of an export.
 const EXPORT_EVENTS_MAX: usize = 10_000;
+/// The warning of an erasure that ran before the directory was known to have all sessions.
+const REVIEW_WARNING: &str = "review list may be incomplete, because customers were still being linked or a shard was \
+    unavailable: in a few minutes, search the customers for each erased address and number";
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -243,13 +249,19 @@ pub struct Erased {
     pub erased: Vec<VisitorId>,
     /// The IDs that do not match a visitor of this site.
     pub unknown: Vec<String>,
+    /// Present if the audit log may not list all customers who share an address or number. It says what to do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub warning: Option<String>,
 }
 
 /// Closes any open conversation, then erases the visitor's messages and all other data about them.
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
+    let is_linked = Box::pin(wait_for_links(&app)).await.is_ok();
     let view = view_of(&app, site, &path.visitor).await?;
+    let warning = if is_linked { None } else { Some(log_review_warning(&app, site).await?) };
     erase_visitor(&app, &view).await?;
-    Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))
+    Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new(), warning }))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -264,10 +276,14 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
     if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
         return Err(Problem::refused("send 1 to 100 visitors per request"));
     }
-    let mut result = Erased { erased: Vec::new(), unknown: Vec::new() };
+    let is_linked = Box::pin(wait_for_links(&app)).await.is_ok();
+    let mut result = Erased { erased: Vec::new(), unknown: Vec::new(), warning: None };
     for visitor in &body.visitors {
         match view_of(&app, caller.site, visitor).await {
             Ok(view) => {
+                if !is_linked && result.warning.is_none() {
+                    result.warning = Some(log_review_warning(&app, caller.site).await?);
+                }
                 erase_visitor(&app, &view).await?;
                 result.erased.push(view.visitor);
             }
@@ -276,6 +292,27 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
         }
     }
     Ok(Json(result))
+}
+
+/// Adds the warning to the audit log, and returns it. Call it before erasing, so that a crash cannot lose it.
+async fn log_review_warning(app: &App, site: SiteId) -> Result<String, Problem> {
+    let act = AuditAction {
+        act: new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?,
+        phase: AuditPhase::Single { status: 200 },
+        who: "system".into(),
+        role: String::new(),
+        address: String::new(),
+        node: app.cluster.me.to_string(),
+        method: String::new(),
+        route: "erasure review".into(),
+        target: REVIEW_WARNING.into(),
+        body: None,
+    };
+    let cluster = app.cluster.clone();
+    match app.on_cluster_runtime(Box::pin(async move { cluster.write_audit(site, act).await })).await {
+        Some(Ok(_)) => Ok(REVIEW_WARNING.into()),
+        _ => Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was erased: try again")),
+    }
 }
 
 /// Erases the sessions that were merged into the visitor's, then their current one.

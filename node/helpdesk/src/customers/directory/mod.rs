@@ -5,7 +5,7 @@ pub mod links;
 pub(super) mod lookup;
 pub mod person;
 pub mod profile;
-mod scan;
+pub(super) mod scan;
 pub mod tasks;
 pub mod timeline;
 pub(super) mod view;

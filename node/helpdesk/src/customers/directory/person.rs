@@ -177,10 +177,11 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>
         return Ok(Json(Erased {
             erased: erase_member(&app, root, None).await?.into_iter().collect(),
             unknown: Vec::new(),
+            warning: None,
         }));
     }
     change(&app, site, DirectoryChange::Seal { root }).await?;
-    Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new() }))
+    Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new(), warning: None }))
 }
 
 /// Erases the threads and members of a sealed customer, then their links. Returns the members' visitors.

@@ -26,7 +26,7 @@ type PendingMail = Vec<(ShardId, u64, u64)>;
 /// Waits until every session has its links, so that a request for a whole customer misses none.
 /// # Errors
 /// A scan is still running, or a shard has no leader.
-pub(super) async fn wait_for_links(app: &App) -> Result<(), Problem> {
+pub(crate) async fn wait_for_links(app: &App) -> Result<(), Problem> {
     if app.cluster.version() < DIRECTORY_SINCE {
         return Ok(());
     }
