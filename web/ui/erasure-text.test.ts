@@ -1,11 +1,12 @@
 import { expect, it, vi } from 'vitest'
 import { fetchErasureText } from './erasure-text.ts'
 import { erasureEn } from './words/erasure-en.ts'
+import { erasureZhCN } from './words/erasure-zh-CN.ts'
 import { createTranslator } from './words.ts'
 
-function textFor(profile: Promise<object>) {
+function textFor(profile: Promise<object>, t = createTranslator(erasureEn, 'en')) {
   const get = vi.fn().mockResolvedValueOnce({ conversations: 1, open: 0 }).mockReturnValueOnce(profile)
-  return fetchErasureText({ get }, '1f', createTranslator(erasureEn, 'en'))
+  return fetchErasureText({ get }, '1f', t)
 }
 
 const profileOf = async (names: string[], suggestions: object[]) => ({
@@ -17,6 +18,11 @@ it('names the linked identities, and says that similar customers are kept', asyn
   const text = await textFor(profileOf(['Mia', 'Bo'], [{ name: 'Dee' }]))
   expect(text).toContain('linked identities: Mia, Bo.')
   expect(text).toContain(erasureEn['erasure.kept'])
+})
+
+it('uses Chinese punctuation between names and sentences', async () => {
+  const text = await textFor(profileOf(['Mia', 'Bo'], []), createTranslator(erasureZhCN, 'zh-CN'))
+  expect(text).toContain('。删除范围包括所有关联的身份：Mia、Bo。')
 })
 
 it('mentions nobody else for a customer with one name and no suggestions', async () => {

@@ -2,8 +2,9 @@ import type { SiteResponse } from '../api/schemas.ts'
 import type { SiteApi } from '../api/site-api.ts'
 import { sanitizeName } from './text.ts'
 import type { erasureEn } from './words/erasure-en.ts'
+import type { Translator } from './words.ts'
 
-type Translate = (key: keyof typeof erasureEn, placeholders?: { n: number } | { names: string }) => string
+type Translate = Translator<keyof typeof erasureEn>
 
 const NAMES_MAX = 5
 
@@ -16,14 +17,15 @@ export async function fetchErasureText(api: Pick<SiteApi, 'get'>, session: strin
   ])
   const names = namesOf(profile?.identities.map(({ details }) => details) ?? [])
   const shown = names.length > NAMES_MAX ? [...names.slice(0, NAMES_MAX), '…'] : names
+  const [comma, space] = t.language === 'zh-CN' ? ['、', ''] : [', ', ' ']
   const sentences = [
     t('erasure.warning', { n: preview.conversations }),
-    names.length > 1 && t('erasure.identities', { names: shown.join(', ') }),
+    names.length > 1 && t('erasure.identities', { names: shown.join(comma) }),
     preview.open > 0 && t('erasure.open', { n: preview.open }),
     preview.may_remain_in_other_threads && t('erasure.other_threads'),
     profile?.suggestions.length !== 0 && t('erasure.kept'),
   ]
-  return sentences.filter(Boolean).join(' ')
+  return sentences.filter(Boolean).join(space)
 }
 
 function namesOf(customers: readonly SiteResponse<'Customer'>[]): string[] {

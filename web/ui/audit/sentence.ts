@@ -62,7 +62,7 @@ export function actorName(who: string, nameOf: NameOf, t: Words): string {
   const [, kind, name = ''] = /^(\w+):(.+)$/.exec(who) ?? []
   if (kind === 'agent') return sanitizeName(nameOf(kind, name) ?? t('audit.who_agent', { name }))
   if (kind === 'key' || kind === 'token' || kind === 'node') return t(`audit.who_${kind}`, { name })
-  if (who === 'founder' || who === 'unknown' || who === 'command-line') return t(`audit.who_${who}`)
+  if (who === 'founder' || who === 'unknown' || who === 'command-line' || who === 'system') return t(`audit.who_${who}`)
   return name || who
 }
 

@@ -46,6 +46,7 @@ export const sharedEn = {
   'audit.who_token': 'API token {name}',
   'audit.who_node': 'Node {name}',
   'audit.who_founder': 'The founder token',
+  'audit.who_system': 'System',
   'audit.who_unknown': 'Someone without credentials',
   'audit.who_command-line': 'An offline command',
   'audit.topic_sign_in': 'Sign-in',

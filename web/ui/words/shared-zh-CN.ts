@@ -44,6 +44,7 @@ export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
   'audit.who_token': 'API 令牌 {name}',
   'audit.who_node': '节点 {name}',
   'audit.who_founder': '初始令牌',
+  'audit.who_system': '系统',
   'audit.who_unknown': '未登录的用户',
   'audit.who_command-line': '离线命令',
   'audit.topic_sign_in': '登录',
