@@ -11,7 +11,7 @@ use crate::limits::{
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::check_text;
-use crate::session::notes::trimmed_note_target;
+use crate::session::notes::quoted_email;
 use crate::session::{Session, encrypted, marks};
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
@@ -339,8 +339,8 @@ impl Session {
         Ok(Vec::new())
     }
 
-    /// Clears a message, its edits, its trimmed lines and a reply's email headers, so that nothing of its content
-    /// remains. Returns its attachments, which must be deleted too.
+    /// Clears a message, its edits, the notes that quote it and a reply's email headers, so that nothing of its
+    /// content remains. Returns its attachments, which must be deleted too.
     fn recall(
         &mut self,
         rows: &dyn Rows,
@@ -366,7 +366,7 @@ impl Session {
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
                 EventBody::Act { from, device, n, cid, .. }
-                    if version >= THREADS_SINCE && trimmed_note_target(&event.body) == Some(target) =>
+                    if version >= THREADS_SINCE && quoted_email(&event.body) == Some(target) =>
                 {
                     let act = Act::Note { text: String::new(), mentions: Vec::new() };
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }

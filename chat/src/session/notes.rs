@@ -11,37 +11,52 @@ use crate::state::rows::Rows;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
-use proto::model::channel::DEVICE;
+use proto::model::channel::{DEVICE, DEVICE_EMAIL};
 use std::collections::BTreeMap;
 
 /// The first version in which notes can be changed.
 pub(super) const EDITABLE_SINCE: u16 = 4;
 const TRIMMED_CID_PREFIX: &str = "trimmed-";
+const OMISSION_CID_PREFIX: &str = "omitted-";
 
 /// The cid of the note with the lines that were trimmed from the email at `seq`. It is stored, so it must never change.
 pub fn trimmed_note_cid(seq: u64) -> String {
     format!("{TRIMMED_CID_PREFIX}{seq}")
 }
 
+/// The cid of the note that lists what was left out of the email at `seq`. It is stored, so it must never change.
+pub fn omission_note_cid(seq: u64) -> String {
+    format!("{OMISSION_CID_PREFIX}{seq}")
+}
+
 /// The seq of the email whose trimmed lines this note holds. `None` for every other event.
 pub fn trimmed_note_target(body: &EventBody) -> Option<u64> {
+    seq_in_note_cid(body, DEVICE, TRIMMED_CID_PREFIX)
+}
+
+/// The seq of the email that this note quotes, as trimmed lines or as omissions. `None` for every other event.
+pub(super) fn quoted_email(body: &EventBody) -> Option<u64> {
+    trimmed_note_target(body).or_else(|| seq_in_note_cid(body, DEVICE_EMAIL, OMISSION_CID_PREFIX))
+}
+
+fn seq_in_note_cid(body: &EventBody, sender: &str, prefix: &str) -> Option<u64> {
     match body {
-        EventBody::Act { from: Party::System, device, cid, act: Act::Note { .. }, .. } if device.as_str() == DEVICE => {
-            cid.as_str().strip_prefix(TRIMMED_CID_PREFIX)?.parse().ok()
+        EventBody::Act { from: Party::System, device, cid, act: Act::Note { .. }, .. } if device.as_str() == sender => {
+            cid.as_str().strip_prefix(prefix)?.parse().ok()
         }
         _ => None,
     }
 }
 
 impl Session {
-    /// If the note at `seq` has the trimmed lines of an email that was recalled before they were stored, its seq.
+    /// If the note at `seq` quotes an email that was recalled before the note was stored, the email's seq.
     pub(crate) fn recalled_email_of_note(
         &self,
         rows: &dyn Rows,
         id: SessionId,
         seq: u64,
     ) -> Result<Option<u64>, ApplyError> {
-        let target = self.log.find(rows, id, seq)?.and_then(|note| trimmed_note_target(&note.body));
+        let target = self.log.find(rows, id, seq)?.and_then(|note| quoted_email(&note.body));
         let Some(target) = target.filter(|target| *target > self.log.archived.last()) else { return Ok(None) };
         let is_recalled = self.log.find(rows, id, target)?.is_some_and(|email| {
             matches!(&email.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())

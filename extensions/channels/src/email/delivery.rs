@@ -77,9 +77,9 @@ pub async fn deliver(
     {
         // Some providers drop a refused email without a bounce. One note a day for each reason is enough to alert the
         // agent.
-        let key = format!("refused {} {}", epoch_day(host.now_ms()), error.detail);
+        let cid = derive_cid(&format!("refused {} {}", epoch_day(host.now_ms()), error.detail));
         let text = format!("An email reply from {from} was refused: {}.", error.detail);
-        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), &key, text)
+        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text)
             .await?;
     }
     stored
@@ -106,9 +106,9 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
         let mut content = host.parse(move || reply.content(&sent)).await??;
         let state = host.find_message(to.session, &message_cid(id, 0)).await?;
         if identity.verdict == Some(Verdict::Removed) {
+            let cid = derive_cid(&format!("{id}\nremoved"));
             let text = format!("An email reply was left out: {REMOVED_TEXT}.");
-            add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), &format!("{id}\nremoved"), text)
-                .await?;
+            add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await?;
         }
         if identity.verdict == Some(Verdict::Removed)
             || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await?
@@ -180,9 +180,9 @@ pub(super) async fn note_possible_duplicate(
 /// The reply address is not genuine. After a temporary error, deliver the email again.
 pub async fn note_automatic(host: &impl Host, to: &Conversation, reply: &Reply, reason: &str) -> Result<(), Error> {
     verified_recipient(host, to, reply).await?;
-    let key = format!("ignored {} {reason}", epoch_day(host.now_ms()));
+    let cid = derive_cid(&format!("ignored {} {reason}", epoch_day(host.now_ms())));
     let text = format!("An email reply from {} was ignored: {reason}.", one_line(&reply.from));
-    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), &key, text).await
+    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text).await
 }
 
 /// The address that the reply address was signed for: the visitor's current one, or else the sender's.
@@ -346,7 +346,12 @@ pub(super) async fn store(
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
-        add_note(host, site, session, &format!("{id}\nnote"), text).await?;
+        // From version 5, a recall of the message finds this note by its cid.
+        let cid = match host.version() {
+            THREADS_SINCE.. => chat::omission_note_cid(stored.seq),
+            _ => derive_cid(&format!("{id}\nnote")),
+        };
+        add_note_or(Notice::EmailIncomplete, host, (site, session), cid, text).await?;
     }
     Ok(stored)
 }
@@ -439,19 +444,19 @@ pub(super) async fn add_note(
     key: &str,
     text: String,
 ) -> Result<(), Error> {
-    add_note_or(Notice::EmailIncomplete, host, (site, session), key, text).await
+    add_note_or(Notice::EmailIncomplete, host, (site, session), derive_cid(key), text).await
 }
 
-/// Like `add_note`. An end-to-end encrypted conversation gets `notice` instead of the text.
+/// Like `add_note`, once for each `cid`. An end-to-end encrypted conversation gets `notice` instead of the text.
 async fn add_note_or(
     notice: Notice,
     host: &impl Host,
     (site, session): (SiteId, SessionId),
-    key: &str,
+    cid: String,
     mut text: String,
 ) -> Result<(), Error> {
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
-    let note = SystemNote { site, session, device: DEVICE.into(), cid: derive_cid(key), text, notice };
+    let note = SystemNote { site, session, device: DEVICE.into(), cid, text, notice };
     host::add_note(host, note).await.err().filter(Error::is_temporary).map_or(Ok(()), Err)
 }
 

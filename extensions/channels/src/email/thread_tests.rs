@@ -266,6 +266,21 @@ fn trimmed_lines_are_a_file_that_a_recall_deletes_before_version_5() {
 }
 
 #[test]
+fn recall_clears_the_note_that_quotes_a_signature() {
+    let desk = Desk::new();
+    let session = desk.receive(email(MIA, 1, "", "Hello\n-- \nMia, card 4111"));
+    let is_quoted = || {
+        let events = desk.host.events(session);
+        events.iter().any(|event| event.body.note().is_some_and(|(_, text, _)| text.contains("4111")))
+    };
+    assert!(is_quoted());
+    let seq = desk.host.events(session).iter().find(|event| !event.body.attachments().is_empty()).unwrap().seq;
+    let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq });
+    desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
+    assert!(!is_quoted());
+}
+
+#[test]
 fn reply_reopens_a_closed_thread_with_its_labels() {
     let desk = Desk::new();
     let session = desk.receive(email(MIA, 1, PASS, "Hello"));
