@@ -106,21 +106,23 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
     }
     // The restart ends the term of the desk's last replica, so nobody can report that shard's scan as complete.
     let (leader, addr) = (desk.leader.context("the desk has no leader")?, addr.clone());
-    let visitor = http::create_visitor(&addr, &shop).await?.visitor.to_string();
+    let first = http::create_visitor(&addr, &shop).await?.visitor.to_string();
+    let second = http::create_visitor(&addr, &shop).await?.visitor.to_string();
     cluster.kill(leader);
     cluster.spawn(leader).await?;
-    check_erasure_warns(&addr, &shop_key, &visitor).await
+    check_erasure_warns(&addr, &shop_key, &first, &second).await
 }
 
 /// Both visitor routes erase although the directory may lack sessions, and say so in the response and the audit log.
-async fn check_erasure_warns(addr: &str, key: &str, visitor: &str) -> anyhow::Result<()> {
+async fn check_erasure_warns(addr: &str, key: &str, first: &str, second: &str) -> anyhow::Result<()> {
     let send = async |method: &str, path: &str, body: Option<&Value>| {
         let attempt = async || call(addr, key, method, path, body).await.ok().filter(|response| response.status == 200);
         json_of(&wait::until(path, HEALTHY_TIMEOUT, attempt).await?)
     };
-    let (path, body) = (format!("/v1/visitors/{visitor}"), json!({ "visitors": [visitor] }));
+    let (path, body) = (format!("/v1/visitors/{first}"), json!({ "visitors": [second] }));
     let (one, many) = tokio::try_join!(send("DELETE", &path, None), send("POST", "/v1/visitors/erase", Some(&body)))?;
-    ensure!(one["erased"] == json!([visitor]) && one == many, "{one} {many}");
+    ensure!(one["erased"] == json!([first]) && many["erased"] == json!([second]), "{one} {many}");
+    ensure!(one["warning"] == many["warning"], "{one} {many}");
     let audit = send("GET", "/v1/audit?limit=1000", None).await?.to_string();
     ensure!(audit.contains(one["warning"].as_str().context("no warning")?), "{audit}");
     Ok(())
