@@ -53,6 +53,17 @@ it('adds trimmed lines to their email, or shows them as a note if the email is n
   expect(read(events.slice(1, 2))).toMatchObject([{ kind: 'note', text: note.text }])
 })
 
+it('hides the note about what was left out once its email is recalled', () => {
+  const events = eventsOf(
+    { kind: 'message', from: visitor, text: 'Hi' },
+    { kind: 'note', from: { kind: 'system' }, cid: 'omitted-1', text: 'card 4111' },
+    { kind: 'note', from: fern, cid: 'omitted-1', text: 'Call back' },
+    { kind: 'recalled', from: visitor, of: 1 },
+  )
+  expect(read(events.slice(0, 2))).toMatchObject([{ text: 'Hi' }, { text: 'card 4111' }])
+  expect(read(events)).toMatchObject([{ isRecalled: true }, { text: 'Call back' }])
+})
+
 it('shows who did not get a message, but not the removal of that mark', () => {
   const mark = { kind: 'attribute', name: '$undelivered' }
   const items = read(eventsOf({ ...mark, value: 'mia@home.example' }, mark)) as ActivityItem[]

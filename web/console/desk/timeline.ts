@@ -125,7 +125,7 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
   const items: TimelineItem[] = []
   const messages = new Map<number, Mutable<MessageItem>>()
   let assignee: string | null = null
-  for (const event of input.events) {
+  for (const event of withoutRecalledOmissions(input.events)) {
     const target = messages.get(event.of ?? -1)
     // After a handoff, the only note that a bot adds is the summary.
     const handoff = event.bot && event.kind === 'note' ? lastHandoff(items) : undefined
@@ -159,6 +159,12 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
   const waiting = [...input.failed, ...input.unsent].sort((a, b) => a.at - b.at)
   for (const entry of waiting) addUnsent(items, messages, entry, input)
   return items
+}
+
+/** The server empties the note about what was left out of a recalled email, but sends no event for that note. */
+function withoutRecalledOmissions(events: readonly SessionEvent[]): SessionEvent[] {
+  const cids = new Set(events.filter(({ kind }) => kind === 'recalled').map(({ of }) => `omitted-${of}`))
+  return events.filter(({ kind, from, cid = '' }) => !(kind === 'note' && from?.kind === 'system' && cids.has(cid)))
 }
 
 /** The seq of the email whose trimmed lines this note has below its heading, or -1. */
