@@ -56,7 +56,7 @@ pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
 pub use session::inherited::inherited_sources;
 pub use session::marks::RESERVED_ATTRIBUTES;
-pub use session::notes::{omission_note_cid, trimmed_note_cid, trimmed_note_target};
+pub use session::notes::{omission_note_cid, quoted_email, trimmed_note_cid, trimmed_note_target};
 pub use session::replies::{EmailWork, ReplyHeaders};
 pub use session::rule_context::{RuleCondition, RuleContext, possible_triggers};
 pub use session::session_of;

@@ -35,7 +35,7 @@ pub fn trimmed_note_target(body: &EventBody) -> Option<u64> {
 }
 
 /// The seq of the email that this note quotes, as trimmed lines or as omissions. `None` for every other event.
-pub(super) fn quoted_email(body: &EventBody) -> Option<u64> {
+pub fn quoted_email(body: &EventBody) -> Option<u64> {
     trimmed_note_target(body).or_else(|| seq_in_note_cid(body, DEVICE_EMAIL, OMISSION_CID_PREFIX))
 }
 

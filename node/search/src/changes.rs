@@ -8,6 +8,7 @@ use cluster::shard::Shard;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::channel::DEVICE_EMAIL;
 use proto::model::thread::HeadersEvent;
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
@@ -35,6 +36,8 @@ pub fn push_changes(
         EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, author_of(*from), text, false),
         // Nearly every email reply has trimmed lines, with the same names and subjects.
         body if chat::trimmed_note_target(body).is_some() => return Ok(()),
+        // A note that is stored after the recall of its email is emptied at once.
+        body if chat::quoted_email(body).is_some() => private_note(shard, site, session, event.seq)?,
         // The note was deleted later.
         EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
         EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, false),
@@ -44,10 +47,11 @@ pub fn push_changes(
             private_note(shard, site, session, seq)?
         }
         EventBody::Act { from, act: Act::Recall { seq }, .. } => {
-            if *from != Party::Visitor {
-                let headers = shard.peek_blocking(|state, rows| headers_seq(state, rows, session, *seq));
-                changes.extend(headers.map_err(unreadable)?.map(|seq| Change::Remove { session, seq }));
-            }
+            let companion = shard.peek_blocking(|state, rows| match from {
+                Party::Visitor => omission_note_seq(state, rows, session, *seq),
+                _ => headers_seq(state, rows, session, *seq),
+            });
+            changes.extend(companion.map_err(unreadable)?.map(|seq| Change::Remove { session, seq }));
             Change::Remove { session, seq: *seq }
         }
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
@@ -129,6 +133,17 @@ fn headers_seq(state: &chat::Shard, rows: &dyn Rows, session: SessionId, of: u64
         }
     }
     Ok(None)
+}
+
+/// The seq of the note about what was left out of the email at `of`.
+fn omission_note_seq(
+    state: &chat::Shard,
+    rows: &dyn Rows,
+    session: SessionId,
+    of: u64,
+) -> Result<Option<u64>, ApplyError> {
+    let sent = state.find_sent(rows, session, Party::System, DEVICE_EMAIL, 0, &chat::omission_note_cid(of))?;
+    Ok(sent.map(|(seq, _)| seq))
 }
 
 pub fn unreadable(error: ApplyError) -> IndexError {

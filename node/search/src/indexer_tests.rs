@@ -16,6 +16,8 @@ use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
+use proto::model::channel::DEVICE_EMAIL;
+use proto::model::thread::THREADS_SINCE;
 use proto::peer::{ShardCall, ShardReply};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -275,6 +277,29 @@ async fn index_behind_the_feed_stays_searchable_and_catches_up() {
     for (site, removed) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
         assert_eq!(found(&index, site, removed), [0; 0], "{removed}");
     }
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recall_removes_the_note_that_quotes_the_email() {
+    let node = Node::start().await;
+    let note = |of| {
+        let (session, site, device, cid) =
+            (SessionId(1), Some(SITE), DEVICE_EMAIL.into(), chat::omission_note_cid(of).into());
+        let act = Act::Note { text: "signature".into(), mentions: Vec::new() };
+        Command::Act { session, site, from: Party::System, device, n: 0, cid, act }
+    };
+    node.propose(Command::SetShardVersion { version: THREADS_SINCE }).await;
+    node.send_message(1, 1, "first email").await;
+    node.send_message(1, 2, "second email").await;
+    node.propose(note(1)).await;
+    let mut indexer = node.indexer();
+    assert_eq!(found(&catch_up(&mut indexer), SITE, "signature"), [3]);
+    node.act(3, Act::Recall { seq: 1 }).await;
+    node.act(4, Act::Recall { seq: 2 }).await;
+    node.propose(note(2)).await;
+    assert!(found(&catch_up(&mut indexer), SITE, "signature").is_empty());
+    drop(indexer);
     node.cluster.stop().await;
 }
 
