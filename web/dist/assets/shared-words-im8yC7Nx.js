@@ -1,1 +1,0 @@
-import{at as e}from"./admin-BaWYrlFR.js";var t=()=>e();export{t};
