@@ -13,7 +13,7 @@ use crate::inbound::derive_cid;
 use crate::wire;
 use host::{Error, Host, Visitor};
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, ATTRIBUTE_BYTES_MAX, HISTORY_LIMIT_MAX};
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::InboundState;
@@ -139,6 +139,27 @@ pub(super) async fn compare(
             None => has_same_subject(host, sender, email, &later).await?,
         };
     Ok(if is_same { Verdict::Same } else { mismatch })
+}
+
+/// The seq of the first message of the email with this ID, if it was stored and then recalled.
+pub(super) async fn find_recalled(
+    host: &impl Host,
+    (site, session): (SiteId, SessionId),
+    id: &str,
+) -> Result<Option<u64>, Error> {
+    let state = host.find_message(session, &message_cid(id, 0)).await?;
+    let Some((_, seq)) = state.earlier else { return Ok(None) };
+    let call = ShardCall::History { session, page: Page::After(seq.saturating_sub(1)), limit: 1, site: Some(site) };
+    let reply = match unless_final(host.call(Target::Session(session), call).await) {
+        Err(_) if state.head.saturating_sub(seq) >= state.unarchived => return Err(archive_unavailable()),
+        reply => reply?,
+    };
+    let Some(ShardReply::History { events, .. }) = reply else { return Ok(None) };
+    let is_recalled = |event: &Event| match &event.body {
+        EventBody::Message { text, attachments, .. } => event.seq == seq && text.is_empty() && attachments.is_empty(),
+        _ => false,
+    };
+    Ok(events.iter().any(is_recalled).then_some(seq))
 }
 
 /// The problem type defers only this email, so that the rest of the mailbox does not wait for the archive.

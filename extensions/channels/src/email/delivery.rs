@@ -2,7 +2,7 @@
 //! Invariant: the body of an email is parsed only after its reply address is verified. An email that is delivered again
 //! is stored once.
 
-use super::comparison::Verdict;
+use super::comparison::{Verdict, find_recalled};
 use super::headers::{address, one_line};
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
 use super::reply::Reply;
@@ -303,6 +303,12 @@ pub(super) async fn store(
     if host.version() < THREADS_SINCE && !content.trimmed.is_empty() {
         let bytes = format!("{TRIMMED_HEADING}{}", std::mem::take(&mut content.trimmed)).into_bytes();
         content.files.push(File { name: TRIMMED_NAME.into(), bytes });
+    }
+    // A recall deletes the files, so a repeated delivery must not upload them again.
+    if (content.original.is_some() || !content.files.is_empty())
+        && let Some(seq) = Box::pin(find_recalled(host, (site, session), id)).await?
+    {
+        return Ok(Stored { seq, dup: true });
     }
     let (attachments, has_original) =
         Box::pin(store_files(host, (site, session, Party::Visitor), id, &mut content)).await?;

@@ -281,6 +281,20 @@ fn recall_clears_the_note_that_quotes_a_signature() {
 }
 
 #[test]
+fn repeated_delivery_does_not_bring_back_the_files_of_a_recalled_email() {
+    let desk = Desk::new();
+    let deliver = || desk.receive(email(MIA, 1, "", "Hello\n-- \nMia, card 4111"));
+    let session = deliver();
+    let message = desk.host.events(session).into_iter().find(|event| !event.body.attachments().is_empty()).unwrap();
+    let file = message.body.attachments()[0].id;
+    let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq: message.seq });
+    desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
+    assert_eq!(deliver(), session);
+    assert!(desk.host.read(|shard, rows| shard.attachment(rows, session, file)).unwrap().is_none());
+    assert_eq!(desk.texts(session), [""]);
+}
+
+#[test]
 fn reply_reopens_a_closed_thread_with_its_labels() {
     let desk = Desk::new();
     let session = desk.receive(email(MIA, 1, PASS, "Hello"));
