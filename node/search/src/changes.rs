@@ -47,11 +47,7 @@ pub fn push_changes(
             private_note(shard, site, session, seq)?
         }
         EventBody::Act { from, act: Act::Recall { seq }, .. } => {
-            let companion = shard.peek_blocking(|state, rows| match from {
-                Party::Visitor => omission_note_seq(state, rows, session, *seq),
-                _ => headers_seq(state, rows, session, *seq),
-            });
-            changes.extend(companion.map_err(unreadable)?.map(|seq| Change::Remove { session, seq }));
+            changes.extend(also_recalled(shard, session, *from, *seq)?.map(|seq| Change::Remove { session, seq }));
             Change::Remove { session, seq: *seq }
         }
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
@@ -135,15 +131,17 @@ fn headers_seq(state: &chat::Shard, rows: &dyn Rows, session: SessionId, of: u64
     Ok(None)
 }
 
-/// The seq of the note about what was left out of the email at `of`.
-fn omission_note_seq(
-    state: &chat::Shard,
-    rows: &dyn Rows,
-    session: SessionId,
-    of: u64,
-) -> Result<Option<u64>, ApplyError> {
-    let sent = state.find_sent(rows, session, Party::System, DEVICE_EMAIL, 0, &chat::omission_note_cid(of))?;
-    Ok(sent.map(|(seq, _)| seq))
+/// The other indexed event that a recall of the message at `of` clears: the note about what was left out of a visitor's
+/// email, or the headers of a reply.
+fn also_recalled(shard: &Shard, session: SessionId, from: Party, of: u64) -> Result<Option<u64>, IndexError> {
+    let found = shard.peek_blocking(|state, rows| {
+        if from != Party::Visitor {
+            return headers_seq(state, rows, session, of);
+        }
+        let note = state.find_sent(rows, session, Party::System, DEVICE_EMAIL, 0, &chat::omission_note_cid(of))?;
+        Ok(note.map(|(seq, _)| seq))
+    });
+    found.map_err(unreadable)
 }
 
 pub fn unreadable(error: ApplyError) -> IndexError {
