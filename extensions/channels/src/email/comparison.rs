@@ -141,25 +141,34 @@ pub(super) async fn compare(
     Ok(if is_same { Verdict::Same } else { mismatch })
 }
 
-/// The seq of the first message of the email with this ID, if it was stored and then recalled.
+/// The seq of the first message of the email with this ID, if any of the messages with its `files` was recalled.
 pub(super) async fn find_recalled(
     host: &impl Host,
     (site, session): (SiteId, SessionId),
     id: &str,
+    files: usize,
 ) -> Result<Option<u64>, Error> {
-    let state = host.find_message(session, &message_cid(id, 0)).await?;
-    let Some((_, seq)) = state.earlier else { return Ok(None) };
-    let call = ShardCall::History { session, page: Page::After(seq.saturating_sub(1)), limit: 1, site: Some(site) };
-    let reply = match unless_final(host.call(Target::Session(session), call).await) {
-        Err(_) if state.head.saturating_sub(seq) >= state.unarchived => return Err(archive_unavailable()),
-        reply => reply?,
-    };
-    let Some(ShardReply::History { events, .. }) = reply else { return Ok(None) };
-    let is_recalled = |event: &Event| match &event.body {
-        EventBody::Message { text, attachments, .. } => event.seq == seq && text.is_empty() && attachments.is_empty(),
-        _ => false,
-    };
-    Ok(events.iter().any(is_recalled).then_some(seq))
+    let mut first = None;
+    for number in 0..files.div_ceil(ATTACHMENTS_PER_MESSAGE_MAX) {
+        let state = host.find_message(session, &message_cid(id, number)).await?;
+        let Some((_, seq)) = state.earlier else { break };
+        first = first.or(Some(seq));
+        let call = ShardCall::History { session, page: Page::After(seq.saturating_sub(1)), limit: 1, site: Some(site) };
+        let reply = match unless_final(host.call(Target::Session(session), call).await) {
+            Err(_) if state.head.saturating_sub(seq) >= state.unarchived => return Err(archive_unavailable()),
+            reply => reply?,
+        };
+        let is_recalled = |event: &Event| match &event.body {
+            EventBody::Message { text, attachments, .. } => {
+                event.seq == seq && text.is_empty() && attachments.is_empty()
+            }
+            _ => false,
+        };
+        if matches!(reply, Some(ShardReply::History { events, .. }) if events.iter().any(is_recalled)) {
+            return Ok(first);
+        }
+    }
+    Ok(None)
 }
 
 /// The problem type defers only this email, so that the rest of the mailbox does not wait for the archive.

@@ -305,9 +305,8 @@ pub(super) async fn store(
         content.files.push(File { name: TRIMMED_NAME.into(), bytes });
     }
     // A recall deletes the files, so a repeated delivery must not upload them again.
-    if (content.original.is_some() || !content.files.is_empty())
-        && let Some(seq) = Box::pin(find_recalled(host, (site, session), id)).await?
-    {
+    let files = content.files.len() + usize::from(content.original.is_some());
+    if let Some(seq) = Box::pin(find_recalled(host, (site, session), id, files)).await? {
         return Ok(Stored { seq, dup: true });
     }
     let (attachments, has_original) =

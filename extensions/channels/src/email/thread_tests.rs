@@ -282,16 +282,21 @@ fn recall_clears_the_note_that_quotes_a_signature() {
 
 #[test]
 fn repeated_delivery_does_not_bring_back_the_files_of_a_recalled_email() {
-    let desk = Desk::new();
-    let deliver = || desk.receive(email(MIA, 1, "", "Hello\n-- \nMia, card 4111"));
-    let session = deliver();
-    let message = desk.host.events(session).into_iter().find(|event| !event.body.attachments().is_empty()).unwrap();
-    let file = message.body.attachments()[0].id;
-    let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq: message.seq });
-    desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
-    assert_eq!(deliver(), session);
-    assert!(desk.host.read(|shard, rows| shard.attachment(rows, session, file)).unwrap().is_none());
-    assert_eq!(desk.texts(session), [""]);
+    let file = "--b\r\nContent-Disposition: attachment; filename=a.txt\r\n\r\n42\r\n";
+    let many = format!("--b\r\n\r\nHello\r\n{}--b--\r\n", file.repeat(9));
+    let mixed = "Content-Type: multipart/mixed; boundary=b\r\n";
+    for (headers, body, kept) in [("", "Hello\n-- \nMia, card 4111", &[""][..]), (mixed, &many, &["Hello", ""])] {
+        let desk = Desk::new();
+        let deliver = || desk.receive(email(MIA, 1, headers, body));
+        let session = deliver();
+        let last = desk.host.events(session).into_iter().rfind(|event| !event.body.attachments().is_empty()).unwrap();
+        let file = last.body.attachments()[0].id;
+        let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq: last.seq });
+        desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
+        assert_eq!(deliver(), session);
+        assert!(desk.host.read(|shard, rows| shard.attachment(rows, session, file)).unwrap().is_none());
+        assert_eq!(desk.texts(session), kept);
+    }
 }
 
 #[test]
