@@ -15,6 +15,8 @@ zigbuild_version=0.23.4
 cache=${EVERDESK_CACHE:-${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/everdesk}/cross
 mkdir -p "$cache"
 export CARGO_TARGET_DIR=$cache/target
+# `make env` sets this to a RocksDB for the host, which an aarch64 binary cannot link.
+unset ROCKSDB_LIB_DIR
 
 say() { printf 'cross: %s\n' "$*" >&2; }
 fail() { say "$*"; exit 1; }
