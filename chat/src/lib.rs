@@ -50,6 +50,7 @@ pub use reports::departures::WaitingVisitors;
 pub use reports::drilldown::{DrilldownPage, DrilldownReader};
 pub use reports::query::ReportReader;
 pub use reports::rollup::label_id;
+pub use session::actions::is_recalled;
 pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::customer::Customer;
 pub use session::expiry::ExpiryCheck;

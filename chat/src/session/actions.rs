@@ -388,6 +388,11 @@ impl Session {
     }
 }
 
+/// Whether this is a message that a recall has emptied.
+pub fn is_recalled(body: &EventBody) -> bool {
+    matches!(body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())
+}
+
 pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
     let is_choice = |text: &String| {
         !text.trim().is_empty() && text.len() <= CHOICE_BYTES_MAX && !text.chars().any(char::is_control)

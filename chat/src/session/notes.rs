@@ -3,7 +3,7 @@
 
 use crate::limits::{MENTIONS_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::{ApplyError, Rejection};
-use crate::session::actions::Author;
+use crate::session::actions::{Author, is_recalled};
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::{SendContent, check_text};
 use crate::session::{Session, encrypted};
@@ -58,10 +58,7 @@ impl Session {
     ) -> Result<Option<u64>, ApplyError> {
         let target = self.log.find(rows, id, seq)?.and_then(|note| quoted_email(&note.body));
         let Some(target) = target.filter(|target| *target > self.log.archived.last()) else { return Ok(None) };
-        let is_recalled = self.log.find(rows, id, target)?.is_some_and(|email| {
-            matches!(&email.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())
-        });
-        Ok(is_recalled.then_some(target))
+        Ok(self.log.find(rows, id, target)?.filter(|email| is_recalled(&email.body)).map(|_| target))
     }
 
     /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be

@@ -282,6 +282,6 @@ impl Session {
 /// Whether this is a message of the visitor or of an agent. A recalled message, such as an undone email, does not count
 /// as a reply.
 pub(super) fn is_from_person(event: &Event) -> bool {
-    let is_recalled = matches!(&event.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty());
+    let is_recalled = crate::is_recalled(&event.body);
     !is_recalled && matches!(event.body.message_author(), Some(Party::Visitor | Party::Agent(_)))
 }

@@ -115,9 +115,7 @@ pub(crate) fn is_undone(
     if email.from == Party::Visitor {
         return Ok(false);
     }
-    Ok(state.event(rows, session, email.of)?.is_some_and(|event| {
-        matches!(&event.body, EventBody::Message { text, attachments, .. } if text.is_empty() && attachments.is_empty())
-    }))
+    Ok(state.event(rows, session, email.of)?.is_some_and(|event| chat::is_recalled(&event.body)))
 }
 
 /// The seq of the event with the headers of the reply at `of`.

@@ -98,11 +98,7 @@ pub(super) async fn compare(
     let is_confirmed = is_newer && date_ms > event.ts_ms.saturating_add(CLOCK_ERROR_MS);
     let mismatch = if is_confirmed { Verdict::Different } else { Verdict::Unsure };
     let text: &str = match &event.body {
-        EventBody::Message { text, attachments, .. }
-            if event.seq == seq && !(text.is_empty() && attachments.is_empty()) =>
-        {
-            text
-        }
+        EventBody::Message { text, .. } if event.seq == seq && !chat::is_recalled(&event.body) => text,
         _ => return Ok(if is_newer { mismatch } else { Verdict::Removed }),
     };
     if email.original.is_empty() {
@@ -158,12 +154,7 @@ pub(super) async fn find_recalled(
             Err(_) if state.head.saturating_sub(seq) >= state.unarchived => return Err(archive_unavailable()),
             reply => reply?,
         };
-        let is_recalled = |event: &Event| match &event.body {
-            EventBody::Message { text, attachments, .. } => {
-                event.seq == seq && text.is_empty() && attachments.is_empty()
-            }
-            _ => false,
-        };
+        let is_recalled = |event: &Event| event.seq == seq && chat::is_recalled(&event.body);
         if matches!(reply, Some(ShardReply::History { events, .. }) if events.iter().any(is_recalled)) {
             return Ok(first);
         }
