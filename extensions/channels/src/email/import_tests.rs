@@ -102,9 +102,24 @@ fn other_email_with_an_imported_message_id_is_filtered_or_stored_once() {
 #[test]
 fn reply_to_a_thread_imported_without_its_mailbox_starts_a_new_one() {
     let (desk, thread) = import_thread("threads", 2, false);
-    assert!(matches!(desk.try_accept(email(MIA, 1, "", "Text")).unwrap(), Arrival::Ignored(_)));
+    assert_eq!(desk.receive(email(MIA, 1, "", "Text")), thread);
     assert_eq!(desk.texts(desk.receive(email(MIA, 3, &answering(1), "Any news?"))), ["Any news?"]);
     assert_eq!(desk.texts(thread), ["Text", "Text"]);
+}
+
+#[test]
+fn thread_imported_without_its_mailbox_is_not_taken_for_an_erased_one() {
+    let (desk, thread) = import_thread("threads", 2, false);
+    let mut other = email(MIA, 1, "", "Other");
+    assert!(matches!(desk.try_accept(other.clone()).unwrap(), Arrival::Ignored(_)));
+    assert_eq!(desk.filtered().len(), 1);
+    other.release(None);
+    assert_eq!(desk.texts(desk.receive(other)), ["Other"]);
+    // The import pinned this email, but then rejected its line.
+    let email_pin = email_pin(&desk.account, MIA, "3@example.org");
+    let pin = Pin { email: email_pin, message_id: None, thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, pin)).unwrap();
+    assert!(desk.texts(desk.receive(email(MIA, 3, "", "Third"))).contains(&"Third".to_owned()));
 }
 
 #[test]
