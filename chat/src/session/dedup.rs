@@ -95,11 +95,14 @@ impl Devices {
         Ok(Ok(at))
     }
 
-    /// Adds a device with its first send.
-    pub(crate) fn add(&mut self, at: usize, party: Party, name: &str) {
-        self.cached.insert(at, Box::new(Device::new(party, name)));
-        self.total += 1;
-        self.bytes += DEVICE_BYTES;
+    /// Returns the index of the device in a `slot` from [`Self::load`]. A new device is added with its first send.
+    pub(crate) fn get_or_add(&mut self, slot: Result<usize, usize>, party: Party, name: &str) -> usize {
+        slot.unwrap_or_else(|at| {
+            self.cached.insert(at, Box::new(Device::new(party, name)));
+            self.total += 1;
+            self.bytes += DEVICE_BYTES;
+            at
+        })
     }
 
     /// Stores the reply to a new send.

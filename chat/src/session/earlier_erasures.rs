@@ -12,7 +12,7 @@ use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
-use proto::model::audit::{AuditAction, AuditPhase};
+use proto::model::audit::AuditAction;
 use proto::model::desk::About;
 
 /// The number of sessions that one command reads.
@@ -130,18 +130,7 @@ impl Shard {
         target: String,
     ) -> Result<(), ApplyError> {
         let now_ms = self.work.clock_ms;
-        let act = AuditAction {
-            act: id ^ u128::from(now_ms),
-            phase: AuditPhase::Single { status: 200 },
-            who: "system".into(),
-            role: String::new(),
-            address: String::new(),
-            node: String::new(),
-            method: String::new(),
-            route: "erasure review".into(),
-            target,
-            body: None,
-        };
+        let act = AuditAction::erasure_review(id ^ u128::from(now_ms), String::new(), target);
         self.audit_act(rows, site, act, now_ms).map(drop)
     }
 

@@ -212,10 +212,7 @@ impl Shard {
         work.journal.note_bytes(Note::About, u64::from(site.0), &encode_bare(&(id, &part)));
         let session = guard.change();
         let slot = session.devices.load(rows, id, Party::System, DEVICE)?;
-        let device = slot.unwrap_or_else(|at| {
-            session.devices.add(at, Party::System, DEVICE);
-            at
-        });
+        let device = session.devices.get_or_add(slot, Party::System, DEVICE);
         let (before, tick) = (session.log.head(), work.tick);
         // A seq of 0 would mean a refusal.
         let remember = |session: &mut Session, cid: &str| {

@@ -192,10 +192,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::LimitReached("devices per session")));
         }
         let session = session.change();
-        let at = slot.unwrap_or_else(|at| {
-            session.devices.add(at, from, &device);
-            at
-        });
+        let at = session.devices.get_or_add(slot, from, &device);
         let is_encrypted = matches!(data, SendContent::Encrypted(_));
         if refusal.is_none() && from == Party::Visitor && (is_encrypted || matches!(data, SendContent::Message { .. }))
         {
@@ -243,10 +240,8 @@ impl Session {
     ) -> Result<(), ApplyError> {
         // Nodes hold messages only once the cluster is at that version, which its shards reach a little later.
         if work.version >= HELD_SINCE || file.is_held() {
-            let at = self.devices.load(rows, id, Party::Visitor, DEVICE_QUEUED)?.unwrap_or_else(|at| {
-                self.devices.add(at, Party::Visitor, DEVICE_QUEUED);
-                at
-            });
+            let slot = self.devices.load(rows, id, Party::Visitor, DEVICE_QUEUED)?;
+            let at = self.devices.get_or_add(slot, Party::Visitor, DEVICE_QUEUED);
             if self.devices.get(at).sent(rows, id, 0, &file.cid)?.is_none() {
                 let marker = reply_to_duplicate(Some(&Rejection::Blocked), self.log.head(), work.clock_ms);
                 self.devices.record(at, work.tick, (0, file.cid.as_str()), marker);

@@ -67,10 +67,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::LimitReached("devices per session")));
         }
         let session = guard.change();
-        let at = slot.unwrap_or_else(|at| {
-            session.devices.add(at, Party::System, &device);
-            at
-        });
+        let at = session.devices.get_or_add(slot, Party::System, &device);
         session.log_act(id, work, Party::System, attribute(RULE, run.rule));
         let sent = SentRow { seq: session.log.head(), ts_ms: work.clock_ms };
         session.devices.record(at, work.tick, (0, cid.as_str()), sent);

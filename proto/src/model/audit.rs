@@ -87,6 +87,24 @@ pub struct AuditAction {
     pub body: Option<AuditHash>,
 }
 
+impl AuditAction {
+    /// Asks an admin to review an erasure. `target` says what to check.
+    pub fn erasure_review(act: u128, node: String, target: String) -> AuditAction {
+        AuditAction {
+            act,
+            phase: AuditPhase::Single { status: 200 },
+            who: "system".into(),
+            role: String::new(),
+            address: String::new(),
+            node,
+            method: String::new(),
+            route: "erasure review".into(),
+            target,
+            body: None,
+        }
+    }
+}
+
 /// An act at its position in the chain.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AuditEntry {

@@ -29,7 +29,7 @@ use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
-use proto::model::audit::{AuditAction, AuditPhase};
+use proto::model::audit::AuditAction;
 use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
@@ -296,18 +296,8 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
 
 /// Adds the warning to the audit log, and returns it. Call it before erasing, so that a crash cannot lose it.
 async fn log_review_warning(app: &App, site: SiteId) -> Result<String, Problem> {
-    let act = AuditAction {
-        act: new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?,
-        phase: AuditPhase::Single { status: 200 },
-        who: "system".into(),
-        role: String::new(),
-        address: String::new(),
-        node: app.cluster.me.to_string(),
-        method: String::new(),
-        route: "erasure review".into(),
-        target: REVIEW_WARNING.into(),
-        body: None,
-    };
+    let id = new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?;
+    let act = AuditAction::erasure_review(id, app.cluster.me.to_string(), REVIEW_WARNING.into());
     let cluster = app.cluster.clone();
     match app.on_cluster_runtime(Box::pin(async move { cluster.write_audit(site, act).await })).await {
         Some(Ok(_)) => Ok(REVIEW_WARNING.into()),
