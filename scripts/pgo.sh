@@ -30,6 +30,12 @@ find_profdata() {
   if [ -x "$of_rustup" ]; then echo "$of_rustup"; else echo "$of_conda/bin/llvm-profdata"; fi
 }
 
+# Prints the directory of the RocksDB that the plain build compiled. That build is up to date, so cargo only reports it.
+find_compiled_rocksdb() {
+  cargo build "${cargo_args[@]}" --bin everdesk --message-format=json |
+    sed -n 's/.*"build-script-executed".*#librocksdb-sys@.*"out_dir":"\([^"]*\)".*/\1/p'
+}
+
 # build_with FLAG. With RUSTFLAGS in place of a wrapper, each step would compile the C libraries again.
 build_with() {
   # Cargo does not see the flag, so delete the outputs to force a rebuild.
@@ -42,6 +48,10 @@ optimise() {
   local profdata
   profdata=$(find_profdata)
   [ -x "$profdata" ] || { say "no llvm-profdata: install it with 'rustup component add llvm-tools', or build with PGO=0"; exit 1; }
+  if [ -z "${ROCKSDB_LIB_DIR:-}" ]; then
+    ROCKSDB_LIB_DIR=$(find_compiled_rocksdb)
+    export ROCKSDB_LIB_DIR ROCKSDB_STATIC=1
+  fi
   rm -rf "$dir"
   mkdir -p "$dir"
   say "1 of 3: building with instrumentation"

@@ -5,7 +5,8 @@ pub fn main() {
     // Do not watch a file path: cargo would resolve it relative to each crate, and rebuild the crate every time if the
     // path is missing.
     println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
-    if let Ok(dir) = std::env::var("ROCKSDB_LIB_DIR") {
+    println!("cargo:rerun-if-env-changed=ROCKSDB_STATIC");
+    if let (Ok(dir), None) = (std::env::var("ROCKSDB_LIB_DIR"), std::env::var_os("ROCKSDB_STATIC")) {
         println!("cargo:rustc-link-arg=-Wl,-rpath,{dir}");
     }
 }
