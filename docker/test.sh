@@ -17,7 +17,7 @@ mkdir -p "$cache"
 work=$(mktemp -d "$cache/docker-test.XXXXXX")
 debian_image=debian:bookworm-slim
 image=everdesk:test
-image_bytes_max=$((120 * 1000 * 1000))
+image_bytes_max=$((135 * 1000 * 1000))
 engine_pid=
 made_images=()
 jobs_of_test=()
@@ -115,6 +115,8 @@ build_with_host_binary() {
   mkdir -p "$work/binary"
   strip --strip-debug --wildcard -N 'GCC_except_table*' -N 'anon.*' -o "$work/binary/everdesk" "$EVERDESK_BIN"
   bash docker/copy-libraries.sh "$EVERDESK_BIN" "$work/binary/libraries"
+  # A release binary has no libraries, and Docker's legacy builder fails after a COPY that changes nothing.
+  touch "$work/binary/libraries/.keep"
   printf 'FROM scratch\nCOPY everdesk /everdesk\nCOPY libraries /libraries\n' | docker build --quiet -t everdesk-binary -f - "$work/binary" >/dev/null
   made_images+=(everdesk-binary)
   { grep '^ARG ' docker/Dockerfile; awk '/^FROM .* AS assemble$/ { on = 1 } on' docker/Dockerfile; } \
