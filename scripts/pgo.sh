@@ -57,7 +57,8 @@ optimise() {
   say "1 of 3: building with instrumentation"
   build_with "-Cprofile-generate=$dir/counts"
   say "2 of 3: running three nodes under load"
-  EVERDESK_BIN=$built/everdesk "$release/everdesk-bench" train >&2
+  # Nodes write their profile at exit only if this variable is set.
+  LLVM_PROFILE_FILE=$dir/counts/%m_%p.profraw EVERDESK_BIN=$built/everdesk "$release/everdesk-bench" train >&2
   # Sparse: functions that never ran get no profile. With counts of zero they would be made small and slow.
   "$profdata" merge --sparse --output "$dir/merged.profdata" "$dir/counts"
   say "3 of 3: building with the profile"

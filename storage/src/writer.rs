@@ -29,9 +29,6 @@ pub type Done = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 /// Called once with the first error, on the thread where it happened.
 pub type OnFatal = Arc<dyn Fn(&StorageError) + Send + Sync>;
 
-/// Exit code of a process whose disk failed: `EX_TEMPFAIL` of sysexits.h.
-pub const EXIT_DISK: u8 = 75;
-
 /// Settings of the log writer.
 #[derive(Debug, Clone)]
 pub struct WriterOptions {
@@ -311,24 +308,6 @@ impl Drop for LogWriter {
     fn drop(&mut self) {
         self.stop();
     }
-}
-
-/// Stops the process after a failed sync or a full disk, with one line on stderr and exit code 75. Pass it as
-/// `on_fatal` in production.
-pub fn exit_on_fatal(error: &StorageError) -> ! {
-    use std::io::Write;
-    // Locked until the end, so that no other thread prints a line after this one.
-    let _silent = std::io::stdout().lock();
-    let mut stderr = std::io::stderr().lock();
-    let reason = match error {
-        StorageError::Corrupt { .. } => {
-            "the database is damaged, stopping immediately; if this persists after a restart, rejoin the node with an empty data directory"
-        }
-        _ => "the log could not be made durable, stopping immediately to avoid acknowledging unsaved writes",
-    };
-    // If the line cannot be written, the exit code still indicates the reason.
-    let _ = writeln!(stderr, "everdesk: fatal: {reason}: {error}");
-    std::process::exit(i32::from(EXIT_DISK))
 }
 
 /// The first error, and the callback that receives it.

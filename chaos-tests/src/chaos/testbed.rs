@@ -1,6 +1,7 @@
 //! The cluster of a chaos run and the lab around it: machines, network, supervisor and observer.
 //! Invariant: dropping it stops all processes first, and then removes the disks and networks that they used.
 
+use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,6 +27,7 @@ use crate::recorded_workload::Rng;
 
 /// Every node accepts this token, so commands do not depend on a particular node.
 const ADMIN_TOKEN: &str = "everdesk-chaos-admin-token-00112233445566778899";
+const SIGSEGV: i32 = 11;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const BOOTSTRAP_TIMEOUT: Duration = Duration::from_secs(60);
 /// If a node has not joined after this time, it gets a new join token.
@@ -229,7 +231,7 @@ impl Testbed {
             .for_each(|period| period.to = to);
     }
 
-    /// Describes the processes that exited with an error that no fault explains.
+    /// Describes the processes that exited with an error that no fault explains. No fault explains a segmentation fault.
     pub fn unexplained_exits(&self) -> Vec<String> {
         let is_expected = |machine: u64, at: Instant| {
             self.expected_exits
@@ -237,10 +239,12 @@ impl Testbed {
                 .any(|period| period.machine == machine && period.from <= at && period.to.is_none_or(|to| at <= to))
         };
         let exits = self.supervisor.exits().into_iter();
-        let exits = exits.filter(|exit| !exit.status.success() && !is_expected(exit.machine, exit.at));
+        let exits = exits.filter(|exit| {
+            exit.status.signal() == Some(SIGSEGV) || !exit.status.success() && !is_expected(exit.machine, exit.at)
+        });
         let text = |exit: super::supervisor::Exit| {
             let at_s = exit.at.duration_since(self.began).as_secs_f64();
-            format!("machine {} exited with {} at {at_s:.1} s without a fault", exit.machine, exit.status)
+            format!("machine {} exited with {} at {at_s:.1} s, which no fault explains", exit.machine, exit.status)
         };
         exits.map(text).collect()
     }

@@ -206,13 +206,20 @@ pub fn main() -> ExitCode {
         return document_parser::run_child().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
     }
     output::install_broken_pipe_hook();
-    match parse_and_run() {
-        Ok(()) => ExitCode::SUCCESS,
+    let code = match parse_and_run() {
+        Ok(()) => 0,
         Err(error) => {
             eprintln!("error: {error:#}");
             exit_code(&error)
         }
+    };
+    // An instrumented build writes its profile in an exit handler. See scripts/pgo.sh.
+    if std::env::var_os("LLVM_PROFILE_FILE").is_some() {
+        return ExitCode::from(code);
     }
+    let _ = std::io::Write::flush(&mut std::io::stdout());
+    // A task that outlasts the shutdown, such as a compaction, may still use the database.
+    storage::exit_now(code)
 }
 
 fn parse_and_run() -> anyhow::Result<()> {
@@ -247,12 +254,12 @@ fn mark_disk_full(error: anyhow::Error) -> anyhow::Error {
     if format!("{error:#}").contains(NO_SPACE) { error.context(DiskFull) } else { error }
 }
 
-fn exit_code(error: &anyhow::Error) -> ExitCode {
+fn exit_code(error: &anyhow::Error) -> u8 {
     match () {
-        () if error.is::<DiskFull>() => ExitCode::from(storage::EXIT_DISK),
-        () if error.is::<ChainBreak>() => ExitCode::from(audit::BROKEN),
-        () if error.is::<FileError>() || error.is::<at_rest::KeyError>() => ExitCode::from(EXIT_USAGE),
-        () => ExitCode::FAILURE,
+        () if error.is::<DiskFull>() => storage::EXIT_DISK,
+        () if error.is::<ChainBreak>() => audit::BROKEN,
+        () if error.is::<FileError>() || error.is::<at_rest::KeyError>() => EXIT_USAGE,
+        () => 1,
     }
 }
 

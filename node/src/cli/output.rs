@@ -18,7 +18,7 @@ impl Write for Output {
 
 fn exit_on_broken_pipe<T>(written: io::Result<T>) -> io::Result<T> {
     if written.as_ref().is_err_and(|error| error.kind() == ErrorKind::BrokenPipe) {
-        std::process::exit(0);
+        storage::exit_now(0);
     }
     written
 }
@@ -30,7 +30,7 @@ pub fn install_broken_pipe_hook() {
         let is_broken_pipe =
             |text: &String| text.starts_with("failed printing to stdout") && text.contains("Broken pipe");
         if panic.payload().downcast_ref::<String>().is_some_and(is_broken_pipe) {
-            std::process::exit(0);
+            storage::exit_now(0);
         }
         default_hook(panic);
     }));

@@ -186,7 +186,14 @@ fn watermarks_follow_the_last_append_without_another_write() {
 #[test]
 fn fatal_error_prints_one_line_and_exits_with_code_75() {
     const CHILD: &str = "EVERDESK_STORAGE_TEST_CHILD";
+    extern "C" fn crash_like_rocksdb() {
+        std::process::abort();
+    }
     if std::env::var_os(CHILD).is_some() {
+        // SAFETY: the handler lives as long as the process.
+        #[expect(unsafe_code, reason = "the standard library cannot register an exit handler")]
+        let status = unsafe { libc::atexit(crash_like_rocksdb) };
+        assert_eq!(status, 0);
         storage::exit_on_fatal(&StorageError::NoSpace { cause: "test".to_owned() });
     }
     let name = "writer::fatal_error_prints_one_line_and_exits_with_code_75";
