@@ -37,6 +37,15 @@ fn run(text: &str, args: &str, variables: &[(&str, &str)]) -> anyhow::Result<Run
     Ok(Run { status: output.status.code(), lines })
 }
 
+#[test]
+fn the_exit_status_is_kept_when_the_error_cannot_be_printed() -> anyhow::Result<()> {
+    let (dir, full_disk) = (tempfile::tempdir()?, std::fs::File::options().write(true).open("/dev/full")?);
+    let mut command = Command::new(binary()?);
+    let status = command.args(["start", "--config", "missing.toml"]).current_dir(&dir).stderr(full_disk).status()?;
+    ensure!(status.code() == Some(2), "exited with {status}");
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_node_starts_from_a_windows_config_file() -> anyhow::Result<()> {
     let dir = directory()?;

@@ -34,6 +34,7 @@ use node_base::telemetry::copy_progress::CopyView;
 use node_bots::bots::document_parser;
 use node_services::audit::verify::ChainBreak;
 use serde_json::{Value, json};
+use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -206,18 +207,20 @@ pub fn main() -> ExitCode {
         return document_parser::run_child().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
     }
     output::install_broken_pipe_hook();
-    let code = match parse_and_run() {
-        Ok(()) => 0,
-        Err(error) => {
-            eprintln!("error: {error:#}");
+    let code = match std::panic::catch_unwind(parse_and_run) {
+        Ok(Ok(())) => 0,
+        Ok(Err(error)) => {
+            // Standard error may be a file on the full disk.
+            let _ = writeln!(std::io::stderr(), "error: {error:#}");
             exit_code(&error)
         }
+        Err(_) => EXIT_PANIC,
     };
     // An instrumented build writes its profile in an exit handler. See scripts/pgo.sh.
     if std::env::var_os("LLVM_PROFILE_FILE").is_some() {
         return ExitCode::from(code);
     }
-    let _ = std::io::Write::flush(&mut std::io::stdout());
+    let _ = std::io::stdout().flush();
     // A task that outlasts the shutdown, such as a compaction, may still use the database.
     storage::exit_now(code)
 }
@@ -240,6 +243,9 @@ const HISTORY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(900)
 
 /// The exit status of clap's errors. systemd does not restart a node after it.
 const EXIT_USAGE: u8 = 2;
+
+/// The exit status of a Rust program that panics.
+const EXIT_PANIC: u8 = 101;
 
 /// The disk was full at the start. The exit status is the same as when it fills up later.
 #[derive(Debug, thiserror::Error)]
