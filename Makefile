@@ -74,7 +74,7 @@ endef
 SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: build
-build: setup-build ## build the release binaries for this machine; PGO=1 makes a faster server and adds half an hour
+build: setup-build ## build the release binaries for this machine; PGO=1 makes a faster server and adds about 40 minutes
 	@$(CARGO) build $(CARGO_FLAGS) --features bench/search --bins
 	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))
