@@ -394,7 +394,8 @@ impl Shard {
                 is_identified: session.is_identified(),
                 blocked_until_ms: session.blocked_ms,
                 head: session.log.head(),
-                erased: session.erased,
+                // An expiry keeps the channel.
+                is_thread_erased: session.erased > 0 && !is_linked && session.about.channel != Channel::EMAIL,
                 inbound_ms: session.link.get().map_or(0, |link| link.inbound_ms),
                 unarchived: session.log.head().saturating_sub(session.log.archived.last()),
                 held: session.link.get().map_or(0, |link| link.downloads.iter().filter(|file| file.is_held()).count()),

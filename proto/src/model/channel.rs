@@ -47,19 +47,13 @@ pub struct InboundState {
     /// The seq of the session's newest event.
     #[serde(default)]
     pub head: u64,
-    /// The seq of the newest erased event, or 0 if there is none.
+    /// For an email thread, whether it was erased on request. A missing mailbox does not show that, because an import
+    /// may have set none.
     #[serde(default)]
-    pub erased: u64,
+    pub is_thread_erased: bool,
     /// When the reply window started, in milliseconds since 1970.
     #[serde(default)]
     pub inbound_ms: u64,
-}
-
-impl InboundState {
-    /// Whether an email thread was erased. A missing mailbox does not show that, because an import may have set none.
-    pub fn is_thread_erased(&self) -> bool {
-        self.email.is_none() && self.erased > 0
-    }
 }
 
 /// Where the replies to a visitor go.

@@ -37,19 +37,21 @@ pub(super) enum Verdict {
     Imported(SessionId, u64),
 }
 
-/// The seq and subject of the message that an import stored with this Message-ID.
+/// The seq and subject of the message that an import stored with this Message-ID. For an erased thread, it is the last
+/// event, because any earlier one may have been that message.
 pub(super) async fn find_imported(
     host: &impl Host,
     thread: Visitor,
     state: &InboundState,
     id: &str,
 ) -> Result<Option<(u64, String)>, Error> {
-    let mut after = state.erased;
+    if state.is_thread_erased {
+        return Ok(Some((state.head, String::new())));
+    }
+    let mut after = 0;
     loop {
-        let is_archived = state.head.saturating_sub(after) > state.unarchived;
         let page = match events(host, thread, Page::After(after)).await {
-            Err(_) if is_archived && state.is_thread_erased() => return Ok(None),
-            Err(_) if is_archived => return Err(archive_unavailable()),
+            Err(_) if state.head.saturating_sub(after) > state.unarchived => return Err(archive_unavailable()),
             page => page?,
         };
         let found = page.iter().find_map(|event| match &event.body {

@@ -99,15 +99,12 @@ pub(super) async fn identify(
     }
     let session = pins.get(2).copied().flatten().unwrap_or(email.sender.session);
     let mut state = host.find_message(session, &cid).await?;
-    let mut found = None;
-    if seq_in(&state).is_none() && session != email.sender.session {
-        found = Box::pin(find_imported(host, Visitor { session, ..email.sender }, &state, &email.id)).await?;
-        // Any event of an erased thread may have been this email.
-        if found.is_none() && state.is_thread_erased() {
-            (found, state.is_erased) = (Some((state.head, String::new())), true);
-        }
-    }
-    let (imported, subject) = found.unzip();
+    let (imported, subject) = if seq_in(&state).is_none() && session != email.sender.session {
+        Box::pin(find_imported(host, Visitor { session, ..email.sender }, &state, &email.id)).await?.unzip()
+    } else {
+        (None, None)
+    };
+    state.is_erased |= imported.is_some() && state.is_thread_erased;
     let verdict = match seq_in(&state).or(imported) {
         None => Verdict::Same,
         Some(_) if has_message(host, email.sender.session, &other_id).await? => Verdict::Different,

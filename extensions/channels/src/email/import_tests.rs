@@ -115,7 +115,9 @@ fn thread_imported_without_its_mailbox_is_not_taken_for_an_erased_one() {
     assert_eq!(desk.filtered().len(), 1);
     other.release(None);
     assert_eq!(desk.texts(desk.receive(other)), ["Other"]);
-    // The import pinned this email, but then rejected its line.
+    // The first email expires. The import pinned the third, but then rejected its line.
+    desk.host.apply(Command::Erase { session: thread, upto: 2, forget: false }).unwrap();
+    assert_eq!(desk.texts(thread), ["Text"]);
     let email_pin = email_pin(&desk.account, MIA, "3@example.org");
     let pin = Pin { email: email_pin, message_id: None, thread, parent: None, quota: None };
     ready(put_pin(&desk.host, &desk.account, pin)).unwrap();

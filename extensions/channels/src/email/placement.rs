@@ -156,7 +156,7 @@ impl<'a> Placement<'a> {
             // A restore or an import can leave a pin without a thread to continue. The email then starts its own, and
             // stays there.
             let own_state = host.find_message(own.session, &self.cid).await?;
-            let is_missing = state.email.is_none() && state.erased == 0 && !self.is_erased(host, session);
+            let is_missing = state.email.is_none() && !state.is_thread_erased && !self.is_erased(host, session);
             if own_state.earlier.is_some() || is_missing {
                 return Ok(Place { visitor: own, state: own_state, is_thread: true, is_pinned: true });
             }
