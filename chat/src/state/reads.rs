@@ -394,7 +394,7 @@ impl Shard {
                 is_identified: session.is_identified(),
                 blocked_until_ms: session.blocked_ms,
                 head: session.log.head(),
-                // An expiry keeps the channel.
+                // The expiry of events keeps the channel.
                 is_thread_erased: session.erased > 0 && !is_linked && session.about.channel != Channel::EMAIL,
                 inbound_ms: session.link.get().map_or(0, |link| link.inbound_ms),
                 unarchived: session.log.head().saturating_sub(session.log.archived.last()),

@@ -47,8 +47,8 @@ pub struct InboundState {
     /// The seq of the session's newest event.
     #[serde(default)]
     pub head: u64,
-    /// For an email thread, whether it was erased on request. A missing mailbox does not show that, because an import
-    /// may have set none.
+    /// For an email thread, whether it was erased on request or with an inactive customer. A missing mailbox does not
+    /// show that, because an import may have set none.
     #[serde(default)]
     pub is_thread_erased: bool,
     /// When the reply window started, in milliseconds since 1970.

@@ -37,18 +37,18 @@ pub(super) enum Verdict {
     Imported(SessionId, u64),
 }
 
-/// The seq and subject of the message that an import stored with this Message-ID. For an erased thread, it is the last
-/// event, because any earlier one may have been that message.
+/// The seq and subject of the message that an import stored with this Message-ID. If the message may be among erased or
+/// expired events, this returns the seq of the last of them and no subject.
 pub(super) async fn find_imported(
     host: &impl Host,
     thread: Visitor,
     state: &InboundState,
     id: &str,
-) -> Result<Option<(u64, String)>, Error> {
+) -> Result<Option<(u64, Option<String>)>, Error> {
     if state.is_thread_erased {
-        return Ok(Some((state.head, String::new())));
+        return Ok(Some((state.head, None)));
     }
-    let mut after = 0;
+    let (mut after, mut expired) = (0, None);
     loop {
         let page = match events(host, thread, Page::After(after)).await {
             Err(_) if state.head.saturating_sub(after) > state.unarchived => return Err(archive_unavailable()),
@@ -56,13 +56,17 @@ pub(super) async fn find_imported(
         };
         let found = page.iter().find_map(|event| match &event.body {
             EventBody::Headers(email) if email.from == Party::Visitor && email.headers.message_id == id => {
-                Some((email.of, without_prefixes(&email.headers.subject)))
+                Some((email.of, Some(without_prefixes(&email.headers.subject))))
             }
             _ => None,
         });
+        expired = page.iter().fold(expired, |known, event| match event.body {
+            EventBody::Erased { upto } => Some(upto),
+            _ => known,
+        });
         match page.last() {
             Some(last) if found.is_none() && last.seq < state.head => after = last.seq,
-            _ => return Ok(found),
+            _ => return Ok(found.or(expired.map(|seq| (seq, None)))),
         }
     }
 }

@@ -104,7 +104,10 @@ pub(super) async fn identify(
     } else {
         (None, None)
     };
+    let subject = subject.flatten();
     state.is_erased |= imported.is_some() && state.is_thread_erased;
+    // An import also pins the emails whose lines it rejects. After an expiry, they look like the ones that it stored.
+    let may_be_unstored = imported.is_some() && subject.is_none() && !state.is_thread_erased;
     let verdict = match seq_in(&state).or(imported) {
         None => Verdict::Same,
         Some(_) if has_message(host, email.sender.session, &other_id).await? => Verdict::Different,
@@ -112,6 +115,7 @@ pub(super) async fn identify(
             match Box::pin(compare(host, (email, date_ms), (session, &state, seq), subject.as_deref(), sent)).await? {
                 Verdict::Same if imported.is_some() => Verdict::Imported(session, seq),
                 Verdict::Unsure | Verdict::Removed if email.is_released => Verdict::Different,
+                Verdict::Removed if may_be_unstored => Verdict::Unsure,
                 verdict => verdict,
             }
         }

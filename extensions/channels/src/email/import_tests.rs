@@ -64,6 +64,13 @@ fn import_thread(threading: &str, count: u32, has_mailbox: bool) -> (Desk, Sessi
     (desk, session)
 }
 
+/// Pins an email to the thread, as an import does before it rejects the email's line.
+fn pin_rejected(desk: &Desk, thread: SessionId, id: u32) {
+    let email = email_pin(&desk.account, MIA, &format!("{id}@example.org"));
+    let pin = Pin { email, message_id: None, thread, parent: None, quota: None };
+    ready(put_pin(&desk.host, &desk.account, pin)).unwrap();
+}
+
 #[test]
 fn imported_email_is_not_stored_again() {
     // The last email is on the second page of the history.
@@ -115,13 +122,34 @@ fn thread_imported_without_its_mailbox_is_not_taken_for_an_erased_one() {
     assert_eq!(desk.filtered().len(), 1);
     other.release(None);
     assert_eq!(desk.texts(desk.receive(other)), ["Other"]);
-    // The first email expires. The import pinned the third, but then rejected its line.
-    desk.host.apply(Command::Erase { session: thread, upto: 2, forget: false }).unwrap();
-    assert_eq!(desk.texts(thread), ["Text"]);
-    let email_pin = email_pin(&desk.account, MIA, "3@example.org");
-    let pin = Pin { email: email_pin, message_id: None, thread, parent: None, quota: None };
-    ready(put_pin(&desk.host, &desk.account, pin)).unwrap();
+    pin_rejected(&desk, thread, 3);
     assert!(desk.texts(desk.receive(email(MIA, 3, "", "Third"))).contains(&"Third".to_owned()));
+}
+
+#[test]
+fn email_that_may_have_expired_after_its_import_is_filtered() {
+    // The first email expires, or all four messages and headers do.
+    for (has_mailbox, upto) in [(true, 2), (true, 4), (false, 2), (false, 4)] {
+        let (desk, thread) = import_thread("threads", 2, has_mailbox);
+        pin_rejected(&desk, thread, 3);
+        desk.host.apply(Command::Erase { session: thread, upto, forget: false }).unwrap();
+        let (before, mut rejected) = (desk.host.events(thread).len(), email(MIA, 3, "", "Third"));
+        for email in [email(MIA, 1, "", "Text"), email(MIA, 1, "", "Text"), rejected.clone()] {
+            let arrival = desk.try_accept(email).unwrap();
+            assert!(matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Other, .. })), "{arrival:?}");
+        }
+        if upto == 2 {
+            assert_eq!(desk.receive(scan(2, "1")), thread);
+        }
+        assert_eq!((desk.host.events(thread).len(), desk.filtered().len()), (before, 2));
+        rejected.release(None);
+        let released = desk.receive(rejected);
+        assert_eq!(desk.receive(email(MIA, 3, "", "Third")), released);
+        assert_eq!(desk.texts(released), ["Third"]);
+        // This is over a day after the messages, but not after their expiry.
+        let date = "Date: Fri, 2 Jan 1970 00:00:01 +0000\r\n";
+        assert_eq!(desk.texts(desk.receive(email(MIA, 1, date, "Other"))), ["Other"]);
+    }
 }
 
 #[test]
