@@ -43,10 +43,11 @@ pub struct TrainingSet {
     pub hash: u128,
 }
 
+/// Without a bot, returns whether agents get the entry.
 fn applies_to_bot(entry: &Entry, bot: Option<&str>) -> bool {
-    entry.on
-        && (entry.bots.is_empty()
-            || bot.is_none_or(|bot| entry.bots.iter().any(|name| name.to_lowercase() == bot.to_lowercase())))
+    let Some(bot) = bot else { return entry.on };
+    let is_named = |name: &String| name.to_lowercase() == bot.to_lowercase();
+    entry.is_for_bots() && (entry.bots.is_empty() || entry.bots.iter().any(is_named))
 }
 
 /// What an LLM reads instead of a flow's answer, which is only a template.
@@ -70,7 +71,7 @@ impl KnowledgeBase {
         KnowledgeBase { revision, entries, bytes, index, help_center }
     }
 
-    /// The entry with this name, if `bot` may send its answer. Without a bot, the entries of all bots count.
+    /// The entry with this name, if `bot` may send its answer. Without a bot, all entries that agents get count.
     pub fn answer(&self, name: &str, bot: Option<&str>) -> Option<&Entry> {
         self.entries.get(name).filter(|entry| applies_to_bot(entry, bot) && !entry.questions.is_empty())
     }
@@ -87,10 +88,10 @@ impl KnowledgeBase {
     /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
     /// Otherwise it gets the closest to the question, and for a follow-up, those of the conversation's last turn.
     pub fn sources(&self, question: &str, ranking: &Ranking, last: &LastTurn, bot: Option<&str>) -> Vec<llm::Source> {
+        // An agent's draft is written for the visitor too, so it gets no entry that is for agents only.
         let is_usable = |name: &str| {
-            self.entries
-                .get(name)
-                .is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()))
+            let entry = self.entries.get(name).filter(|entry| entry.is_for_bots());
+            entry.is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()))
         };
         let searches: [Vec<&str>; 4] = [
             self.index.search(question, SOURCES_PER_SEARCH, is_usable),

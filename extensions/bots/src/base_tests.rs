@@ -28,3 +28,16 @@ fn large_base_sends_the_closest_entries_and_those_of_the_last_turn() {
     let last = LastTurn { question: "可以退货吗".into(), entries: vec!["Returns".into()] };
     assert_eq!(sources(400, "几天内？", &last), ["Returns"]);
 }
+
+#[test]
+fn entry_for_agents_reaches_no_bot_llm_or_help_center() {
+    let entry = json!({ "questions": ["What discount can agents give?"], "answer": "20%", "agents_only": true });
+    let base = KnowledgeBase::new(1, vec![Item { name: "Discount".into(), text: entry.to_string() }]);
+    assert!(base.answer("Discount", None).is_some() && base.answer("Discount", Some("shop")).is_none());
+    assert_eq!([None, Some("shop")].map(|bot| base.training_set(bot).classes.len()), [1, 0]);
+    let last = LastTurn { question: "discount".into(), entries: vec!["Discount".into()] };
+    for bot in [None, Some("shop")] {
+        assert!(base.sources("discount", &Ranking::default(), &last, bot).is_empty());
+    }
+    assert!(base.help_center.search("discount").is_empty());
+}

@@ -33,6 +33,8 @@ pub const PAGE_BYTES_MAX: usize = 512;
 const SOURCE_NAME_BYTES_MAX: usize = 64;
 /// The format version from which entries can have fields besides `RELEASED_FIELDS`.
 pub const NEW_FIELDS_SINCE: u16 = 5;
+/// The format version from which entries can be for agents only, and sources have a visibility.
+pub const AGENTS_ONLY_SINCE: u16 = 6;
 /// The fields of format version 4.
 const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
@@ -62,6 +64,9 @@ pub struct Entry {
     /// Whether the help center shows the entry's name and answer, while it is on. If omitted, the stored value stays.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub public: bool,
+    /// Whether only agents get the entry. Otherwise bots can send it to any visitor. If omitted, the stored value stays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub agents_only: bool,
     /// The entry's category, up to 100 bytes. If omitted, the stored value stays. An empty text removes it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schema(example = "Orders")]
@@ -80,6 +85,23 @@ pub struct Entry {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 6)]
     pub buttons: Vec<Button>,
+}
+
+/// Who gets an entry: only `agents`, also `bots` and their visitors, or also the `public` help center.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = EntryVisibility)]
+pub enum Visibility {
+    Agents,
+    #[default]
+    Bots,
+    Public,
+}
+
+impl Visibility {
+    pub fn is_default(&self) -> bool {
+        *self == Visibility::default()
+    }
 }
 
 /// The page or file that an entry was imported from.
@@ -126,6 +148,7 @@ impl Default for Entry {
             bots: Vec::new(),
             on: true,
             public: false,
+            agents_only: false,
             category: String::new(),
             source: None,
             ask: Vec::new(),
@@ -160,6 +183,20 @@ impl Entry {
         }
     }
 
+    /// Only bots run guided flows. A flow is therefore never published, and is turned off if bots must not use it.
+    pub fn set_visibility(&mut self, visibility: Visibility) {
+        if self.is_flow() {
+            self.on &= visibility != Visibility::Agents;
+        }
+        self.agents_only = visibility == Visibility::Agents && !self.is_flow();
+        self.public = visibility == Visibility::Public && !self.is_flow();
+    }
+
+    /// Whether bots may show the entry's phrasings and answer to visitors.
+    pub fn is_for_bots(&self) -> bool {
+        self.on && !self.agents_only
+    }
+
     /// Whether anyone may read the entry in the help center.
     pub fn is_article(&self) -> bool {
         self.public && self.on && self.check_article().is_ok()
@@ -169,6 +206,9 @@ impl Entry {
     fn check_article(&self) -> Result<(), String> {
         if self.public && self.is_flow() {
             return Err("an entry with ask or call cannot be public".into());
+        }
+        if self.public && self.agents_only {
+            return Err("an entry cannot be both public and agents_only: set one of them to false".into());
         }
         check_category(&self.category)
     }

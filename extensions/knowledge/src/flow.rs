@@ -125,6 +125,9 @@ impl Entry {
         if !self.call.is_empty() && !is_line(&self.call, KEY_BYTES_MAX) {
             return Err("call must be the name of a bot action".into());
         }
+        if self.is_flow() && self.agents_only {
+            return Err("an entry with ask or call cannot be agents_only, because only bots run it".into());
+        }
         if self.is_flow() && self.questions.is_empty() {
             return Err("an entry with ask or call needs at least one question".into());
         }

@@ -12,8 +12,8 @@ pub mod merge;
 
 pub use detect::Pattern;
 pub use entry::{
-    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE, Origin, PAGE_BYTES_MAX,
-    QUESTION_BYTES_MAX, QUESTIONS_MAX, check_category, check_name,
+    ACTIONS_MAX, AGENTS_ONLY_SINCE, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE,
+    Origin, PAGE_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX, Visibility, check_category, check_name,
 };
 pub use flow::{Button, Prompt};
 pub use import::{

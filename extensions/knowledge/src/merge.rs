@@ -72,6 +72,7 @@ pub fn keep_new_fields(stored: &Entry, entry: &mut Entry, cleared: &[String]) {
             fields.entry(field).or_insert(value);
         }
         *entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
+        entry.public &= !entry.agents_only;
     }
 }
 
@@ -189,7 +190,7 @@ impl<'a> Merger<'a> {
             Some(old) => self.update(&name, old, imported),
             None => Entry { source: None, ..imported },
         };
-        entry.public &= !is_private;
+        entry.public &= !is_private && !entry.agents_only;
         let is_changed = old.is_some_and(|old| *old != entry);
         // If a file changes an entry of a website, that counts as an edit.
         if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {

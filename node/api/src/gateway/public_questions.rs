@@ -30,7 +30,8 @@ struct PublicEntry {
 /// Returns [`PublicQuestions`] as JSON.
 pub async fn load(app: &Data<App>, bots: &Data<Bots>, site: SiteId) -> Result<Bytes, Problem> {
     let (base, usage) = (current_base(app, bots, site).await?, entry_usage(app, site).await);
-    let mut all: Vec<_> = base.entries.iter().filter(|(_, entry)| entry.on && !entry.questions.is_empty()).collect();
+    let mut all: Vec<_> =
+        base.entries.iter().filter(|(_, entry)| entry.is_for_bots() && !entry.questions.is_empty()).collect();
     if app.public_sites.appearance(app, site).await?.has_help_center() {
         all.retain(|(_, entry)| entry.is_article());
     }

@@ -32,6 +32,9 @@ pub fn to_items<'a>(
         {
             return Err(Problem::refused(format!("{name}: {field}: {UPGRADE_PENDING_TEXT}")));
         }
+        if version < knowledge::AGENTS_ONLY_SINCE && entry.agents_only {
+            return Err(Problem::refused(format!("{name}: agents_only: {UPGRADE_PENDING_TEXT}")));
+        }
         let (text, old) = (json(entry), base.entries.get(name).map(json));
         count += usize::from(old.is_none());
         bytes = (bytes + name.len() + text.len()).saturating_sub(old.as_ref().map_or(0, |old| name.len() + old.len()));
@@ -90,5 +93,7 @@ mod tests {
         let fits = |version, entry: &Entry| to_items(version, &base, [(&name, entry)].into_iter()).is_ok();
         let imported = Entry { source: Some(knowledge::Origin::default()), ..Entry::default() };
         assert_eq!([fits(4, &Entry::default()), fits(4, &imported), fits(5, &imported)], [true, false, true]);
+        let internal = Entry { agents_only: true, ..Entry::default() };
+        assert_eq!([fits(5, &internal), fits(6, &internal)], [false, true]);
     }
 }

@@ -55,6 +55,8 @@ pub struct SuggestedReply {
     /// The entry's answer in Markdown.
     pub answer: String,
     pub score: f32,
+    /// Whether the entry is internal, and not meant to be sent as it is.
+    pub agents_only: bool,
 }
 
 /// The newest events of the session's last conversation.
@@ -124,7 +126,7 @@ pub async fn suggestions(
     let reply = |found: &matcher::Match| {
         let entry = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?;
         let answer = is_for_visitor(entry, &bot_names).then(|| entry.answer.clone())?;
-        Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score })
+        Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score, agents_only: entry.agents_only })
     };
     Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))
 }

@@ -27,6 +27,7 @@ pub struct EntryChanges {
     names: Vec<String>,
     on: Option<bool>,
     public: Option<bool>,
+    agents_only: Option<bool>,
     /// An empty text removes the category.
     category: Option<String>,
     /// Set to true to delete the entries instead.
@@ -48,12 +49,12 @@ pub async fn change(
     Tenant(site): Tenant,
     body: Json<EntryChanges>,
 ) -> Answer<ChangedEntries> {
-    let EntryChanges { names, on, public, category, delete } = body.into_inner();
+    let EntryChanges { names, on, public, agents_only, category, delete } = body.into_inner();
     if !(1..=NAMES_MAX).contains(&names.len()) {
         return Err(Problem::refused("names must have 1 to 200 items"));
     }
-    if delete == (on.is_some() || public.is_some() || category.is_some()) {
-        return Err(Problem::refused("send either delete, or at least one of on, public and category"));
+    if delete == (on.is_some() || public.is_some() || agents_only.is_some() || category.is_some()) {
+        return Err(Problem::refused("send either delete, or at least one of on, public, agents_only and category"));
     }
     knowledge::check_category(category.as_deref().unwrap_or_default()).map_err(Problem::refused)?;
     let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
@@ -68,6 +69,7 @@ pub async fn change(
             if !delete {
                 entry.on = on.unwrap_or(entry.on);
                 entry.public = public.unwrap_or(entry.public);
+                entry.agents_only = agents_only.unwrap_or(entry.agents_only);
                 if let Some(category) = &category {
                     entry.category.clone_from(category);
                 }

@@ -37,9 +37,12 @@ pub struct EntriesQuery {
     /// Returns only entries of this category.
     #[param(nullable = false)]
     category: Option<String>,
-    /// Returns only public entries, or only private ones.
+    /// Returns only the entries for the help center, or only the others.
     #[param(nullable = false)]
     public: Option<bool>,
+    /// Returns only the entries that are for agents only, or only the others.
+    #[param(nullable = false)]
+    agents_only: Option<bool>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 100, nullable = false)]
     after: Option<String>,
@@ -106,7 +109,7 @@ pub async fn list(
     Tenant(site): Tenant,
     query: Query<EntriesQuery>,
 ) -> Answer<EntryPage> {
-    let EntriesQuery { q, category, public, after, limit } = query.into_inner();
+    let EntriesQuery { q, category, public, agents_only, after, limit } = query.into_inner();
     let (limit, q) = (limit.unwrap_or(PAGE_DEFAULT), q.unwrap_or_default());
     if !(1..=PAGE_MAX).contains(&limit) || q.chars().count() > 256 {
         return Err(Problem::bad_request("limit must be 1 to 200, and q at most 256 characters"));
@@ -118,7 +121,9 @@ pub async fn list(
             words.split_whitespace().all(|word| text.contains(word))
         };
         let is_selected = |(_, entry): &(&String, &Entry)| {
-            category.as_ref().is_none_or(|it| *it == entry.category) && public.is_none_or(|it| it == entry.public)
+            category.as_ref().is_none_or(|it| *it == entry.category)
+                && public.is_none_or(|it| it == entry.public)
+                && agents_only.is_none_or(|it| it == entry.agents_only)
         };
         let categories: BTreeSet<&String> = base.entries.values().map(|entry| &entry.category).collect();
         let categories: Vec<String> = categories.into_iter().filter(|it| !it.is_empty()).cloned().collect();

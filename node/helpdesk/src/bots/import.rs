@@ -7,7 +7,7 @@ use actix_web::web::{Data, Json, Payload, Query, ReqData};
 use bots::KnowledgeBase;
 use chat::text::is_same;
 use knowledge::merge::{Entries, File, Merged, keep_new_fields, merge_file};
-use knowledge::{Content, ImportOptions, Imported, Parsed};
+use knowledge::{Content, ImportOptions, Imported, Parsed, Visibility};
 use node_base::http::problem::Problem;
 use node_bots::bots::entry_writes::to_items;
 use node_bots::bots::{Bots, document_parser};
@@ -51,6 +51,9 @@ pub struct ImportQuery {
     /// The document's web address, against which relative links are resolved.
     #[param(max_length = 512, nullable = false, example = "https://shop.example/help/")]
     base_url: Option<String>,
+    /// The visibility of all entries in the file. If omitted, existing entries keep theirs, and bots use new ones.
+    #[param(inline, nullable = false)]
+    visibility: Option<Visibility>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -75,7 +78,7 @@ pub async fn import(
     body: Payload,
 ) -> Answer<ImportResult> {
     let Caller { site, who, .. } = caller.into_inner();
-    let ImportQuery { file, dry_run, bot, mode, headings, base_url } = query.into_inner();
+    let ImportQuery { file, dry_run, bot, mode, headings, base_url, visibility } = query.into_inner();
     let all = settings::all(&app, &bots, site).await;
     let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
@@ -94,7 +97,7 @@ pub async fn import(
             entries.iter_mut().for_each(|(_, entry)| entry.bots = vec![bot.clone()]);
         }
         let (count, is_separate) = (entries.len(), headings && content == Content::Document);
-        let merged = match is_merged {
+        let mut merged = match is_merged {
             true => merge_file(
                 &stored.entries,
                 &File { name: &options.file_name, is_separate, has_origin, cleared: &cleared },
@@ -102,6 +105,9 @@ pub async fn import(
             ),
             false => replace(&stored, entries, &cleared)?,
         };
+        if let Some(visibility) = visibility {
+            set_visibility(&stored, &mut merged, visibility)?;
+        }
         merged.entries.iter().try_for_each(|(name, entry)| actions::check_call(&who, &stored, name, entry))?;
         let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
         let Merged { entries, added, changed, warnings: more, .. } = merged;
@@ -121,6 +127,21 @@ pub async fn import(
         store(&app, &bots, site, items).await?;
     }
     Ok(Json(result))
+}
+
+fn set_visibility(base: &KnowledgeBase, merged: &mut Merged, visibility: Visibility) -> Result<(), Problem> {
+    for (name, entry) in &mut merged.entries {
+        let old = base.entries.get(name);
+        let was_unchanged = old == Some(entry);
+        entry.set_visibility(visibility);
+        entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
+        merged.changed += usize::from(was_unchanged && old != Some(entry));
+        if entry.is_flow() && visibility != Visibility::Bots {
+            let result = if visibility == Visibility::Agents { "is turned off" } else { "is not published" };
+            merged.warnings.push(format!("\"{name}\" {result}, because only bots run guided flows"));
+        }
+    }
+    Ok(())
 }
 
 fn checked_base_url(text: &str) -> Result<String, Problem> {

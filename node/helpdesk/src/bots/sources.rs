@@ -7,9 +7,11 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::text::is_same;
 use cluster::node::UPGRADE_PENDING_TEXT;
+use knowledge::{Entry, Visibility};
 use node_base::http::problem::Problem;
 use node_base::util::background;
 use node_bots::bots::Bots;
+use node_bots::bots::entry_writes::to_items;
 use node_bots::bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun, deletions};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -139,7 +141,11 @@ pub async fn set(
     let url = settings.validate().map_err(Problem::refused)?;
     let allowed = app.outbound.allowed_for(&bots.site_name(site));
     allowed.check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
-    if app.cluster.version() < ConnectorKind::Source.version() {
+    let since = match settings.visibility {
+        Visibility::Bots => ConnectorKind::Source.version(),
+        Visibility::Agents | Visibility::Public => knowledge::AGENTS_ONLY_SINCE,
+    };
+    if app.cluster.version() < since {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     if query.dry_run == Some(true) {
@@ -151,12 +157,38 @@ pub async fn set(
         let preview = preview.ok_or_else(|| Problem::refused("the site responds too slowly for a preview"))?;
         return Ok(Json(SourceView { name, settings, running: false, run: None, preview: Some(preview) }));
     }
+    // The entries change first, so that repeating a failed request completes it.
+    if settings.visibility != old.visibility {
+        set_visibility(&app, &bots, site, name.clone(), settings.visibility).await?;
+    }
     let request = cluster::shard::now_ms().max(previous + 1);
     let source = Source { settings, request, accepts_removals: query.accept_removals == Some(true) };
     let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
     let settings = serde_json::to_string(&source).expect("settings are plain data");
     change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
     Ok(Json(view(name, source, None)))
+}
+
+/// Changes the visibility of all entries that a source has imported.
+async fn set_visibility(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    source: String,
+    visibility: Visibility,
+) -> Result<(), Problem> {
+    let base = current_base(app, bots, site).await?;
+    let stored = base.clone();
+    let version = app.cluster.version();
+    let prepare = move || {
+        let is_own = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| origin.name == source);
+        let own = stored.entries.iter().filter(|(_, entry)| is_own(entry));
+        let mut own: Vec<(&String, Entry)> = own.map(|(name, entry)| (name, entry.clone())).collect();
+        own.iter_mut().for_each(|(_, entry)| entry.set_visibility(visibility));
+        to_items(version, &stored, own.iter().map(|(name, entry)| (*name, entry)))
+    };
+    let items = background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
+    run(app, bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) }).await?
 }
 
 async fn preview(mut crawl: Crawl) -> SourcePreview {

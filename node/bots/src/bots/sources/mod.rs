@@ -10,6 +10,7 @@ pub use crawl::{Crawl, Read};
 
 use super::Bots;
 use cluster::shard::now_ms;
+use knowledge::Visibility;
 use node_base::isolation;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::Target;
@@ -50,6 +51,10 @@ pub struct SourceSettings {
     pub headings: bool,
     /// Whether the source is read. Default: true.
     pub on: bool,
+    /// The visibility of new entries. Changing it changes all entries of the source. Omitted while it is `bots`.
+    // Nodes of format version 5 cannot read settings with this field.
+    #[serde(skip_serializing_if = "Visibility::is_default")]
+    pub visibility: Visibility,
 }
 
 /// A source as the meta group stores it.
@@ -93,7 +98,14 @@ pub struct StoredRun {
 
 impl Default for SourceSettings {
     fn default() -> Self {
-        Self { url: String::new(), prefixes: Vec::new(), refresh_h: 24, headings: true, on: true }
+        Self {
+            url: String::new(),
+            prefixes: Vec::new(),
+            refresh_h: 24,
+            headings: true,
+            on: true,
+            visibility: Visibility::Bots,
+        }
     }
 }
 

@@ -118,14 +118,18 @@ impl Runner<'_> {
         let site = self.bots.site(self.key.site);
         let base = self.bots.refresh(&site).await.ok_or_else(no_leader)?;
         let records = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
-        let (stored, name) = (base.clone(), self.key.name.clone());
+        let stored = base.clone();
+        let name = self.key.name.clone();
+        let visibility = self.source.settings.visibility;
+        let version = self.bots.node().ok_or_else(no_leader)?.version();
         let plan = move || {
             let records: BTreeSet<String> = records.into_iter().map(|item| item.name).collect();
             let is_deleted = |page: &str, key: u32| records.contains(&record_name(&name, page, key));
             merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
-                let entries = std::mem::take(&mut merged.entries);
-                // A source exists only from this version on.
-                let version = knowledge::NEW_FIELDS_SINCE;
+                let mut entries = std::mem::take(&mut merged.entries);
+                for (_, entry) in entries.iter_mut().filter(|(name, _)| !stored.entries.contains_key(name)) {
+                    entry.set_visibility(visibility);
+                }
                 (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged)
             })
         };
