@@ -16,7 +16,11 @@ use std::cell::RefCell;
 
 /// A person is offered after this many invalid values.
 const FAILURES_MAX: u8 = 2;
-const CANCEL_LINES: [&str; 7] = ["cancel", "stop", "never mind", "nevermind", "取 消", "算 了", "退 出"];
+const CANCEL_LINES: [&str; 9] =
+    ["cancel", "stop", "never mind", "nevermind", "i changed my mind", "changed my mind", "取 消", "算 了", "退 出"];
+/// With one of these words, the reply to a prompt may correct an earlier value instead.
+const CORRECTION_WORDS: [&str; 10] =
+    ["sorry", "wrong", "actually", "meant", "mean", "typo", "oops", "correction", "错", "改"];
 const NEEDS_SIGN_IN: &str = "its action needs a signed-in visitor, and this channel has only identity.subject";
 const UNVERIFIED_SENDER: &str = "its action needs a verified visitor, and this channel does not verify senders";
 
@@ -55,6 +59,24 @@ impl Flow<'_> {
 
     fn next_prompt(&self) -> Option<&Prompt> {
         self.entry.ask.iter().find(|prompt| self.value(&prompt.attribute).is_none())
+    }
+
+    /// Applies a line's correction, if it corrects exactly one value.
+    fn correct(&mut self, line: &str) -> bool {
+        let mut found = self.values.iter_mut().filter_map(|(name, value)| {
+            let prompt = self.entry.ask.iter().find(|prompt| prompt.attribute == *name)?;
+            Some((prompt.correction(value, line)?, value))
+        });
+        let Some((new, value)) = found.next().filter(|_| found.next().is_none()) else { return false };
+        *value = new;
+        true
+    }
+
+    /// Whether a line may be about an earlier value, and not the reply to the open prompt.
+    fn may_be_corrected_by(&self, line: &str) -> bool {
+        let Some(prompt) = self.next_prompt() else { return true };
+        detect::words(line).iter().any(|word| CORRECTION_WORDS.contains(&word.as_str()))
+            && (prompt.is_free_text() || prompt.value_in_reply(line).is_none())
     }
 
     /// Names the entry, and stores the values.
@@ -113,10 +135,19 @@ impl<S: Services> Turn<'_, S> {
         let mut flow = Flow { name, entry, values: last.values.clone() };
         flow.values.retain(|(name, _)| entry.ask.iter().any(|prompt| prompt.attribute == *name));
         let choice = self.dialog.choice(&line.text);
+        if choice.is_none()
+            && !detect::is_question(&line.text)
+            && flow.may_be_corrected_by(&line.text)
+            && flow.correct(&line.text)
+        {
+            return Some(Box::pin(self.advance(flow, 0, None, response)).await);
+        }
         let is_refusal = asked.is_none() && self.listed_class(&line.text) == Some(LineClass::No);
         let is_cancel = is_refusal || CANCEL_LINES.contains(&detect::words(&line.text).join(" ").as_str());
         if choice.map_or(is_cancel, |(_, target)| *target == ChoiceTarget::Cancel) {
-            return Some(self.greet(response));
+            response = self.greet(response);
+            response.answer.text = self.texts.get(TextName::Unchanged);
+            return Some(response);
         }
         if flow.next_prompt().map(|prompt| &prompt.attribute) != asked {
             return Some(self.fail(&flow, "the entry has changed, or a value could not be stored", response));
@@ -134,9 +165,24 @@ impl<S: Services> Turn<'_, S> {
         {
             return None;
         }
+        if asked.is_none() && choice.is_none() && !self.is_small_talk(&line.text) {
+            return Some(Box::pin(self.start_over(flow, response)).await);
+        }
         let failures = if value.is_some() { 0 } else { failures.saturating_add(1) };
         flow.values.extend(value);
         Some(Box::pin(self.advance(flow, failures, is_confirmed.then_some(last), response)).await)
+    }
+
+    fn is_small_talk(&self, text: &str) -> bool {
+        !text.contains(char::is_numeric) && self.bot.phrases.classify(text).is_some_and(|found| found.rest.is_empty())
+    }
+
+    /// Asks for all values again. A line that the bot does not understand may object to any of them, so they must not
+    /// stay open for confirmation.
+    async fn start_over(&self, flow: Flow<'_>, response: Response) -> Response {
+        let mut response = self.advance(Flow { values: Vec::new(), ..flow }, 0, None, response).await;
+        response.answer.text = format!("{}\n\n{}", self.texts.get(TextName::Unchanged), response.answer.text);
+        response
     }
 
     /// Takes the flow's next step.

@@ -10,6 +10,7 @@ use serde_json::json;
 const START: (&str, &str) = ("Find my parcel", "Which number?");
 const NUMBER: (&str, &str) = ("it is 1234", "Which size?");
 const RESULT: &str = r"1234 is \*sent\*.";
+const UNCHANGED: &str = "OK, nothing has been changed.";
 const URL: &str = "https://shop.example/u17/1234/Large";
 
 fn shop(method: &str) -> Shop {
@@ -54,8 +55,8 @@ fn visitor_can_leave_a_flow() {
     let shop = shop("GET");
     let last = play(&shop, &[START, ("12", "Sorry, that"), ("no", "Sorry, that"), ("1", "Sorry, that")]);
     assert_eq!(last.answer.choices, ["Talk to a person"]);
-    play(&shop, &[START, ("Cancel", "Hi!")]);
-    play(&shop, &[("查包裹", "Which number?"), ("取消", "您好")]);
+    play(&shop, &[START, ("Cancel", UNCHANGED)]);
+    play(&shop, &[("查包裹", "Which number?"), ("取消", "好的，没有")]);
     play(&shop, &[START, ("Can I bring a dog?", "On a leash.")]);
     play(&shop, &[START, ("Talk to a person", "I'll pass")]);
     assert!(shop.calls.lock().unwrap().is_empty());
@@ -64,14 +65,42 @@ fn visitor_can_leave_a_flow() {
 #[test]
 fn only_the_button_confirms_a_change() {
     let (shop, check) = (shop("POST"), "Please check");
-    let last = play(&shop, &[START, NUMBER, ("Large", check), ("yes", check), ("1", check), ("order 99999", check)]);
+    let last = play(&shop, &[START, NUMBER, ("Large", check), ("yes", check), ("ok thanks", check)]);
     assert!(last.answer.text.ends_with("- number: 1234\n- size: Large"), "{last:?}");
-    play(&shop, &[START, NUMBER, ("Large", check), ("no", "Hi!")]);
+    play(&shop, &[START, NUMBER, ("Large", check), ("no", UNCHANGED)]);
+    play(&shop, &[START, NUMBER, ("Large", check), ("I changed my mind", UNCHANGED)]);
+    play(&shop, &[START, NUMBER, ("Large", check), ("1", UNCHANGED)]);
     assert!(shop.calls.lock().unwrap().is_empty());
     play(&shop, &[START, NUMBER, ("Large", check), ("Confirm", RESULT), ("Confirm", "")]);
     play(&shop, &[START, NUMBER, ("Large", check), ("Confirm|make it order 99999", RESULT)]);
     let calls = shop.calls.lock().unwrap();
     assert!(calls.len() == 2 && calls[0] == calls[1] && calls[0].0 == URL && calls[0].1.is_some(), "{calls:?}");
+}
+
+#[test]
+fn confirmed_action_gets_the_corrected_value() {
+    let check = "Please check";
+    for (rows, values) in [
+        ([("Large", check), ("sorry wrong one, it's 1235", check)], "1235/Large"),
+        ([("Large", check), ("no, 1235", check)], "1235/Large"),
+        ([("Large", check), ("not large, small", check)], "1234/Small"),
+        ([("sorry, I meant 1235", "Which size?"), ("Large", check)], "1235/Large"),
+    ] {
+        let shop = shop("POST");
+        play(&shop, &[START, NUMBER, rows[0], rows[1], ("Confirm", &values[..4])]);
+        let calls = shop.calls.lock().unwrap();
+        assert!(calls.len() == 1 && calls[0].0.ends_with(values), "{rows:?}: {calls:?}");
+    }
+}
+
+#[test]
+fn unclear_line_withdraws_the_confirmation() {
+    let shop = shop("POST");
+    let again = format!("{UNCHANGED}\n\nWhich number?");
+    for line in ["I mean the parcel from Tuesday", "order 99999", "1235 or 1236", "Apartment 4b"] {
+        play(&shop, &[START, NUMBER, ("Large", "Please check"), (line, &again), ("Confirm", "Sorry, that")]);
+    }
+    assert!(shop.calls.lock().unwrap().is_empty());
 }
 
 #[test]

@@ -65,6 +65,19 @@ impl Prompt {
         is_distinct.then_some(value)
     }
 
+    /// The value that a line offers instead of `old`, as in "sorry, it's 48214": the only other choice that it names,
+    /// or its only other number or email address that looks like the old one.
+    pub fn correction(&self, old: &str, line: &str) -> Option<String> {
+        if !self.choices.is_empty() {
+            let choices = self.choices.iter().filter(|choice| *choice != old).cloned().collect();
+            return Prompt { choices, ..self.clone() }.value_in_question(line);
+        }
+        let line: String = line.chars().map(detect::half_width).collect();
+        let mut found = codes(&line).filter(|code| *code != old && is_same_kind(old, code));
+        let code = found.next().filter(|first| found.all(|other| other == *first))?;
+        self.value_in_reply(code).filter(|value| value == code)
+    }
+
     pub fn is_free_text(&self) -> bool {
         self.choices.is_empty() && self.pattern.is_empty()
     }
@@ -134,6 +147,20 @@ impl Entry {
         self.buttons.iter().try_for_each(|button| check_name(&button.entry).map(drop))?;
         check_labels("buttons", self.buttons.iter().map(|button| &button.text).collect())
     }
+}
+
+/// The parts of a line that can be an order number, a phone number or an email address.
+fn codes(line: &str) -> impl Iterator<Item = &str> {
+    let parts = line.split(|c: char| !c.is_ascii_alphanumeric() && !"-_@.+".contains(c));
+    parts
+        .map(|part| part.trim_matches(['.', '-']))
+        .filter(|part| part.contains(|c: char| c.is_ascii_digit() || c == '@'))
+}
+
+fn is_same_kind(old: &str, code: &str) -> bool {
+    // A typing mistake may have added or omitted a character.
+    let is_similar = if old.contains('@') { code.contains('@') } else { old.len().abs_diff(code.len()) <= 1 };
+    is_similar && codes(old).eq([old.trim_start_matches('#')])
 }
 
 fn check_labels(field: &str, labels: Vec<&String>) -> Result<(), String> {
@@ -215,5 +242,22 @@ mod tests {
         }
         let public = Entry { answer: "Yes".into(), public: true, call: "orders".into(), ..Entry::default() };
         assert!(!public.is_article() && public.validate().unwrap_err().contains("cannot be public"));
+    }
+
+    #[test]
+    fn correction_is_the_only_other_value_of_the_same_kind() {
+        let free = Prompt { attribute: "order_number".into(), ..Prompt::default() };
+        for (old, line, value) in [
+            ("48213", "sorry wrong one, it's 48214.", Some("48214")),
+            ("48213", "not 48213 but 48214", Some("48214")),
+            ("48213", "错了，是４８２１４", Some("48214")),
+            ("4821", "48214", Some("48214")),
+            ("mia@exmaple.com", "oops, mia@example.com", Some("mia@example.com")),
+            ("48213", "48214 or 48215", None),
+            ("48213", "give me 2 minutes", None),
+            ("4 Elm", "10115", None),
+        ] {
+            assert_eq!(free.correction(old, line).as_deref(), value, "{line}");
+        }
     }
 }

@@ -31,6 +31,8 @@ use utoipa::ToSchema;
 /// How long a response waits for training. A small knowledge base is ready by then.
 const TRAINING_WAIT: Duration = Duration::from_millis(500);
 const TEST_WAIT: Duration = Duration::from_secs(10);
+/// Nodes of earlier format versions cannot read a bot that replaces this text.
+const UNCHANGED_TEXT_SINCE: u16 = 6;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct BotView {
@@ -76,6 +78,10 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot
 async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: StoredBot) -> Answer<BotView> {
     if stored.settings.uses_dialog() && app.cluster.version() < DIALOG_SINCE {
         return Err(Problem::refused("feedback, menu, texts and phrases are available after the upgrade is finalized"));
+    }
+    let has_new_text = stored.settings.texts.iter().any(|text| text.name == bots::TextName::Unchanged);
+    if has_new_text && app.cluster.version() < UNCHANGED_TEXT_SINCE {
+        return Err(Problem::refused("the text `unchanged` can be replaced after the upgrade is finalized"));
     }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: name.to_owned() };
