@@ -6,6 +6,7 @@ use knowledge::Entry;
 use matcher::{Class, EntryIndex, Ranking};
 use proto::model::resources::Item;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
 /// How many entries an LLM gets for each search, if the knowledge base is too large to send.
@@ -14,6 +15,8 @@ const SOURCES_PER_SEARCH: usize = 10;
 const DUPLICATE_SIMILARITY_MIN: f32 = 0.8;
 /// Maximum number of near-duplicates that are reported for one entry.
 const DUPLICATES_MAX: usize = 10;
+/// How much of other entries' phrasings is searched for near-duplicates, starting with the closest entries.
+const COMPARED_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Default)]
 pub struct KnowledgeBase {
@@ -22,7 +25,7 @@ pub struct KnowledgeBase {
     /// The size of all stored entries, as counted against the size limit.
     pub bytes: usize,
     /// The word index of the enabled entries and passages.
-    pub index: EntryIndex,
+    pub index: Arc<EntryIndex>,
     /// The public entries. Public routes read nothing else.
     pub help_center: HelpCenter,
 }
@@ -41,6 +44,8 @@ pub struct TrainingSet {
     pub classes: Vec<Class>,
     /// Equal sets have equal hashes, so changing only an answer does not retrain the model.
     pub hash: u128,
+    /// See [`matcher::training_chars`].
+    pub chars: usize,
 }
 
 /// Without a bot, returns whether agents get the entry.
@@ -67,7 +72,8 @@ impl KnowledgeBase {
         let entries: BTreeMap<String, Entry> = items.into_iter().filter_map(read).collect();
         let on = entries.iter().filter(|(_, entry)| entry.on);
         let index = EntryIndex::new(on.map(|(name, it)| (name.as_str(), &it.questions[..], it.answer.as_str())));
-        let help_center = HelpCenter::new(&entries);
+        let index = Arc::new(index);
+        let help_center = HelpCenter::new(&entries, index.clone());
         KnowledgeBase { revision, entries, bytes, index, help_center }
     }
 
@@ -82,7 +88,7 @@ impl KnowledgeBase {
         let class = |(name, entry): (&String, &Entry)| Class { name: name.clone(), phrasings: entry.questions.clone() };
         let (classes, mut hash) = (entries.map(class).collect::<Vec<_>>(), Xxh3::new());
         classes.iter().for_each(|class| hash.update(&proto::codec::encode_bare(&(&class.name, &class.phrasings))));
-        TrainingSet { classes, hash: hash.digest128() }
+        TrainingSet { chars: matcher::training_chars(&classes), classes, hash: hash.digest128() }
     }
 
     /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
@@ -117,9 +123,19 @@ impl KnowledgeBase {
 
     /// The phrasings of other entries that are nearly the same as one of `questions`, each with its entry's name.
     pub fn near_duplicates(&self, name: &str, questions: &[String]) -> Vec<(String, String)> {
-        let others = self.entries.iter().filter(|(other, _)| *other != name);
-        let phrasings: Vec<(&String, &String)> =
-            others.flat_map(|(name, entry)| entry.questions.iter().map(move |question| (name, question))).collect();
+        let closest =
+            questions.iter().flat_map(|question| self.index.search(question, DUPLICATES_MAX, |it| it != name));
+        let others = closest.filter_map(|other| self.entries.get_key_value(other)).chain(&self.entries);
+        let mut seen = BTreeSet::from([name]);
+        let mut phrasings: Vec<(&String, &String)> = Vec::new();
+        let mut bytes = 0;
+        for (other, entry) in others.filter(|(other, _)| seen.insert(other.as_str())) {
+            phrasings.extend(entry.questions.iter().map(|question| (other, question)));
+            bytes += entry.questions.iter().map(String::len).sum::<usize>();
+            if bytes > COMPARED_BYTES_MAX {
+                break;
+            }
+        }
         let index = TextIndex::new(phrasings.iter().map(|(_, question)| question));
         let found = questions.iter().flat_map(|question| index.search(question, 1));
         let found = found.filter(|(_, score)| *score >= DUPLICATE_SIMILARITY_MIN).map(|(number, _)| phrasings[number]);

@@ -41,3 +41,14 @@ fn entry_for_agents_reaches_no_bot_llm_or_help_center() {
     }
     assert!(base.help_center.search("discount").is_empty());
 }
+
+#[test]
+fn near_duplicate_is_found_in_a_large_base() {
+    let item =
+        |name: String, text: &str| Item { name, text: json!({ "questions": [text], "answer": "A" }).to_string() };
+    let fillers = (0..500).map(|number| item(format!("Filler {number}"), &"lorem ipsum ".repeat(80)));
+    let base = KnowledgeBase::new(1, fillers.chain([item("Wrapping".into(), "Do you wrap gifts?")]).collect());
+    let questions = ["do you wrap gifts".to_owned()];
+    assert_eq!(base.near_duplicates("New", &questions), [("Wrapping".into(), "Do you wrap gifts?".into())]);
+    assert_eq!(base.near_duplicates("Wrapping", &questions), []);
+}

@@ -11,6 +11,8 @@ const PARTS_MAX: usize = 3;
 const COMBINED_BYTES_MAX: usize = 8 << 10;
 /// How often in a row an entry is sent for follow-up questions about it.
 const SENT_MAX: usize = 3;
+/// The number of clauses in which entities are searched separately. The matcher reads only the start of a long text.
+const STRIPPED_CLAUSES_MAX: usize = 50;
 const PRONOUNS: [&str; 8] = ["it", "its", "this", "that", "they", "them", "它", "这"];
 
 pub(crate) struct Found {
@@ -144,7 +146,7 @@ fn question_clauses(text: &str) -> Vec<String> {
 /// match.
 /// `None` if no clause or every clause would be removed.
 fn strip_entity_clauses(text: &str, patterns: &[Pattern]) -> Option<String> {
-    let rest: String =
-        clauses(text).into_iter().filter(|clause| detect::entities(clause, patterns).is_empty()).collect();
+    let first = clauses(text).into_iter().take(STRIPPED_CLAUSES_MAX);
+    let rest: String = first.filter(|clause| detect::entities(clause, patterns).is_empty()).collect();
     (!rest.trim().is_empty() && rest.len() < text.len()).then_some(rest)
 }

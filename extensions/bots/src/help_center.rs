@@ -1,6 +1,5 @@
 //! The public articles of a knowledge base, their search, and their HTML pages.
-//! Invariant: everything here is computed from the entries that `Entry::is_article` selects, so a private entry cannot
-//! even change the order of results.
+//! Invariant: only the entries that `Entry::is_article` selects have an effect here, even on the order of results.
 
 mod pages;
 mod style;
@@ -15,6 +14,7 @@ use knowledge::Entry;
 use knowledge::detect::is_chinese;
 use matcher::{EntryIndex, normalize};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Maximum number of results of a search.
 pub const RESULTS_MAX: usize = 10;
@@ -25,7 +25,8 @@ pub struct HelpCenter {
     articles: Vec<Article>,
     /// Each category with the positions of its articles, sorted by name. Articles without a category come last.
     categories: Vec<(String, Vec<usize>)>,
-    index: EntryIndex,
+    /// The index of the whole knowledge base.
+    index: Arc<EntryIndex>,
     chinese_articles: usize,
 }
 
@@ -39,11 +40,10 @@ pub struct Article {
 }
 
 impl HelpCenter {
-    pub fn new(entries: &BTreeMap<String, Entry>) -> HelpCenter {
-        let public: Vec<(&String, &Entry)> = entries.iter().filter(|(_, entry)| entry.is_article()).collect();
-        let index = EntryIndex::new(public.iter().map(|(name, it)| (name.as_str(), &it.questions[..], &*it.answer)));
-        let (mut articles, mut categories) = (Vec::new(), BTreeMap::<String, Vec<usize>>::new());
-        for (name, entry) in public {
+    pub fn new(entries: &BTreeMap<String, Entry>, index: Arc<EntryIndex>) -> HelpCenter {
+        let mut articles = Vec::new();
+        let mut categories = BTreeMap::<String, Vec<usize>>::new();
+        for (name, entry) in entries.iter().filter(|(_, entry)| entry.is_article()) {
             categories.entry(entry.category.clone()).or_default().push(articles.len());
             articles.push(Article {
                 title: name.clone(),
@@ -62,8 +62,10 @@ impl HelpCenter {
     /// The best articles for a text. Titles that contain it follow, so that an unfinished word finds something too.
     /// An empty text finds the first articles.
     pub fn search(&self, text: &str) -> Vec<&Article> {
-        let (best, part) = (self.index.search(text, RESULTS_MAX, |_| true), normalize(text));
-        let (part, is_blank) = (part.trim(), text.trim().is_empty());
+        let best = self.index.search(text, RESULTS_MAX, |title| self.article(title).is_some());
+        let part = normalize(text);
+        let part = part.trim();
+        let is_blank = text.trim().is_empty();
         let has_part = |article: &Article| is_blank || (!part.is_empty() && article.normalized_title.contains(part));
         let by_title = self.articles.iter().filter(|it| has_part(it) && !best.contains(&it.title.as_str()));
         best.iter().filter_map(|title| self.article(title)).chain(by_title).take(RESULTS_MAX).collect()

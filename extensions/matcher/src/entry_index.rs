@@ -22,8 +22,22 @@ const WORD_DIGITS_MAX: usize = 3;
 pub struct EntryIndex {
     pub(crate) entries: Vec<IndexedEntry>,
     pub(crate) positions: HashMap<String, usize>,
-    /// A term, an entry that has it, and its strength there from 0 to 1. Sorted by term.
-    postings: Vec<(u32, u32, f32)>,
+    /// Sorted by term.
+    postings: Vec<Posting>,
+}
+
+/// A term in one entry. The largest knowledge base has 11 million of these, so they are kept small.
+struct Posting {
+    term: u32,
+    position: u16,
+    /// From 0 to `u16::MAX`.
+    strength: u16,
+}
+
+impl Posting {
+    fn strength(&self) -> f32 {
+        f32::from(self.strength) / f32::from(u16::MAX)
+    }
 }
 
 pub(crate) struct IndexedEntry {
@@ -50,10 +64,10 @@ struct Term {
 }
 
 impl EntryIndex {
-    /// Indexes each entry's name, phrasings and answer.
+    /// Indexes each entry's name, phrasings and answer. There is room for more entries than a model can have.
     pub fn new<'a>(entries: impl IntoIterator<Item = (&'a str, &'a [String], &'a str)>) -> Self {
         let mut index = Self::default();
-        for (position, (name, phrasings, answer)) in entries.into_iter().enumerate() {
+        for (position, (name, phrasings, answer)) in (0..=u16::MAX).zip(entries) {
             let phrasings: Vec<Vec<Term>> = phrasings.iter().map(|phrasing| terms(&text::key(phrasing))).collect();
             let in_answer = terms(&text::normalize(answer));
             let mut strengths = HashMap::new();
@@ -63,12 +77,14 @@ impl EntryIndex {
             }
             strengths.extend(terms(&text::key(name)).iter().map(|term| (term.hash, 1.0)));
             strengths.extend(phrasings.iter().flatten().map(|term| (term.hash, 1.0)));
-            index.postings.extend(strengths.into_iter().map(|(hash, strength)| (hash, position as u32, strength)));
-            index.positions.insert(name.to_owned(), position);
+            for (term, strength) in strengths {
+                index.postings.push(Posting { term, position, strength: (strength * f32::from(u16::MAX)) as u16 });
+            }
+            index.positions.insert(name.to_owned(), usize::from(position));
             let phrasings = phrasings.iter().map(|terms| words(terms)).collect();
             index.entries.push(IndexedEntry { name: name.to_owned(), phrasings });
         }
-        index.postings.sort_unstable_by_key(|&(hash, position, _)| (hash, position));
+        index.postings.sort_unstable_by_key(|posting| (posting.term, posting.position));
         index.postings.shrink_to_fit();
         index
     }
@@ -89,12 +105,12 @@ impl EntryIndex {
         let entries = selected.iter().filter(|is_selected| **is_selected).count() as f32;
         let (mut scores, mut weights, mut unknown) = (vec![0.0_f32; self.entries.len()], 0.0_f32, 0_usize);
         for term in &terms {
-            let from = &self.postings[self.postings.partition_point(|posting| posting.0 < term.hash)..];
-            let postings = &from[..from.partition_point(|posting| posting.0 == term.hash)];
-            let postings = postings.iter().filter(|posting| selected[posting.1 as usize]);
-            let strength: f32 = postings.clone().map(|posting| posting.2).sum();
+            let from = &self.postings[self.postings.partition_point(|posting| posting.term < term.hash)..];
+            let postings = &from[..from.partition_point(|posting| posting.term == term.hash)];
+            let postings = postings.iter().filter(|posting| selected[usize::from(posting.position)]);
+            let strength: f32 = postings.clone().map(Posting::strength).sum();
             let weight = (entries / strength.max(1.0)).ln_1p();
-            postings.for_each(|&(_, position, strength)| scores[position as usize] += weight * strength);
+            postings.for_each(|posting| scores[usize::from(posting.position)] += weight * posting.strength());
             weights += weight;
             unknown += usize::from(term.is_word && strength <= 0.0);
         }
@@ -105,7 +121,10 @@ impl EntryIndex {
 }
 
 fn words(terms: &[Term]) -> Vec<u32> {
-    terms.iter().filter(|term| term.is_word).map(|term| term.hash).collect()
+    let mut words: Vec<u32> = terms.iter().filter(|term| term.is_word).map(|term| term.hash).collect();
+    words.dedup();
+    words.shrink_to_fit();
+    words
 }
 
 /// The terms of a text without its function and courtesy words, sorted and with repetitions.

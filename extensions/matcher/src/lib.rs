@@ -11,6 +11,8 @@ mod text;
 
 mod features;
 
+#[cfg(not(target_arch = "wasm32"))]
+mod budget;
 mod negatives;
 mod svm;
 mod train;
@@ -43,6 +45,8 @@ mod browser;
 #[cfg(target_arch = "wasm32")]
 use browser as unicode;
 
+#[cfg(not(target_arch = "wasm32"))]
+pub use budget::{first_phrasings, training_chars};
 #[cfg(not(target_arch = "wasm32"))]
 pub use entry_index::EntryIndex;
 #[cfg(not(target_arch = "wasm32"))]

@@ -26,7 +26,9 @@ impl NegativeSampler {
     pub fn new(rows: &[Sparse], features: usize, classes: usize) -> Self {
         let mut postings = Vec::new();
         if rows.len() * classes > EXHAUSTIVE_MAX {
-            postings.resize(features, Sparse::new());
+            let mut counts = vec![0; features];
+            rows.iter().flatten().for_each(|&(feature, _)| counts[feature as usize] += 1);
+            postings.extend(counts.into_iter().map(Sparse::with_capacity));
             for (row, vector) in rows.iter().enumerate() {
                 for &(feature, value) in vector {
                     postings[feature as usize].push((row as u32, value));

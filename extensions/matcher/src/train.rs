@@ -96,6 +96,16 @@ impl<'a> Training<'a> {
     }
 }
 
+pub(crate) fn check_counts(classes: &[Class]) -> Result<(), Error> {
+    if classes.len() > CLASSES_MAX {
+        return Err(Error::TooMany { what: "entries", limit: CLASSES_MAX });
+    }
+    if classes.iter().map(|class| class.phrasings.len()).sum::<usize>() > PHRASINGS_MAX {
+        return Err(Error::TooMany { what: "phrasings", limit: PHRASINGS_MAX });
+    }
+    Ok(())
+}
+
 /// Returns the phrasings that differ after normalization and are not empty, each with its normalized form.
 pub(crate) fn distinct_phrasings(class: &Class) -> impl Iterator<Item = (&str, String)> {
     let mut seen = HashSet::new();
@@ -114,12 +124,7 @@ struct Texts<'a> {
 
 impl<'a> Texts<'a> {
     fn collect(classes: &'a [Class]) -> Result<Self, Error> {
-        if classes.len() > CLASSES_MAX {
-            return Err(Error::TooMany { what: "entries", limit: CLASSES_MAX });
-        }
-        if classes.iter().map(|class| class.phrasings.len()).sum::<usize>() > PHRASINGS_MAX {
-            return Err(Error::TooMany { what: "phrasings", limit: PHRASINGS_MAX });
-        }
+        check_counts(classes)?;
         let (mut texts, mut ranges) = (Vec::new(), Vec::new());
         for class in classes {
             let start = texts.len();

@@ -1,13 +1,16 @@
 //! Tests the selection, search and pages of articles.
 
 use super::*;
+use proto::model::resources::Item;
 
 fn article(category: &str, answer: &str) -> Entry {
     Entry { answer: answer.into(), category: category.into(), public: true, ..Entry::default() }
 }
 
-fn center<const N: usize>(entries: [(&str, Entry); N]) -> HelpCenter {
-    HelpCenter::new(&entries.into_iter().map(|(name, entry)| (name.to_owned(), entry)).collect())
+fn center(entries: impl IntoIterator<Item = (impl Into<String>, Entry)>) -> HelpCenter {
+    let json = |entry: Entry| serde_json::to_string(&entry).unwrap();
+    let items = entries.into_iter().map(|(name, entry)| Item { name: name.into(), text: json(entry) });
+    crate::KnowledgeBase::new(1, items.collect()).help_center
 }
 
 fn pages(center: &HelpCenter) -> Pages<'_> {
@@ -47,7 +50,7 @@ fn pages_escape_titles_categories_answers_and_queries() {
 
 #[test]
 fn every_article_of_a_long_category_is_on_a_page() {
-    let center = HelpCenter::new(&(0..101).map(|n| (format!("Tent {n:03}"), article("Tents", "Yes"))).collect());
+    let center = center((0..101).map(|n| (format!("Tent {n:03}"), article("Tents", "Yes"))));
     let page = |page| pages(&center).render(View::Category { name: "Tents", page });
     let (first, second) = (page(1).unwrap(), page(2).unwrap());
     assert!(first.contains("Tent 099") && first.contains("?category=Tents&amp;page=2") && !first.contains("Tent 100"));

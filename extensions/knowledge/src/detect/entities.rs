@@ -3,7 +3,9 @@
 
 use super::{builtin, half_width};
 use crate::entry::is_line;
-use regex::{Captures, Regex, RegexBuilder};
+use regex::{Captures, Regex};
+use regex_automata::util::syntax;
+use regex_automata::{Input, meta};
 use std::sync::LazyLock;
 
 /// Maximum length of an entity's value, in bytes of UTF-8. Longer matches are ignored.
@@ -14,6 +16,9 @@ const ATTRIBUTE_BYTES_MAX: usize = 64;
 const REGEX_BYTES_MAX: usize = 1_000;
 /// Maximum size of a compiled regular expression, and also of its cache, in bytes. Each `\w` takes about 50 KiB.
 const COMPILED_BYTES_MAX: usize = 4 << 20;
+/// Maximum product of the compiled size and the number of groups, which bounds the memory of one search, in bytes.
+const SEARCH_BYTES_MAX: usize = 128 << 20;
+const TOO_COMPLEX: &str = r"the regular expression is too complex; use fewer repetitions, or [a-z0-9] for \w";
 /// Maximum nesting of groups and repetitions in a regular expression.
 const NESTING_MAX: u32 = 32;
 
@@ -21,7 +26,7 @@ const NESTING_MAX: u32 = 32;
 #[derive(Debug, Clone)]
 pub struct Pattern {
     attribute: String,
-    regex: Regex,
+    regex: meta::Regex,
 }
 
 impl Pattern {
@@ -35,16 +40,23 @@ impl Pattern {
         if regex.is_empty() || regex.len() > REGEX_BYTES_MAX {
             return Err(format!("a regular expression must be 1 to {REGEX_BYTES_MAX} bytes long"));
         }
-        let mut builder = RegexBuilder::new(regex);
-        builder.size_limit(COMPILED_BYTES_MAX).dfa_size_limit(COMPILED_BYTES_MAX).nest_limit(NESTING_MAX);
-        match builder.build() {
-            Ok(regex) => Ok(Self { attribute: attribute.trim().to_owned(), regex }),
-            Err(regex::Error::Syntax(report)) => {
-                let cause = report.lines().last().unwrap_or_default().trim_start_matches("error: ");
-                Err(format!("the regular expression is invalid: {cause}"))
-            }
-            Err(_) => Err(r"the regular expression is too complex; use fewer repetitions, or [a-z0-9] for \w".into()),
+        let limits =
+            meta::Config::new().nfa_size_limit(Some(COMPILED_BYTES_MAX)).hybrid_cache_capacity(COMPILED_BYTES_MAX);
+        let syntax = syntax::Config::new().nest_limit(NESTING_MAX);
+        let regex = meta::Builder::new().configure(limits).syntax(syntax).build(regex).map_err(|error| {
+            let Some(report) = error.syntax_error().map(ToString::to_string) else { return TOO_COMPLEX.to_owned() };
+            let cause = report.lines().last().unwrap_or_default().trim_start_matches("error: ");
+            format!("the regular expression is invalid: {cause}")
+        })?;
+        if regex.memory_usage() * regex.captures_len() > SEARCH_BYTES_MAX {
+            return Err(TOO_COMPLEX.to_owned());
         }
+        Ok(Self { attribute: attribute.trim().to_owned(), regex })
+    }
+
+    /// The memory that the pattern holds. Searching does not increase it.
+    pub fn memory_bytes(&self) -> usize {
+        self.regex.memory_usage()
     }
 
     /// Also finds a value that was typed in full-width characters.
@@ -54,7 +66,11 @@ impl Pattern {
     }
 
     fn find<'a>(&self, text: &'a str) -> Option<&'a str> {
-        Some(value(&self.regex.captures(text)?).as_str().trim()).filter(|value| is_line(value, VALUE_BYTES_MAX))
+        let mut groups = self.regex.create_captures();
+        self.regex.search_captures_with(&mut self.regex.create_cache(), &Input::new(text), &mut groups);
+        let whole = groups.get_group(0)?;
+        let span = groups.iter().skip(1).flatten().next().unwrap_or(whole);
+        Some(text[span].trim()).filter(|value| is_line(value, VALUE_BYTES_MAX))
     }
 }
 

@@ -154,6 +154,7 @@ fn bad_patterns_are_refused_with_the_cause() {
         ("a", "(a", "invalid: unclosed group"),
         ("a", "(?=a)", "look-around"),
         ("a", r"(\w{100}){100}", "too complex"),
+        ("a", &format!(r"{}\w{{70}}", "(a?)".repeat(200)), "too complex"),
     ] {
         assert!(Pattern::new(name, regex).unwrap_err().contains(message), "{regex}");
     }

@@ -11,9 +11,11 @@ pub mod encoder;
 pub mod entry_writes;
 mod held_misses;
 pub mod llm_calls;
+mod model_cache;
 mod models;
 mod opening;
 mod origin;
+mod patterns;
 mod plugin_step;
 mod questions;
 pub mod settings;
@@ -23,7 +25,8 @@ mod typing;
 mod webhook;
 
 pub use demo::seed as seed_demo;
-pub use models::{ModelState, ModelStatus, model_chunks};
+pub use model_cache::ModelState;
+pub use models::{ModelStatus, model_chunks};
 pub use opening::Opening;
 pub use questions::{turns, user_of};
 pub use site::Site;
@@ -62,6 +65,8 @@ const BATCH_TURN_WAIT_MAX: Duration = Duration::from_secs(60);
 const CACHED_ANSWERS_MAX: NonZeroUsize = NonZeroUsize::new(10_000).expect("not zero");
 /// The maximum concurrent LLM calls on one node.
 const LLM_CALLS_MAX: usize = 64;
+/// The maximum pages of sources that a node reads at the same time. One site's runs and previews cannot take them all.
+const SOURCE_PAGES_MAX: usize = 8;
 
 /// The turn of a site to run an import or an evaluation.
 pub type BatchPermit = [OwnedSemaphorePermit; 2];
@@ -89,6 +94,9 @@ pub struct Bots {
     /// Word-based and encoder-based training each have one permit, so that minutes of encoding never delay a site's
     /// first model.
     trainings: [Semaphore; 2],
+    /// The same for large knowledge bases, so that they do not delay the others.
+    large_trainings: [Semaphore; 2],
+    source_pages: Semaphore,
     /// One evaluation or import runs at a time.
     batch_work: Arc<Semaphore>,
     llm_calls: Semaphore,
@@ -110,6 +118,8 @@ impl Bots {
             offered: Mutex::default(),
             answers: Mutex::new(LruCache::sparse(CACHED_ANSWERS_MAX)),
             trainings: [Semaphore::new(1), Semaphore::new(1)],
+            large_trainings: [Semaphore::new(1), Semaphore::new(1)],
+            source_pages: Semaphore::new(SOURCE_PAGES_MAX),
             batch_work: Arc::new(Semaphore::new(1)),
             llm_calls: Semaphore::new(LLM_CALLS_MAX),
         })

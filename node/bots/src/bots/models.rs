@@ -1,7 +1,7 @@
 //! Trains the models of a site's bots in the background, and caches them on this node's disk.
 //! Invariant: a bot's old model answers until its new one is ready.
 
-use super::{Bots, Site};
+use super::{Bots, ModelState, Site};
 use base64ct::{Base64, Encoding};
 use bots::{KnowledgeBase, TrainingSet};
 use chat::limits::BOT_MODEL_PIECE_BYTES_MAX;
@@ -9,7 +9,6 @@ use encoder::Encoder;
 use matcher::{Embedder, Model, Ranker, Ranking, Report, VectorCache};
 use proto::model::resources::ItemKind;
 use serde::Serialize;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,24 +22,13 @@ const ENCODER_WAIT_MAX: Duration = Duration::from_millis(100);
 const WORDS_ROUND: usize = 0;
 const ENCODER_ROUND: usize = 1;
 const VECTORS_FILE: &str = "vectors";
+/// A model is trained on at most this many characters of phrasings, which limits the memory of training.
+const TRAINED_CHARS_MAX: usize = 5_000_000;
+/// With more characters of phrasings, training takes more than a few seconds.
+const SMALL_TRAINING_CHARS_MAX: usize = 200_000;
 
-/// The models of a site, by the name of the bot. The model without a name covers all entries and suggests replies to
-/// agents.
-#[derive(Default)]
-pub(super) struct Models {
-    by_bot: BTreeMap<Option<String>, ModelState>,
-    /// For each round, the hash of the plan that it last completed.
-    plans: [u128; 2],
-}
-
-#[derive(Clone, Default)]
-pub struct ModelState {
-    /// Identifies what the model was made from. It is also the name of its file.
-    pub key: u128,
-    /// `None`: there are no entries with phrasings, or the model failed.
-    pub model: Option<Arc<Model>>,
-    error: Option<String>,
-}
+/// A model's state, and the model if it was just made or read.
+type Built = (ModelState, Option<Model>);
 
 /// The state of a bot's model on the responding node.
 #[derive(Debug, Serialize, ToSchema)]
@@ -53,12 +41,13 @@ pub struct ModelStatus {
     entries: usize,
     /// Whether the model uses the encoder.
     encoder: bool,
+    /// Whether there are too many phrasings to train on all. The last ones of each entry then match only as written.
+    partial: bool,
     error: Option<String>,
 }
 
-/// Everything that a site's models are made from.
+/// What a site's models are made from. It does not hold the knowledge base, so that an outdated one is freed.
 struct Plan {
-    base: Arc<KnowledgeBase>,
     encoder: Option<Arc<Encoder>>,
     /// Each bot's name, and the hash of its model file.
     bots: Vec<(Option<String>, Option<String>)>,
@@ -79,11 +68,12 @@ pub fn model_chunks(file: &[u8]) -> (String, Vec<(String, Option<String>)>) {
 
 impl Bots {
     fn plan(&self, site: &Site) -> Option<Plan> {
-        let (base, encoder) = (site.base()?, self.encoder.get());
+        let revision = site.base()?.revision;
+        let encoder = self.encoder.get();
         let named = self.bots_of(site).into_iter().map(|bot| (Some(bot.name.clone()), bot.stored.model_file.clone()));
         let bots: Vec<_> = named.chain([(None, None)]).collect();
-        let hash = hash_of(&(base.revision, encoder.as_ref().map(|encoder| encoder.hash()), &bots));
-        Some(Plan { base, encoder, bots, hash })
+        let hash = hash_of(&(revision, encoder.as_ref().map(|encoder| encoder.hash()), &bots));
+        Some(Plan { encoder, bots, hash })
     }
 
     fn model_dir(&self, site: &Site) -> Option<PathBuf> {
@@ -118,15 +108,17 @@ impl Bots {
     async fn run_round(&self, site: &Site, plan: Plan, round: usize) -> Option<()> {
         let (dir, mut vectors) = (self.model_dir(site), None);
         for (bot, file) in &plan.bots {
-            let (base, name) = (plan.base.clone(), bot.clone());
+            let base = site.base()?;
+            let name = bot.clone();
             let set = self.compute(move || base.training_set(name.as_deref())).await?;
             let encoder = plan.encoder.clone().filter(|_| !set.classes.is_empty());
             let key_with = |encoder: Option<&Encoder>| {
                 file.as_ref().map_or_else(|| hash_of(&(set.hash, encoder.map(Encoder::hash))), hash_of)
             };
             let (key, words_key) = (key_with(encoder.as_deref()), key_with(None));
-            let has_model = site.model(bot.as_deref()).is_some_and(|old| old.model.is_some());
-            let state = match (self.known_model(site, key).await, file, encoder.zip(dir.clone())) {
+            let has_model = site.model(bot.as_deref()).is_some_and(|old| old.classes > 0);
+            let is_partial = file.is_none() && set.chars > TRAINED_CHARS_MAX;
+            let (state, model) = match (self.known_model(site, key).await, file, encoder.zip(dir.clone())) {
                 (Some(known), ..) => known,
                 (None, Some(file), _) => self.download_model(site, file, key).await?,
                 (None, None, Some(_)) if round == WORDS_ROUND && has_model => continue,
@@ -139,15 +131,21 @@ impl Bots {
                 }
                 (None, None, _) => self.train(site, set, words_key, None).await,
             };
-            site.models.send_modify(|models| drop(models.by_bot.insert(bot.clone(), state)));
+            site.models.send_modify(|models| {
+                models.by_bot.insert(bot.clone(), ModelState { is_partial, ..state });
+                if let Some(model) = model {
+                    models.keep(state.key, Arc::new(model));
+                }
+            });
         }
         site.models.send_modify(|models| {
             models.plans[round] = plan.hash;
             models.by_bot.retain(|name, _| round != WORDS_ROUND || plan.bots.iter().any(|(bot, _)| bot == name));
+            models.evict();
         });
         let Some(dir) = dir.filter(|_| round == ENCODER_ROUND) else { return Some(()) };
         let mut keep: Vec<String> = site.models.borrow().by_bot.values().map(|state| file_name(state.key)).collect();
-        keep.extend((!plan.base.entries.is_empty()).then(|| VECTORS_FILE.to_owned()));
+        keep.extend((!site.base()?.entries.is_empty()).then(|| VECTORS_FILE.to_owned()));
         self.compute(move || {
             if let Some(Err(error)) = vectors.map(|vectors| vectors.save()) {
                 tracing::warn!(%error, "cannot cache the vectors of a knowledge base");
@@ -158,30 +156,52 @@ impl Bots {
     }
 
     /// The model with this key from memory or from the disk.
-    async fn known_model(&self, site: &Site, key: u128) -> Option<ModelState> {
+    async fn known_model(&self, site: &Site, key: u128) -> Option<Built> {
         if let Some(known) =
             site.models.borrow().by_bot.values().find(|state| state.key == key && state.error.is_none())
         {
-            return Some(known.clone());
+            return Some((known.clone(), None));
         }
         let file = self.model_dir(site)?.join(file_name(key));
-        let model = self.compute(move || Model::from_bytes(&at_rest::read(&file).ok()?).ok()).await??;
-        Some(ModelState { key, model: Some(Arc::new(model)), error: None })
+        let model = self.compute(move || read_model(&file)).await??;
+        Some((ModelState::of(key, &model), Some(model)))
     }
 
-    async fn train(&self, site: &Site, set: TrainingSet, key: u128, vectors: Option<Arc<VectorCache>>) -> ModelState {
-        if set.classes.is_empty() {
-            return ModelState { key, ..ModelState::default() };
+    /// A bot's current model, which is read from the disk if it is not in memory.
+    async fn load_model(&self, site: &Site, bot: Option<&str>) -> Option<Arc<Model>> {
+        let current_key = || site.model(bot).filter(|state| state.classes > 0).map(|state| state.key);
+        if let Some(model) = site.loaded_model(current_key()?) {
+            return Some(model);
         }
-        let _turn = self.trainings[usize::from(vectors.is_some())].acquire().await;
+        let turn = site.model_loading.clone().acquire_owned().await;
+        let key = current_key()?;
+        if let Some(model) = site.loaded_model(key) {
+            return Some(model);
+        }
+        let file = self.model_dir(site)?.join(file_name(key));
+        // The thread holds the turn, because it keeps running if the question is cancelled.
+        let (model, _turn) = self.compute(move || (read_model(&file).map(Arc::new), turn)).await?;
+        site.models.send_modify(|models| match &model {
+            Some(model) => models.keep(key, model.clone()),
+            None => models.forget(key),
+        });
+        model
+    }
+
+    async fn train(&self, site: &Site, set: TrainingSet, key: u128, vectors: Option<Arc<VectorCache>>) -> Built {
+        if set.classes.is_empty() {
+            return (ModelState { key, ..ModelState::default() }, None);
+        }
+        let turns = if set.chars > SMALL_TRAINING_CHARS_MAX { &self.large_trainings } else { &self.trainings };
+        let _turn = turns[usize::from(vectors.is_some())].acquire().await;
         let train = move || {
             let embed = vectors.as_deref().map(|vectors| vectors as &dyn Embedder);
-            Model::train(&set.classes, embed).map_err(|error| error.to_string())
+            Model::train_within(&set.classes, embed, TRAINED_CHARS_MAX).map_err(|error| error.to_string())
         };
         self.build_model(site, key, train).await
     }
 
-    async fn download_model(&self, site: &Site, file: &str, key: u128) -> Option<ModelState> {
+    async fn download_model(&self, site: &Site, file: &str, key: u128) -> Option<Built> {
         let mut pieces = self.resources(site.id, ItemKind::BotModel).await?;
         pieces.retain(|piece| piece.name.starts_with(file));
         pieces.sort_by(|one, other| one.name.cmp(&other.name));
@@ -200,7 +220,7 @@ impl Bots {
         site: &Site,
         key: u128,
         make: impl FnOnce() -> Result<Model, String> + Send + 'static,
-    ) -> ModelState {
+    ) -> Built {
         let dir = self.model_dir(site);
         let built = self.compute(move || {
             let model = make()?;
@@ -213,10 +233,10 @@ impl Bots {
             Ok(model)
         });
         match built.await.unwrap_or_else(|| Err("training panicked".to_owned())) {
-            Ok(model) => ModelState { key, model: Some(Arc::new(model)), error: None },
+            Ok(model) => (ModelState::of(key, &model), Some(model)),
             Err(error) => {
                 tracing::error!(site = %site.id, error, "a bot has no model, so it hands off every question");
-                ModelState { key, model: None, error: Some(error) }
+                (ModelState { key, error: Some(error), ..ModelState::default() }, None)
             }
         }
     }
@@ -244,25 +264,28 @@ impl Bots {
 
     pub fn model_status(&self, site: &Site, bot: &super::settings::Bot) -> ModelStatus {
         let is_current = self.plan(site).is_some_and(|plan| site.models.borrow().plans == [plan.hash; 2]);
-        let ModelState { model, error, .. } = site.model(Some(&bot.name)).unwrap_or_default();
+        let ModelState { key, classes, encoder_hash, is_partial, error } =
+            site.model(Some(&bot.name)).unwrap_or_default();
         let state = match () {
             () if !is_current => "training",
             () if error.is_some() => "failed",
-            () if model.is_none() => "empty",
+            () if classes == 0 => "empty",
             () => "ready",
         };
-        let (base, classes) = (site.base().unwrap_or_default(), model.iter().flat_map(|model| model.classes()));
+        let base = site.base().unwrap_or_default();
+        let is_usable = |name: &&String| base.answer(name, Some(&bot.name)).is_some();
         ModelStatus {
             source: if bot.stored.model_file.is_some() { "file" } else { "trained" },
             state,
-            entries: classes.filter(|name| base.answer(name, Some(&bot.name)).is_some()).count(),
-            encoder: model.as_ref().is_some_and(|model| self.encoder_for(model).is_some()),
+            entries: site.loaded_model(key).map_or(classes, |model| model.classes().iter().filter(is_usable).count()),
+            encoder: self.encoder_for(encoder_hash.as_deref()).is_some(),
+            partial: is_partial,
             error,
         }
     }
 
-    fn encoder_for(&self, model: &Model) -> Option<Arc<Encoder>> {
-        self.encoder.get().filter(|encoder| model.encoder_hash() == Some(encoder.hash()))
+    fn encoder_for(&self, hash: Option<&str>) -> Option<Arc<Encoder>> {
+        self.encoder.get().filter(|encoder| hash == Some(encoder.hash()))
     }
 
     /// Ranks the entries for a question. The encoder runs on a background thread, and only if matching by words is not
@@ -270,22 +293,24 @@ impl Bots {
     /// `base` adds titles and answers to the ranking. Pass `None` for a model file.
     pub async fn rank(
         &self,
-        state: &ModelState,
+        site: &Site,
+        bot: Option<&str>,
         base: Option<Arc<KnowledgeBase>>,
         text: &str,
         threshold: f32,
     ) -> Ranking {
-        let Some(model) = state.model.clone() else { return Ranking::default() };
-        let by_words = Ranker { model: &model, index: base.as_ref().map(|base| &base.index) }.rank(text, None);
-        let Some(encoder) = self.encoder_for(&model).filter(|_| by_words.needs_encoder(threshold)) else {
+        let Some(model) = self.load_model(site, bot).await else { return Ranking::default() };
+        let by_words = Ranker { model: &model, index: base.as_ref().map(|base| &*base.index) }.rank(text, None);
+        let Some(encoder) = self.encoder_for(model.encoder_hash()).filter(|_| by_words.needs_encoder(threshold)) else {
             return by_words.ranking;
         };
         let Ok(_turn) = tokio::time::timeout(ENCODER_WAIT_MAX, self.encoder.turns.acquire()).await else {
             return by_words.ranking;
         };
         let text = text.to_owned();
-        let by_both =
-            move || Ranker { model: &model, index: base.as_ref().map(|base| &base.index) }.rank(&text, Some(&*encoder));
+        let by_both = move || {
+            Ranker { model: &model, index: base.as_ref().map(|base| &*base.index) }.rank(&text, Some(&*encoder))
+        };
         self.compute(by_both).await.unwrap_or(by_words).ranking
     }
 
@@ -295,7 +320,7 @@ impl Bots {
     pub fn evaluate(&self, site: &Site, base: &KnowledgeBase, bot: &str) -> Result<Report, matcher::Error> {
         let vectors = self.encoder.get().zip(self.model_dir(site));
         let vectors = vectors.map(|(encoder, dir)| VectorCache::open(&dir.join(VECTORS_FILE), encoder));
-        let classes = base.training_set(Some(bot)).classes;
+        let classes = matcher::first_phrasings(&base.training_set(Some(bot)).classes, TRAINED_CHARS_MAX);
         let answers: Vec<&str> = classes.iter().map(|class| base.entries[&class.name].answer.as_str()).collect();
         matcher::cross_validate(&classes, &answers, vectors.as_ref().map(|vectors| vectors as &dyn Embedder))
     }
@@ -305,6 +330,19 @@ impl Site {
     pub(super) fn model(&self, bot: Option<&str>) -> Option<ModelState> {
         self.models.borrow().by_bot.get(&bot.map(str::to_owned)).cloned()
     }
+
+    fn loaded_model(&self, key: u128) -> Option<Arc<Model>> {
+        let mut model = None;
+        self.models.send_if_modified(|models| {
+            model = models.get(key);
+            false
+        });
+        model
+    }
+}
+
+fn read_model(file: &Path) -> Option<Model> {
+    Model::from_bytes(&at_rest::read(file).ok()?).ok()
 }
 
 fn file_name(key: u128) -> String {

@@ -32,7 +32,7 @@ const MESSAGES_MAX: usize = 10;
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(600);
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// Longer answers are not cached.
+/// Larger answers, with their notes and buttons, are not cached.
 const CACHED_BYTES_MAX: usize = 4 << 10;
 const VISITOR: &str = "visitor";
 
@@ -245,13 +245,14 @@ impl Run<'_> {
     }
 
     async fn answer(&self, base: &KnowledgeBase) -> Option<Response> {
+        let patterns = self.bots.patterns_of(self.site, self.bot).await;
         let is_closed = self.site.desk.lock().is_closed;
         let settings = self.bot.settings();
         let pipeline = Pipeline {
             bot: &self.bot.name,
             steps: settings.steps,
             threshold: settings.threshold as f32,
-            patterns: &self.bot.patterns,
+            patterns: &patterns.all,
             has_llm: self.llm.is_some(),
             has_webhook: settings.webhook,
             base,
@@ -291,7 +292,7 @@ impl Run<'_> {
         if matches!(answer.record.step, Some(Step::Knowledge | Step::Llm))
             && !has_entities
             && !response.is_personal
-            && answer.text.len() <= CACHED_BYTES_MAX
+            && proto::codec::encode_bare(answer).len() <= CACHED_BYTES_MAX
         {
             self.bots.answers.lock().put(key, response.clone());
         }
@@ -302,7 +303,8 @@ impl Run<'_> {
 impl Services for Run<'_> {
     async fn rank(&self, text: &str) -> Ranking {
         let base = self.site.base().filter(|_| self.bot.stored.model_file.is_none());
-        let ranking = std::pin::pin!(self.bots.rank(&self.model, base, text, self.bot.settings().threshold as f32));
+        let threshold = self.bot.settings().threshold as f32;
+        let ranking = std::pin::pin!(self.bots.rank(self.site, Some(&self.bot.name), base, text, threshold));
         cpu_time::measure_future((self.site.id, None), ranking).await
     }
 

@@ -1,15 +1,17 @@
 //! The settings of bots and LLMs, as the API exposes them and the meta group stores them.
 //! Invariant: settings that this build cannot read count as a bot or LLM that does not exist.
 
+use super::patterns::CompiledPatterns;
 use bots::{CustomText, Steps};
 use chat::limits::{CHOICES_MAX, DEVICE_BYTES_MAX};
-use knowledge::detect::{LineClass, Pattern, Phrases};
+use knowledge::detect::{LineClass, Phrases};
 use node_sockets::site::routing::ConditionView;
 use proto::ids::{BotId, TeamId};
 use proto::model::bot::{BotCandidate, BotDesk, BotParameters};
 use proto::model::desk::Condition;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::sync::{Arc, OnceLock};
 use utoipa::ToSchema;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -153,14 +155,15 @@ fn without_unused_dialog<S: serde::Serializer>(settings: &BotSettings, serialize
     json.serialize(serializer)
 }
 
-/// A bot whose settings were checked.
+/// A bot whose settings were checked, except for its patterns.
 pub struct Bot {
     pub name: String,
     pub id: BotId,
     pub stored: StoredBot,
     /// The stored JSON, which shows whether the settings have changed.
     pub json: String,
-    pub patterns: Vec<Pattern>,
+    /// Set at the first question, if they fit in the site's budget.
+    pub(super) patterns: OnceLock<Arc<CompiledPatterns>>,
     pub phrases: Phrases,
     when: Vec<Condition>,
 }
@@ -192,8 +195,6 @@ impl Bot {
             return Err(fault.to_owned());
         }
         let when = conditions(&settings.when)?;
-        let pattern = |pattern: &EntityPattern| Pattern::new(&pattern.attribute, &pattern.regex);
-        let patterns = settings.patterns.iter().map(pattern).collect::<Result<_, _>>()?;
         let mut phrases = Phrases::default();
         for BotPhrase { class, text } in &settings.phrases {
             if text.len() > PHRASE_BYTES_MAX || !phrases.add(text, *class) {
@@ -201,7 +202,7 @@ impl Bot {
             }
         }
         let json = serde_json::to_string(&stored).expect("settings are plain data");
-        Ok(Bot { name: name.to_owned(), id: bot_id(name), stored, json, patterns, phrases, when })
+        Ok(Bot { name: name.to_owned(), id: bot_id(name), stored, json, patterns: OnceLock::new(), phrases, when })
     }
 
     pub fn parse(name: &str, json: &str) -> Option<Bot> {

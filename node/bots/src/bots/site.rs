@@ -2,7 +2,8 @@
 //! Invariant: after [`Bots::refresh`], the copy has every change that was acknowledged before the call.
 
 use super::Bots;
-use super::models::Models;
+use super::model_cache::Models;
+use super::patterns::PatternBudget;
 use super::settings::Bot;
 use bots::KnowledgeBase;
 use parking_lot::Mutex;
@@ -21,6 +22,9 @@ use tokio::sync::{Semaphore, watch};
 const UNUSED_CHECKS_MAX: u32 = 600;
 /// The maximum concurrent LLM calls of one site on one node.
 const LLM_CALLS_MAX: usize = 8;
+/// The maximum concurrent runs of one site's sources. Each holds up to 16 MiB of entries.
+const SOURCE_RUNS_MAX: usize = 3;
+const SOURCE_PREVIEWS_MAX: usize = 2;
 
 pub struct Site {
     pub id: SiteId,
@@ -30,6 +34,11 @@ pub struct Site {
     base: Mutex<Option<Arc<KnowledgeBase>>>,
     loading: Semaphore,
     pub(super) models: watch::Sender<Models>,
+    /// The turn to read a model from the disk.
+    pub(super) model_loading: Arc<Semaphore>,
+    pub(super) patterns: PatternBudget,
+    pub(super) source_runs: Semaphore,
+    pub source_previews: Arc<Semaphore>,
     /// One permit for each of the two training rounds.
     pub(super) training: [Semaphore; 2],
     pub(super) batch_work: Arc<Semaphore>,
@@ -48,6 +57,10 @@ impl Site {
             base: Mutex::default(),
             loading: Semaphore::new(1),
             models: watch::Sender::default(),
+            model_loading: Arc::new(Semaphore::new(1)),
+            patterns: PatternBudget::default(),
+            source_runs: Semaphore::new(SOURCE_RUNS_MAX),
+            source_previews: Arc::new(Semaphore::new(SOURCE_PREVIEWS_MAX)),
             training: [Semaphore::new(1), Semaphore::new(1)],
             batch_work: Arc::new(Semaphore::new(1)),
             llm_calls: Semaphore::new(LLM_CALLS_MAX),
@@ -89,7 +102,7 @@ impl Bots {
                     .collect()
             })
         });
-        // Changed settings are parsed outside the meta group's lock, because that compiles regular expressions.
+        // Changed settings are parsed outside the meta group's lock.
         let parse = |(name, json): (String, String)| Bot::parse(&name, &json).map(Arc::new);
         let bots: Vec<Arc<Bot>> = stored.into_iter().flatten().filter_map(|bot| bot.map_or_else(parse, Some)).collect();
         site.bots.lock().clone_from(&bots);

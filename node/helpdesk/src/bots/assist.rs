@@ -101,11 +101,10 @@ fn is_for_visitor(entry: &knowledge::Entry, bot_names: &[String]) -> bool {
 /// Ranks the entries of all bots.
 pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Option<(Arc<KnowledgeBase>, Ranking)> {
     let base = bots.base_of(site).await?;
-    let model = match base.entries.is_empty() {
-        true => Default::default(),
-        false => tokio::time::timeout(MODEL_WAIT, bots.model_of(site, None)).await.unwrap_or_default(),
-    };
-    let ranking = bots.rank(&model, Some(base.clone()), text, DEFAULT_THRESHOLD).await;
+    if !base.entries.is_empty() {
+        let _ = tokio::time::timeout(MODEL_WAIT, bots.model_of(site, None)).await;
+    }
+    let ranking = bots.rank(site, None, Some(base.clone()), text, DEFAULT_THRESHOLD).await;
     Some((base, ranking))
 }
 

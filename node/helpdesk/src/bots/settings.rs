@@ -84,6 +84,7 @@ async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: S
         return Err(Problem::refused("the text `unchanged` can be replaced after the upgrade is finalized"));
     }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
+    bots.check_patterns(&bots.site(site), bot.settings().patterns.clone()).await.map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: name.to_owned() };
     change_connector(app, MetaCommand::PutConnector { key, settings: bot.json.clone(), secret: None }).await?;
     Ok(Json(views(app, bots, site, vec![Arc::new(bot)]).await?.remove(0)))

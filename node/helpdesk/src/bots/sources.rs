@@ -24,15 +24,12 @@ use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::time::Duration;
-use tokio::sync::Semaphore;
 use utoipa::{IntoParams, ToSchema};
 
 /// A preview reads this many pages, and returns this many of their entries.
 const PREVIEW_PAGES: usize = 3;
 const PREVIEW_ENTRIES: usize = 20;
 const PREVIEW_TIMEOUT: Duration = Duration::from_secs(90);
-/// The previews that a node reads at the same time.
-static PREVIEWS: Semaphore = Semaphore::const_new(2);
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -150,8 +147,8 @@ pub async fn set(
     }
     if query.dry_run == Some(true) {
         let crawl = Crawl::new(bots.clone().into_inner(), site, settings.clone(), url);
-        let busy = || Problem::unavailable("this node is busy with other previews: try again in a moment");
-        let turn = PREVIEWS.try_acquire().map_err(|_| busy())?;
+        let busy = || Problem::unavailable("other previews of this site are still running: try again in a moment");
+        let turn = bots.site(site).source_previews.clone().try_acquire_owned().map_err(|_| busy())?;
         let read = Box::pin(async move { (tokio::time::timeout(PREVIEW_TIMEOUT, preview(crawl)).await.ok(), turn).0 });
         let preview = app.on_cluster_runtime(read).await.flatten();
         let preview = preview.ok_or_else(|| Problem::refused("the site responds too slowly for a preview"))?;

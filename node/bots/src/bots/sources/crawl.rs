@@ -202,6 +202,7 @@ impl Crawl {
             // An ETag applies to one URL, and the target of a redirect can change.
             let etag = etag.filter(|_| redirects == 0);
             tokio::time::sleep_until(self.next_request).await;
+            let _turn = self.bots.source_pages.acquire().await;
             self.next_request = Instant::now() + REQUEST_INTERVAL;
             let response = match self.request(&url, etag).await {
                 Ok(response) => response,

@@ -20,7 +20,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use url::Url;
 use utoipa::ToSchema;
@@ -29,8 +28,6 @@ use utoipa::ToSchema;
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a source waits if its desk does not respond.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Maximum number of sources that a node reads at the same time. Each holds up to 16 MiB of entries and one file.
-const RUNS_MAX: usize = 3;
 const PREFIXES_MAX: usize = 20;
 const REFRESH_H_MAX: u32 = 720;
 const HOUR_MS: u64 = 3_600_000;
@@ -144,8 +141,7 @@ impl Bots {
 
 /// Runs one task for each source whose desk this node leads. A change of the source or the leader cancels it.
 pub(super) async fn watch(bots: Weak<Bots>) {
-    let (mut running, turns) =
-        (BTreeMap::<(ConnectorKey, String, Epoch), DropGuard>::new(), Arc::new(Semaphore::new(RUNS_MAX)));
+    let mut running = BTreeMap::<(ConnectorKey, String, Epoch), DropGuard>::new();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(bots) = bots.upgrade() else { return };
@@ -167,7 +163,7 @@ pub(super) async fn watch(bots: Weak<Bots>) {
                 let token = CancellationToken::new();
                 let guard = token.clone().drop_guard();
                 if let Some(source) = serde_json::from_str::<Source>(json).ok().filter(|source| source.settings.on) {
-                    let work = Box::pin(follow(Arc::downgrade(&bots), key.clone(), source, turns.clone()));
+                    let work = Box::pin(follow(Arc::downgrade(&bots), key.clone(), source));
                     bots.spawn(async move { _ = token.run_until_cancelled(work).await });
                 }
                 guard
@@ -177,14 +173,15 @@ pub(super) async fn watch(bots: Weak<Bots>) {
 }
 
 /// Runs a source whenever it is due.
-async fn follow(bots: Weak<Bots>, key: ConnectorKey, source: Source, turns: Arc<Semaphore>) {
+async fn follow(bots: Weak<Bots>, key: ConnectorKey, source: Source) {
     while let Some(bots) = bots.upgrade() {
         let mut wait = RETRY_INTERVAL;
         if let Some(mut runs) = bots.source_runs(key.site).await {
             let last = runs.remove(&key.name).unwrap_or_default();
             match source.due_ms(&last).saturating_sub(now_ms()) {
                 0 => {
-                    let _turn = turns.acquire().await;
+                    let site = bots.site(key.site);
+                    let _turn = site.source_runs.acquire().await;
                     Box::pin(run::run(&bots, &key, &source, last.served)).await;
                 }
                 left_ms => wait = Duration::from_millis(left_ms.min(HOUR_MS)),
