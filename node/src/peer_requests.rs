@@ -44,6 +44,7 @@ use node_sockets::calls::inbound::{self, InboundRequest, ThreadPinsRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
+use node_sockets::reads::customer_activity::{self, LastActivityRequest};
 use node_sockets::reads::customers::{self, CustomerRequest, DirectoryScanRequest, MatchesRequest};
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
@@ -140,6 +141,7 @@ handlers! {
     ChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request)).await,
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
+    LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,
     DirectoryScanRequest => |_| read(node, customers::local_scans).await,
     OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),

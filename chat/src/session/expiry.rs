@@ -19,6 +19,9 @@ use proto::model::action::{Act, Whose};
 use proto::model::channel::ChannelChange;
 use proto::model::expiry::ExpiryKind;
 
+/// How many of a session's newest events are read to find its last activity.
+const ACTIVITY_EVENTS_MAX: usize = 100;
+
 /// What the leader knows when it checks a session. All times are in milliseconds.
 #[derive(Debug, Clone, Copy)]
 pub struct ExpiryCheck<'a> {
@@ -94,6 +97,21 @@ impl Shard {
             Ok(commands)
         };
         self.with_session(rows, id, plan)?.unwrap_or(Ok(Vec::new()))
+    }
+
+    /// When a session was last active, in milliseconds since 1970: `now_ms` while it is open, and 0 if it does not
+    /// exist. The events that an erasure adds do not count.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn last_activity_ms(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<u64, ApplyError> {
+        let read = |session: &Session| {
+            if session.open.is_some() {
+                return Ok(now_ms);
+            }
+            let uses = session.proofs.iter().map(|proof| proof.used_ms).chain(session.last_use.get(rows, id)?);
+            Ok(uses.fold(session.last_content_ms(rows, id)?, u64::max))
+        };
+        self.with_session(rows, id, read)?.unwrap_or(Ok(0))
     }
 
     /// Whether `RecordUse` must be logged before the visitor with this token is let in.
@@ -236,6 +254,20 @@ impl Session {
             None => Some(now_ms.min(before_ms.saturating_add(day_ms))),
             Some(used_ms) => (is_connected && used_ms < outdated_ms).then_some(now_ms),
         }
+    }
+
+    /// The time of the newest event that is not erased, or a later time if that event is too far back to read.
+    fn last_content_ms(&self, rows: &dyn Rows, id: SessionId) -> Result<u64, ApplyError> {
+        let log = &self.log;
+        let first = self.erased.max(log.archived.last());
+        let from = first.max(log.head().saturating_sub(ACTIVITY_EVENTS_MAX as u64));
+        let events = match from < log.head() {
+            true => history::read(rows, id, log, HistoryRange::After(from), ACTIVITY_EVENTS_MAX, usize::MAX)?.events,
+            false => Vec::new(),
+        };
+        let newest = events.iter().rfind(|event| !matches!(event.body, EventBody::Gone | EventBody::Erased { .. }));
+        let archived_ms = if log.archived.holds_after(self.erased) { log.archived.last_ms() } else { 0 };
+        Ok(newest.or(events.first().filter(|_| from > first)).map_or(archived_ms, |event| event.ts_ms))
     }
 
     fn has_data(&self, kind: ExpiryKind) -> bool {

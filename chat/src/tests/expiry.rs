@@ -253,3 +253,18 @@ fn sites_without_expiry_store_no_last_use() {
     pass_days(&mut world, 40, &[], false);
     assert_eq!((world.rows.count(b'u'), stored(&world, &["contact-name"]).len()), (0, 1));
 }
+
+#[test]
+fn last_activity_counts_open_conversations_but_not_erasures() {
+    let mut world = world(vec![identify(1), say(1, Party::Visitor, 1, "hello")]);
+    let activity = |world: &World| world.shard.last_activity_ms(&world.rows, ID, world.now_ms).unwrap();
+    pass_days(&mut world, 10, &[], false);
+    assert_eq!(activity(&world), world.now_ms);
+    world.apply(close(1, Party::Visitor));
+    let closed_ms = world.shard.last_event_ms(&world.rows, ID).unwrap();
+    pass_days(&mut world, 25, &[], false);
+    assert!(world.shard.last_event_ms(&world.rows, ID).unwrap() > closed_ms, "the message has expired");
+    assert_eq!(activity(&world), closed_ms);
+    pass_days(&mut world, 10, &[ExpiryKind::Customer], false);
+    assert_eq!(activity(&world), 0);
+}

@@ -23,6 +23,7 @@ use node_services::app::App;
 use node_services::email::{self, Mailer};
 use node_services::{automation, health, webhooks};
 use node_sockets::push::{self, Hub};
+use node_sockets::reads::customer_activity;
 use node_sockets::{notices, rate_limits, site, sla, triggers};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
@@ -76,7 +77,13 @@ pub fn start_with_hooks(
         hub.spawn(sla::watch(handle()));
         hub.spawn(triggers::watch(weak_hub()));
         let subscribers = hooks.subscribers();
-        hub.spawn(retention::watch(handle(), day, move |session| !subscribers.of_session(session).is_empty()));
+        let activity = retention::Activity {
+            is_connected: Arc::new(move |session| !subscribers.of_session(session).is_empty()),
+            of_customer: |node, site, session, since_ms| {
+                Box::pin(customer_activity::find(node, site, session, since_ms))
+            },
+        };
+        hub.spawn(retention::watch(handle(), day, activity));
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
         hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));

@@ -1,18 +1,22 @@
 //! Erases events that are older than their site's retention period, and the other data that the site lets expire, in
 //! the shards that this node leads.
-//! Invariant: a shard is scanned in slices of limited size, and a shard without a quorum delays no other.
+//! Invariant: a customer's details expire only when all their sessions are known to be idle.
 
 use super::round::{Round, SLICE, TIME_PER_TURN};
 use crate::archive::Archive;
 use chat::ExpiryCheck;
 use cluster::meta::MetaState;
+use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
+use futures_util::future::BoxFuture;
+use futures_util::{StreamExt, stream};
+use node_base::leader_tasks::LeaderTasks;
 use node_base::node_handle::NodeHandle;
-use proto::ids::{SessionId, ShardId, SiteId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
 use proto::model::expiry::ExpiryKind;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -20,6 +24,8 @@ use std::time::{Duration, Instant};
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// A turn ends after the slice that reaches this many proposed commands, which leaves the log to messages.
 const COMMANDS_PER_TURN: usize = 100;
+/// How many customers of a shard are checked at the same time.
+const CUSTOMER_CHECKS_MAX: usize = 8;
 
 /// The length of a real day.
 pub const DAY: Duration = Duration::from_secs(86_400);
@@ -47,36 +53,119 @@ struct Cutoffs {
     others: Vec<(ExpiryKind, u64)>,
 }
 
+/// The activity that a session's own shard does not store.
+#[derive(Clone)]
+pub struct Activity {
+    /// Whether any socket follows a session.
+    pub is_connected: Arc<dyn Fn(SessionId) -> bool + Send + Sync>,
+    pub of_customer: FindActivity,
+}
+
+/// Returns a time from the given one on at which a session's customer was active elsewhere, or 0. `None`: unknown.
+type FindActivity = fn(Arc<ClusterNode>, SiteId, SessionId, u64) -> BoxFuture<'static, Option<u64>>;
+
 /// Erases expired data in the shards that this node leads, until the node stops. `day` is the length of a day.
-/// `is_connected` returns whether any socket follows a session.
-pub async fn watch(handle: Weak<NodeHandle>, day: Duration, is_connected: impl Fn(SessionId) -> bool + Send) {
-    let mut rounds: HashMap<ShardId, Round> = HashMap::new();
-    let day_ms = u64::try_from(day.as_millis()).unwrap_or(u64::MAX);
-    loop {
+pub async fn watch(weak: Weak<NodeHandle>, day: Duration, activity: Activity) {
+    let mut tasks = LeaderTasks::default();
+    while let Some(handle) = weak.upgrade() {
+        tasks.update(&handle, |shard, _| Scanner { shard, day, activity: activity.clone() }.run(weak.clone()));
+        drop(handle);
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(handle) = handle.upgrade() else { return };
-        let Some(node) = handle.node() else { continue };
-        let sites = node.with_meta(|state| cutoffs(state, now_ms(), day_ms)).unwrap_or_default();
-        let led: Vec<_> = node.router.led().filter(|_| !sites.is_empty()).collect();
-        rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
-        for shard in led {
-            let round = rounds.entry(shard.id).or_default();
-            let (started, mut proposed) = (Instant::now(), 0);
-            round.warn_if_slow("retention", shard.id, started);
-            while !round.is_paused(started) && proposed < COMMANDS_PER_TURN {
-                let next = match scan_slice(&shard, &sites, round.after, day_ms, &is_connected, &mut proposed) {
-                    Ok(next) => next,
-                    Err(error) => {
-                        tracing::error!(shard = %shard.id, %error, "failed to read the shard for the retention check");
-                        break;
-                    }
-                };
-                if !round.advance(next, Instant::now(), day) || started.elapsed() >= TIME_PER_TURN {
-                    break;
-                }
-                tokio::task::yield_now().await;
+    }
+}
+
+/// Scans the sessions of one shard, in slices of limited size.
+struct Scanner {
+    shard: Arc<Shard>,
+    day: Duration,
+    activity: Activity,
+}
+
+/// The commands for one slice of sessions, each with its site.
+struct Slice {
+    commands: Vec<(SiteId, Command)>,
+    /// Where the next slice begins.
+    next: Option<SessionId>,
+}
+
+impl Scanner {
+    async fn run(self, handle: Weak<NodeHandle>) {
+        let mut round = Round::default();
+        while let Some(node) = handle.upgrade().and_then(|handle| handle.node()) {
+            if let Err(error) = self.step(node, &mut round, now_ms()).await {
+                tracing::error!(shard = %self.shard.id, %error, "failed to read the shard for the retention check");
+            }
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Continues the round for one turn.
+    async fn step(&self, node: Arc<ClusterNode>, round: &mut Round, now_ms: u64) -> Result<(), chat::ApplyError> {
+        let sites = node.with_meta(|state| cutoffs(state, now_ms, self.day_ms())).unwrap_or_default();
+        if sites.is_empty() {
+            *round = Round::default();
+            return Ok(());
+        }
+        let started = Instant::now();
+        let mut proposed = 0;
+        round.warn_if_slow("retention", self.shard.id, started);
+        while !round.is_paused(started) && proposed < COMMANDS_PER_TURN {
+            let Slice { commands, next } = self.scan(&sites, round.after, now_ms)?;
+            proposed += commands.len();
+            let propose = |(site, command)| self.propose(node.clone(), site, command);
+            stream::iter(commands).for_each_concurrent(CUSTOMER_CHECKS_MAX, propose).await;
+            if !round.advance(next, Instant::now(), self.day) || started.elapsed() >= TIME_PER_TURN {
+                break;
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    fn scan(
+        &self,
+        sites: &BTreeMap<SiteId, Cutoffs>,
+        after: Option<SessionId>,
+        now_ms: u64,
+    ) -> Result<Slice, chat::ApplyError> {
+        let wanted = |summary: &chat::SessionSummary| !summary.is_open() && sites.contains_key(&summary.site);
+        let page = self.shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
+        let mut commands = Vec::new();
+        // The lock is released between two reads, because each takes a block or two from the disk.
+        for chat::SessionSummary { session, site, head, .. } in page.sessions {
+            let cutoffs = &sites[&site];
+            if let Some(before_ms) = cutoffs.events.filter(|_| head > 0)
+                && let Some(upto) = self.shard.peek(|state, rows| state.erasable(rows, session, before_ms))?
+            {
+                commands.push((site, Command::Erase { session, upto, forget: false }));
+            }
+            if !cutoffs.others.is_empty() {
+                let is_connected = (self.activity.is_connected)(session);
+                let check = ExpiryCheck { cutoffs: &cutoffs.others, is_connected, now_ms, day_ms: self.day_ms() };
+                let due = self.shard.peek(|state, rows| state.expiry_commands(rows, session, check))?;
+                commands.extend(due.into_iter().map(|command| (site, command)));
             }
         }
+        Ok(Slice { commands, next: page.next })
+    }
+
+    /// No command needs a reply, because the next round retries if it failed.
+    async fn propose(&self, node: Arc<ClusterNode>, site: SiteId, mut command: Command) {
+        if let Command::Expire { session, kind: ExpiryKind::Customer | ExpiryKind::FormAnswers, before_ms } = command {
+            let Some(at_ms) = (self.activity.of_customer)(node, site, session, before_ms).await else { return };
+            if at_ms >= before_ms {
+                // The session then needs no further check until that activity is old too.
+                command = Command::RecordUse { session, at_ms };
+            }
+        }
+        if !matches!(command, Command::RecordUse { .. }) {
+            metrics::counter!("chat_retention_erased_total").increment(1);
+        }
+        self.shard.propose(&command, ReplyTo::Nobody);
+    }
+
+    fn day_ms(&self) -> u64 {
+        u64::try_from(self.day.as_millis()).unwrap_or(u64::MAX)
     }
 }
 
@@ -91,42 +180,4 @@ fn cutoffs(state: &MetaState, now_ms: u64, day_ms: u64) -> BTreeMap<SiteId, Cuto
         (events.is_some() || !others.is_empty()).then_some((site, Cutoffs { events, others }))
     };
     state.sites.keys().copied().filter_map(of_site).collect()
-}
-
-/// Scans one slice, and adds its commands to `proposed`. Returns where the next one begins.
-fn scan_slice(
-    shard: &Arc<Shard>,
-    sites: &BTreeMap<SiteId, Cutoffs>,
-    after: Option<SessionId>,
-    day_ms: u64,
-    is_connected: &dyn Fn(SessionId) -> bool,
-    proposed: &mut usize,
-) -> Result<Option<SessionId>, chat::ApplyError> {
-    let wanted = |summary: &chat::SessionSummary| !summary.is_open() && sites.contains_key(&summary.site);
-    let page = shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
-    // The lock is released between two reads, because each takes a block or two from the disk. No command needs a
-    // reply, because the next scan retries if it failed.
-    for summary in page.sessions {
-        let (session, cutoffs) = (summary.session, &sites[&summary.site]);
-        if let Some(before_ms) = cutoffs.events.filter(|_| summary.head > 0)
-            && let Some(upto) = shard.peek(|state, rows| state.erasable(rows, session, before_ms))?
-        {
-            metrics::counter!("chat_retention_erased_total").increment(1);
-            shard.propose(&Command::Erase { session, upto, forget: false }, ReplyTo::Nobody);
-            *proposed += 1;
-        }
-        if cutoffs.others.is_empty() {
-            continue;
-        }
-        let is_connected = is_connected(session);
-        let check = ExpiryCheck { cutoffs: &cutoffs.others, is_connected, now_ms: now_ms(), day_ms };
-        for command in shard.peek(|state, rows| state.expiry_commands(rows, session, check))? {
-            if matches!(command, Command::Expire { .. }) {
-                metrics::counter!("chat_retention_erased_total").increment(1);
-            }
-            shard.propose(&command, ReplyTo::Nobody);
-            *proposed += 1;
-        }
-    }
-    Ok(page.next)
 }

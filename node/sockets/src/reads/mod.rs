@@ -1,6 +1,7 @@
 //! Reads the shards that this node leads, for calls that need no actor.
 
 pub mod attachments;
+pub mod customer_activity;
 pub mod customers;
 pub mod desk;
 pub mod filtered;
