@@ -12,6 +12,7 @@ mod presentation;
 mod replies;
 /// Limits on inbound email, and how email over a limit is handled.
 mod reply_limits;
+mod site_isolation;
 mod threads;
 mod write_only_keys;
 

@@ -15,7 +15,7 @@ use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;
 use node_services::auth::access::Caller;
-use node_services::email::{self, address, site_email_settings};
+use node_services::email::{self, Origin, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
@@ -232,7 +232,8 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let message =
         email::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
-    let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, None, false)).await {
+    let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, Origin { site, email: None }, false)).await
+    {
         Ok(sent) => sent.err().map(|failed| failed.reason),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };

@@ -6,7 +6,7 @@ use lettre::Address;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::sign_in_store::is_linked;
-use node_services::email::{ChangeEmail, Changed, address, site_email_settings};
+use node_services::email::{ChangeEmail, Changed, Origin, address, site_email_settings};
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{AgentId, SiteId};
 
@@ -45,7 +45,9 @@ impl ChangeNotice {
         });
         app.hub.spawn(async move {
             let sent = match message {
-                Ok(message) => mailer.send(message, None, false).await.map_err(|error| error.reason),
+                Ok(message) => {
+                    mailer.send(message, Origin { site, email: None }, false).await.map_err(|error| error.reason)
+                }
                 Err(reason) => Err(reason),
             };
             if let Err(reason) = sent {

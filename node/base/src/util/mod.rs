@@ -13,4 +13,5 @@ pub mod secrets;
 pub mod sparse_map;
 pub mod tcp_connection;
 pub mod time;
+pub mod tls_client;
 pub mod window_count;

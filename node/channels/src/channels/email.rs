@@ -30,7 +30,7 @@ use node_base::util::circuit_breaker::State;
 use node_base::util::egress::CheckedAddresses;
 use node_services::app::App;
 use node_services::attachments::read_file;
-use node_services::email::{Fault, Server, Site, SmtpFailure, Stage, site_email_settings};
+use node_services::email::{Fault, Origin, Server, Site, SmtpFailure, Stage, site_email_settings};
 use node_services::extensions::NodeHost;
 use node_services::transcript::clock_and_names;
 use node_sockets::calls::sessions;
@@ -253,6 +253,10 @@ async fn deliver(
 
 async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<Vec<String>, Failure> {
     let mailer = app.mailer.clone().ok_or_else(no_mailer)?;
+    let origin = Origin { site, email: None };
+    if mailer.site_pause(origin).is_some() {
+        return Err(Failure::retry("the cluster's SMTP server keeps refusing this site's emails: sending is paused"));
+    }
     let is_trial = match mailer.state() {
         State::Closed => false,
         State::Trial if mailer.try_once() => true,
@@ -261,7 +265,7 @@ async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Resu
     if !mailer.has_room(site) {
         return Err(Failure::retry("the site has reached its hourly limit of emails"));
     }
-    mailer.send_with_files(message, is_trial).await.map_err(|error| {
+    mailer.send_with_files(message, origin, is_trial).await.map_err(|error| {
         let detail = format!("the cluster's SMTP server did not accept the email: {}", printable(&error.reason));
         if error.fault == Fault::Email {
             Failure::Refused(FailureReason::Unreachable, detail)

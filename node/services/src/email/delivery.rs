@@ -6,7 +6,7 @@
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::{InFlight, key_of, lease, result_of};
 use super::missed::MissedReporter;
-use super::refusals::Fault;
+use super::refusals::{Fault, Origin};
 use super::sender::{Mailer, SendError};
 use super::{encrypted, presence};
 use crate::transcript::DisplayNames;
@@ -268,7 +268,7 @@ impl EmailWorker {
             return Ok(false);
         }
         for (email, message, on_success) in ready {
-            let sending = self.mailer.clone().send(*message, Some((email.session, email.number)), is_trial);
+            let sending = self.mailer.clone().send(*message, origin_of(&email), is_trial);
             let attempt = email.clone();
             let outcome = async move {
                 let sent = sending.await;
@@ -365,6 +365,9 @@ impl EmailWorker {
             getrandom::fill(&mut secret).ok()?;
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
+        if let Some(pause) = mailer.site_pause(origin_of(email)) {
+            return record(EmailOutcome::Postponed { due_ms: now_ms() + pause.as_millis() as u64 });
+        }
         if !mailer.has_room(email.site) {
             return record(EmailOutcome::Postponed { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
         }
@@ -429,6 +432,10 @@ impl EmailWorker {
         let reply = self.shard.propose_and_wait(&Command::Email { change });
         matches!(tokio::time::timeout(COMMIT_TIMEOUT, reply).await, Ok(ShardReply::Done))
     }
+}
+
+fn origin_of(email: &Email) -> Origin {
+    Origin { site: email.site, email: Some((email.session, email.number)) }
 }
 
 /// The result of an attempt to send an email.

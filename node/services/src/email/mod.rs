@@ -19,6 +19,7 @@ pub mod texts;
 mod inbound_slots;
 
 // The connection to the SMTP server.
+mod limited_stream;
 mod refusals;
 mod sender;
 mod smtp;
@@ -36,7 +37,7 @@ pub use in_flight::propose_until_answered;
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;
-pub use refusals::Fault;
+pub use refusals::{Fault, Origin};
 pub use sender::{Mailer, SmtpSettings};
 pub use smtp::{Failure as SmtpFailure, Server, Stage};
 

@@ -2,7 +2,7 @@
 //! Invariant: the password is never logged or returned. If the server does not respond or refuses the account, all
 //! senders pause.
 
-use super::refusals::{Fault, Refusals, Refused};
+use super::refusals::{Fault, Origin, Refusals, Refused};
 use super::smtp::{Failure, Server, Stage};
 use channels::email::oauth::Login;
 use channels::email::reply_address::{self, ReplyAddressConfig};
@@ -184,7 +184,12 @@ impl Mailer {
 
     /// Whether the account is refused, so that nothing can be sent until it is corrected.
     pub fn is_paused(&self) -> bool {
-        self.refusals.lock().reason().is_some()
+        self.refusals.lock().pause(Instant::now()).is_some()
+    }
+
+    /// How long an email must wait, because the server keeps refusing those of its site.
+    pub fn site_pause(&self, origin: Origin) -> Option<Duration> {
+        self.refusals.lock().site_pause(Instant::now(), origin)
     }
 
     /// The emails that failed before the account was known to be refused.
@@ -204,52 +209,38 @@ impl Mailer {
     }
 
     /// Sends an email in its own task, so that a caller who stops waiting does not interrupt an email that the server
-    /// may already have accepted. `email` is set if the email is queued in a shard.
+    /// may already have accepted.
     /// # Errors
     /// `SendError`.
-    pub async fn send(
-        self: Arc<Self>,
-        message: Message,
-        email: Option<Refused>,
-        is_trial: bool,
-    ) -> Result<(), SendError> {
+    pub async fn send(self: Arc<Self>, message: Message, origin: Origin, is_trial: bool) -> Result<(), SendError> {
         if message.formatted().len() > EMAIL_BYTES_MAX {
             return Err(SendError { reason: "it is too long".to_owned(), fault: Fault::Email });
         }
-        self.send_in_task(message, email, is_trial).await.map(drop)
+        self.send_with_files(message, origin, is_trial).await.map(drop)
     }
 
     /// Like [`Mailer::send`], for an email whose size the caller has limited. Returns the refused recipients, like
     /// [`Server::deliver`].
     /// # Errors
     /// `SendError`.
-    pub async fn send_with_files(self: Arc<Self>, message: Message, is_trial: bool) -> Result<Vec<String>, SendError> {
-        self.send_in_task(message, None, is_trial).await
-    }
-
-    async fn send_in_task(
+    pub async fn send_with_files(
         self: Arc<Self>,
         message: Message,
-        email: Option<Refused>,
+        origin: Origin,
         is_trial: bool,
     ) -> Result<Vec<String>, SendError> {
         let mailer = self.clone();
-        let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
+        let sending = self.runtime.spawn(async move { mailer.deliver(message, origin, is_trial).await });
         let ended = || Err(SendError { reason: "this node is shutting down".to_owned(), fault: Fault::Transient });
         sending.await.unwrap_or_else(|_| ended())
     }
 
-    async fn deliver(
-        &self,
-        message: Message,
-        email: Option<Refused>,
-        is_trial: bool,
-    ) -> Result<Vec<String>, SendError> {
+    async fn deliver(&self, message: Message, origin: Origin, is_trial: bool) -> Result<Vec<String>, SendError> {
         let _permit = self.connections.acquire().await;
         let started = Instant::now();
         let sent = Box::pin(self.run(Some(&message))).await;
         let refused = sent.as_ref().cloned().unwrap_or_default();
-        let outcome = self.classify(sent.map(drop), &message, email, is_trial);
+        let outcome = self.classify(sent.map(drop), &message, origin, is_trial);
         let result = match &outcome {
             Ok(()) => "sent",
             Err(SendError { fault: Fault::Email, .. }) => "refused",
@@ -291,7 +282,7 @@ impl Mailer {
         &self,
         sent: Result<(), Failure>,
         message: &Message,
-        email: Option<Refused>,
+        origin: Origin,
         is_trial: bool,
     ) -> Result<(), SendError> {
         let now = Instant::now();
@@ -303,11 +294,12 @@ impl Mailer {
             return Ok(());
         };
         let to = message.envelope().to().first().map(ToString::to_string).unwrap_or_default();
-        let fault = self.refusals.lock().classify(now, &failure, &to, email);
+        let fault = self.refusals.lock().classify(now, &failure, &to, origin);
         // A server that refuses one email may accept another.
         self.breaker.lock().record_result(now, fault != Fault::Transient || is_healthy(failure.code), is_trial);
         if fault == Fault::Account {
-            self.warn(Some(&failure.reason));
+            let scope = if self.is_paused() { String::new() } else { format!(" (so far only for {})", origin.site) };
+            self.warn(Some(&format!("{}{scope}", failure.reason)));
         }
         Err(SendError { reason: failure.reason, fault })
     }

@@ -1,29 +1,34 @@
 //! The SMTP client. It opens one connection per email, and reports at which command a failure happened.
 //! Invariant: a response always belongs to the last command, because a connection is never used for a second email.
 
+use super::limited_stream::LimitedStream;
 use channels::email::MailServer;
 use channels::email::oauth::Login;
 use chat::percent;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
-use lettre::transport::smtp::client::{AsyncSmtpConnection, TlsParameters};
+use lettre::transport::smtp::client::{AsyncSmtpConnection, AsyncTokioStream, TlsParameters};
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, MailBodyParameter, MailParameter};
 use lettre::{Address, Message};
 use node_base::isolation;
 use node_base::util::egress::CheckedAddresses;
 use node_base::util::secrets::Secret;
+use node_base::util::tls_client;
+use std::io;
 use std::time::Duration;
+use tokio::net::TcpStream;
 use url::Url;
 
-/// The timeout for connecting, including TLS and the greeting, and for each response before the text. Giving up here is
-/// safe, because the server has not received the email yet.
+/// The timeout for connecting, for the greeting, and for each response before the text. Giving up here is safe,
+/// because the server has not received the email yet.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for the response to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section
 /// 4.5.3.2.6.
 const DATA_TIMEOUT: Duration = Duration::from_secs(600);
 /// The timeout for the response to `QUIT`.
 const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
+const TIMED_OUT: &str = "the server did not answer in time";
 
 /// The step of the SMTP dialogue at which a response arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +74,7 @@ impl Failure {
 enum Encryption {
     /// TLS begins with `STARTTLS`, before the login.
     StartTls(TlsParameters),
-    ImplicitTls(TlsParameters),
+    ImplicitTls,
     Never,
 }
 
@@ -99,7 +104,7 @@ impl Server {
         let tls = || TlsParameters::new(host.to_owned()).map_err(|error| invalid(&error.to_string()));
         let (encryption, port) = match url.scheme() {
             "smtp" => (Encryption::StartTls(tls()?), 587),
-            "smtps" => (Encryption::ImplicitTls(tls()?), 465),
+            "smtps" => (Encryption::ImplicitTls, 465),
             "smtp-plain" => (Encryption::Never, 25),
             _ => return Err(invalid("must start with smtp://, smtps:// or smtp-plain://")),
         };
@@ -132,7 +137,7 @@ impl Server {
             host: server.host.clone(),
             port: server.port,
             checked: Some(checked),
-            encryption: if server.is_implicit_tls { Encryption::ImplicitTls(tls) } else { Encryption::StartTls(tls) },
+            encryption: if server.is_implicit_tls { Encryption::ImplicitTls } else { Encryption::StartTls(tls) },
             login,
             hello: ClientId::Domain(from.domain().to_owned()),
         })
@@ -173,23 +178,34 @@ impl Server {
 
     async fn open(&self) -> Result<AsyncSmtpConnection, Failure> {
         let stage = Stage::Connect;
-        isolation::check().map_err(|why| Failure { stage, code: None, is_unsupported: false, reason: why.into() })?;
-        within(stage, RESPONSE_TIMEOUT, self.connect()).await
+        let failed = |reason: String| Failure { stage, code: None, is_unsupported: false, reason };
+        isolation::check().map_err(|why| failed(why.into()))?;
+        let connected = tokio::time::timeout(RESPONSE_TIMEOUT, Box::pin(self.connect())).await;
+        let stream = connected.map_err(|_| failed(TIMED_OUT.into()))?.map_err(|error| failed(error.to_string()))?;
+        within(stage, RESPONSE_TIMEOUT, Box::pin(self.greet(stream))).await
     }
 
-    async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {
-        let server = (self.host.as_str(), self.port);
-        let tls = match &self.encryption {
-            Encryption::ImplicitTls(tls) => Some(tls.clone()),
-            Encryption::StartTls(_) | Encryption::Never => None,
+    async fn connect(&self) -> io::Result<Box<dyn AsyncTokioStream>> {
+        let addresses = match &self.checked {
+            Some(to) => to.addresses.clone(),
+            None => tokio::net::lookup_host((self.host.as_str(), self.port)).await?.collect(),
         };
-        let within = Some(RESPONSE_TIMEOUT / 2);
-        let mut connection = match &self.checked {
-            Some(to) => {
-                Box::pin(AsyncSmtpConnection::connect_tokio1(&to.addresses[..], within, &self.hello, tls, None)).await?
+        let mut last_error = io::Error::other("the server's name has no address");
+        for address in addresses {
+            match tokio::time::timeout(RESPONSE_TIMEOUT / 2, TcpStream::connect(address)).await {
+                Ok(Ok(stream)) if matches!(self.encryption, Encryption::ImplicitTls) => {
+                    return Ok(Box::new(LimitedStream::new(tls_client::connect(&self.host, stream).await?, address)));
+                }
+                Ok(Ok(stream)) => return Ok(Box::new(LimitedStream::new(stream, address))),
+                Ok(Err(error)) => last_error = error,
+                Err(_) => last_error = io::Error::other(TIMED_OUT),
             }
-            None => Box::pin(AsyncSmtpConnection::connect_tokio1(server, within, &self.hello, tls, None)).await?,
-        };
+        }
+        Err(last_error)
+    }
+
+    async fn greet(&self, stream: Box<dyn AsyncTokioStream>) -> Result<AsyncSmtpConnection, Error> {
+        let mut connection = AsyncSmtpConnection::connect_with_transport(stream, &self.hello).await?;
         let stays_plain = !connection.can_starttls() && self.checked.as_ref().is_some_and(|to| to.allows_plain_text);
         if let (Encryption::StartTls(tls), false) = (&self.encryption, stays_plain) {
             connection.starttls(tls.clone(), &self.hello).await?;
@@ -249,10 +265,7 @@ async fn within<T>(stage: Stage, time: Duration, answer: impl Future<Output = Re
             let code = error.status().map(u16::from);
             Err(Failure { stage, code, is_unsupported: error.is_client(), reason: reason(&error) })
         }
-        Err(_) => {
-            let reason = "the server did not answer in time".to_owned();
-            Err(Failure { stage, code: None, is_unsupported: false, reason })
-        }
+        Err(_) => Err(Failure { stage, code: None, is_unsupported: false, reason: TIMED_OUT.to_owned() }),
     }
 }
 

@@ -15,7 +15,7 @@ use node_base::util::client_address;
 use node_base::util::window_count::WindowCount;
 use node_services::app::App;
 use node_services::auth::access::Caller;
-use node_services::email::{LinkEmail, LinkPurpose, address, site_email_settings};
+use node_services::email::{LinkEmail, LinkPurpose, Origin, address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
 use parking_lot::Mutex;
@@ -191,7 +191,12 @@ impl Recipient {
         let url = format!("{}/console/?site={site}#{}", self.base_url, created.link);
         let email = LinkEmail { purpose, to, site: &site_name, username: &self.username, url: &url, language };
         let message = email.write(mailer.from(), &rules).map_err(Problem::fault)?;
-        let reason = match tokio::time::timeout(SEND_TIMEOUT, mailer.send(message, None, false)).await {
+        let reason = match tokio::time::timeout(
+            SEND_TIMEOUT,
+            mailer.send(message, Origin { site: self.site, email: None }, false),
+        )
+        .await
+        {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(error)) => error.reason,
             Err(_) => "the SMTP server has not responded yet; the email may still be delivered".to_owned(),

@@ -6,11 +6,8 @@ use channels::email::oauth::Login;
 use imap_proto::{AttributeValue, Capability, MailboxDatum, Response, ResponseCode};
 use node_base::isolation;
 use node_base::util::egress::CheckedAddresses;
-use rustls::ClientConfig;
-use rustls::pki_types::ServerName;
-use rustls_platform_verifier::ConfigVerifierExt;
+use node_base::util::tls_client;
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -30,12 +27,6 @@ const RESPONSE_BYTES_MAX: usize = 64 << 10;
 const LISTS_MAX: usize = 16;
 /// The maximum number of emails that one listing returns.
 pub const LISTED_MAX: usize = 1_000;
-
-static TLS: LazyLock<Result<Arc<ClientConfig>, rustls::Error>> = LazyLock::new(|| {
-    // An error means that the crypto provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    ClientConfig::with_platform_verifier().map(Arc::new)
-});
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
@@ -118,9 +109,7 @@ impl Inbox {
 
     /// Starts TLS, and drops whatever was received before it.
     async fn encrypted(self, host: &str) -> Result<Inbox, ImapError> {
-        let config = TLS.clone().map_err(|error| ImapError::Broken(error.to_string()))?;
-        let name = ServerName::try_from(host.to_owned()).map_err(|error| ImapError::Broken(error.to_string()))?;
-        let stream = tokio_rustls::TlsConnector::from(config).connect(name, self.stream.into_inner()).await?;
+        let stream = tls_client::connect(host, self.stream.into_inner()).await?;
         Ok(Inbox::over(Box::new(stream)))
     }
 

@@ -5,6 +5,7 @@ use super::*;
 use base64ct::Base64;
 use proto::ids::SiteId;
 use std::sync::Arc;
+use tokio::io::AsyncWriteExt;
 
 async fn send_test_email(mail: &MailSite) -> anyhow::Result<Value> {
     let body = json!({ "public_url": "https://chat.shop.example", "send_email": true });
@@ -107,5 +108,23 @@ async fn new_leaders_do_not_repeat_an_email_in_flight() -> anyhow::Result<()> {
     wait::until("the email is marked as sent", EMAIL_TIMEOUT, is_sent).await?;
     let count = mail.server.received().len();
     ensure!(count == 1, "the email was sent {count} times");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn endless_smtp_response_is_not_read_to_its_end() -> anyhow::Result<()> {
+    let mail = MailSite::with_flags(1, &LOOPBACK).await?;
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let fields = json!({ "address": MAILBOX, "smtp_server": listener.local_addr()?.to_string(), "password": "sesame" });
+    add_mailbox(&mail.cluster, &mail.owner, fields).await?;
+    for start in ["220 ", "220 ready\r\n250 "] {
+        let serve = async {
+            let (mut stream, _) = tokio::time::timeout(DEFAULT_TIMEOUT, listener.accept()).await??;
+            let response = [start.as_bytes(), &vec![b'x'; 64 << 20]].concat();
+            anyhow::Ok(stream.write_all(&response).await.is_ok())
+        };
+        let (was_read, result) = tokio::try_join!(serve, test_connection(&mail.cluster, &mail.owner))?;
+        ensure!(!was_read && result.to_string().contains("more than 256 KiB"), "{result}");
+    }
     Ok(())
 }
