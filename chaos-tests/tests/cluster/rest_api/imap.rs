@@ -3,7 +3,7 @@
 use base64ct::{Base64, Encoding};
 use mail_parser::DateTime;
 use parking_lot::{Mutex, MutexGuard};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -27,6 +27,8 @@ pub struct State {
     pub fetched: Vec<usize>,
     /// The UID of an email that the server cannot return.
     pub refused: Option<usize>,
+    /// By UID, the untagged responses that the server returns instead of an email.
+    pub empty: BTreeMap<usize, &'static str>,
     /// Whether the server offers `IDLE`, and how often a client has started it.
     pub has_idle: bool,
     pub idles: usize,
@@ -111,6 +113,9 @@ impl State {
     fn respond(&mut self, command: &str) -> Option<String> {
         if let Some(uid) = command.strip_prefix("UID FETCH ").and_then(|rest| rest.strip_suffix(" (BODY.PEEK[])")) {
             let uid = uid.parse::<usize>().ok().filter(|uid| self.refused != Some(*uid))?;
+            if let Some(response) = self.empty.get(&uid) {
+                return Some((*response).to_owned());
+            }
             let (_, raw) = self.emails.get(uid.checked_sub(1)?)?;
             self.fetched.push(uid);
             return Some(format!("* {uid} FETCH (UID {uid} BODY[] {{{}}}\r\n{raw})\r\n", raw.len()));

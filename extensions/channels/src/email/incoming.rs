@@ -121,10 +121,15 @@ impl Incoming {
             })
         })?;
         if let Some(bytes) = size_limit {
-            (email.skip_reason, email.original) =
-                (Some(format!("it is larger than {} MiB", bytes >> 20)), Bytes::new());
+            email.mark_missing(format!("it is larger than {} MiB", bytes >> 20));
         }
         Ok(email)
+    }
+
+    /// Marks an email of which only the header could be fetched.
+    pub fn mark_missing(&mut self, reason: String) {
+        self.skip_reason = Some(reason);
+        self.original = Bytes::new();
     }
 
     /// Marks the email as released. It belongs to `customer` if it names no other contact, as with a forward.

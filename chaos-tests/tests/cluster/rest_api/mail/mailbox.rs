@@ -10,6 +10,8 @@ use super::super::imap::ImapServer;
 use super::super::inbound_mail::{self, ACCOUNT, MAILBOX, add_mailbox};
 use super::replies::deliver;
 use super::*;
+use crate::bots::shop::Shop;
+use chaos_tests::lab::clock::NodeClock;
 use std::path::Path;
 
 const LOOPBACK: [&str; 2] = ["--webhook-allow", "127.0.0.1/32"];
@@ -171,6 +173,34 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
         (accounts.contains("try later") && events.contains("the second email")).then_some(())
     };
     wait::until("the first email is deferred and the second is stored", EMAIL_TIMEOUT, is_done).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn email_with_an_empty_fetch_is_retried_and_then_filtered() -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let clock = NodeClock::new(dir.path(), "n1", 0)?;
+    let prefix = clock.vars().prefix();
+    let prefix: Vec<&str> = prefix.iter().map(String::as_str).collect();
+    let mut shop = Shop::on(Cluster::start_one_with_prefix(&prefix, &LOOPBACK).await?, SITE).await?;
+    let imap = ImapServer::start().await?;
+    imap.state().has_idle = true;
+    imap.state().empty = [(1, "* 1 FETCH (UID 1 BODY[] NIL)\r\n"), (2, "* 2 FETCH (BODY[] \"\")\r\n"), (3, "")].into();
+    let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
+    add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
+    imap.receive(&[1, 2, 3, 4].map(|id| email(&format!("{id}@example.org"), id, &format!("question {id}"))))?;
+    let has = |text: &'static str| move |found: &Value| found.to_string().contains(text);
+    shop.wait_for("/v1/inbox", has("question 4")).await?;
+    shop.wait_for("/v1/channel-accounts", has("does not return its content")).await?;
+
+    shop.cluster.kill(1);
+    imap.state().empty.retain(|uid, _| *uid == 3);
+    clock.set(2 * 3_600_000)?;
+    shop.cluster.restart(&[1]).await?;
+    shop.wait_for("/v1/inbox", has("question 1")).await?;
+    shop.wait_for("/v1/inbox", has("question 2")).await?;
+    let filtered = shop.wait_for("/v1/filtered-emails", has("does not return its content")).await?;
+    ensure!(filtered["emails"][1].is_null(), "{filtered}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -237,8 +237,8 @@ impl Inbox {
         Ok(all)
     }
 
-    /// Fetches an email, or only its header if `section` is `HEADER`, without marking it as read. Returns `None` if it
-    /// was deleted.
+    /// Fetches an email, or only its header if `section` is `HEADER`, without marking it as read. Returns `None` if the
+    /// response has no content, which can also happen for an email that exists.
     pub async fn fetch(&mut self, uid: u32, section: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, ImapError> {
         let (mut raw, command) = (None, format!("UID FETCH {uid} (BODY.PEEK[{section}])"));
         let keep = |response: Response<'_>| {
@@ -250,7 +250,7 @@ impl Inbox {
             }
         };
         within(FETCH_TIMEOUT, self.run(&command, bytes_max + RESPONSE_BYTES_MAX, keep)).await?;
-        Ok(raw)
+        Ok(raw.filter(|raw| !raw.trim_ascii().is_empty()))
     }
 
     pub async fn log_out(mut self) {

@@ -24,6 +24,9 @@ const FIRST_POLL_MS: u64 = 86_400_000;
 /// The maximum number of emails that wait for a retry, and the time between retries in milliseconds.
 const RETRIES_MAX: usize = 100;
 const RETRY_INTERVAL_MS: u64 = 600_000;
+/// An email whose content the server does not return is retried until it is this old, in milliseconds.
+const EMPTY_AGE_MS_MAX: u64 = 3_600_000;
+const EMPTY_TEXT: &str = "the mail server lists it, but does not return its content";
 /// From this format version on, every node keeps a cursor's `backlog`.
 const BACKLOG_SINCE: u16 = 5;
 
@@ -111,6 +114,12 @@ pub async fn open(app: &Data<App>, account: &LiveAccount, server: &MailServer) -
     })
 }
 
+enum Fetched {
+    Content(Vec<u8>),
+    Empty,
+    TooLarge,
+}
+
 struct Poll<'a> {
     app: &'a Data<App>,
     account: &'a LiveAccount,
@@ -148,7 +157,7 @@ impl Poll<'_> {
         }
         for (uid, email) in listed {
             cursor.retries.remove(&uid);
-            if let Err(error) = Box::pin(self.read(uid, email)).await {
+            if let Err(error) = Box::pin(self.read(uid, email, due.contains(&uid))).await {
                 if error.is_temporary() {
                     report(self.app, self.account, &format!("an email will be fetched again: {}", error.detail));
                     let is_full = cursor.retries.len() >= RETRIES_MAX && self.app.cluster.version() < BACKLOG_SINCE;
@@ -174,30 +183,48 @@ impl Poll<'_> {
         Ok(())
     }
 
-    async fn read(&mut self, uid: u32, MessageInfo { bytes, received_s }: MessageInfo) -> Result<(), Error> {
+    async fn read(&mut self, uid: u32, info: MessageInfo, is_retry: bool) -> Result<(), Error> {
         let busy = || Error::new(503, "this node is receiving too many emails");
-        let (_slot, mut is_too_large) =
-            (INBOUND_SLOTS.take(self.account.site).ok_or_else(busy)?, bytes > INBOUND_BYTES_MAX);
-        // Some servers only estimate the size.
-        let bytes_max = INBOUND_BYTES_MAX * 3 / 2;
-        let raw = loop {
-            let fetched = self.inbox.fetch(uid, if is_too_large { "HEADER" } else { "" }, bytes_max).await;
-            match fetched {
-                Ok(Some(raw)) => break raw,
-                Ok(None) => return Ok(()),
-                Err(ImapError::TooLarge) => Box::pin(self.reconnect()).await?,
-                Err(error @ ImapError::Refused(_)) => return Err(Error::new(500, describe(&error))),
-                Err(error) => return Err(self.failed(&error)),
+        let _slot = INBOUND_SLOTS.take(self.account.site).ok_or_else(busy)?;
+        let received_ms = u64::try_from(info.received_s).unwrap_or(0).saturating_mul(1_000);
+        let fetched = if info.bytes > INBOUND_BYTES_MAX { Fetched::TooLarge } else { self.fetch(uid, "").await? };
+        let is_empty = matches!(fetched, Fetched::Empty);
+        if is_empty {
+            let listed = self.inbox.list(&format!("UID FETCH {uid}")).await.map_err(|error| self.failed(&error))?;
+            if !listed.contains_key(&uid) {
+                // Someone has deleted or moved it.
+                return Ok(());
             }
-            // If even the header is too large, the Filtered list gets only the reason.
-            if std::mem::replace(&mut is_too_large, true) {
-                break format!("Message-ID: <{uid}.{received_s}@imap.invalid>\r\n\r\n").into_bytes();
+            if !is_retry || now_ms().saturating_sub(received_ms) < EMPTY_AGE_MS_MAX {
+                return Err(Error::new(500, EMPTY_TEXT));
             }
+        }
+        let size_limit = matches!(fetched, Fetched::TooLarge).then_some(INBOUND_BYTES_MAX);
+        let raw = match fetched {
+            Fetched::Content(raw) => raw,
+            Fetched::Empty | Fetched::TooLarge => match self.fetch(uid, "HEADER").await? {
+                Fetched::Content(header) => header,
+                // The Filtered list gets only the reason.
+                _ => format!("Message-ID: <{uid}.{}@imap.invalid>\r\n\r\n", info.received_s).into_bytes(),
+            },
         };
-        let read = move || Incoming::read_leniently(raw.into(), is_too_large.then_some(INBOUND_BYTES_MAX));
+        let read = move || Incoming::read_leniently(raw.into(), size_limit);
         let mut email = NodeHost(self.app.clone()).parse(read).await??;
-        email.received_ms = u64::try_from(received_s).unwrap_or(0).saturating_mul(1_000);
+        email.received_ms = received_ms;
+        if is_empty {
+            email.mark_missing(EMPTY_TEXT.to_owned());
+        }
         store(self.app, self.account, email).await.map(drop)
+    }
+
+    async fn fetch(&mut self, uid: u32, section: &str) -> Result<Fetched, Error> {
+        // Some servers only estimate the size.
+        match self.inbox.fetch(uid, section, INBOUND_BYTES_MAX * 3 / 2).await {
+            Ok(raw) => Ok(raw.map_or(Fetched::Empty, Fetched::Content)),
+            Err(ImapError::TooLarge) => Box::pin(self.reconnect()).await.map(|()| Fetched::TooLarge),
+            Err(error @ ImapError::Refused(_)) => Err(Error::new(500, describe(&error))),
+            Err(error) => Err(self.failed(&error)),
+        }
     }
 
     /// Replaces a connection whose response was not read to its end.
