@@ -231,6 +231,10 @@ s3: build-tests ## test backup, restore and archiving against moto, an S3-compat
 files-test: build-tests ## upload eight files of 100 MiB while the leader is killed, and archive and back up to SeaweedFS (needs micromamba)
 	@scripts/seaweedfs.sh env $(NEXTEST) --run-ignored all --test-threads 1 -E 'test(/^rest_api::large_files::|s3_compatible_store/)' $(ARGS)
 
+.PHONY: memory-test
+memory-test: build-tests ## chat on a node with 2 GiB while one site fills the limits of bots and knowledge (needs root)
+	@$(NEXTEST) --run-ignored only --no-capture -E 'test(/^bots::memory::/)' $(ARGS)
+
 # The encoder does not link RocksDB, so its targets can build it alone.
 ENCODER_FLAGS := --release --locked -p encoder
 ENCODER_CACHE := $(EVERDESK_CACHE)/encoder

@@ -32,6 +32,8 @@ pub struct Connection {
     addr: String,
     /// The server has closed the connection after a large request, so the next request opens a new one.
     needs_reopening: bool,
+    /// How long a request waits for its response.
+    pub timeout: Duration,
 }
 
 impl Connection {
@@ -40,12 +42,12 @@ impl Connection {
     pub async fn open(addr: &str) -> anyhow::Result<Connection> {
         let stream = TcpStream::connect(addr).await.with_context(|| format!("connect {addr}"))?;
         stream.set_nodelay(true)?;
-        Ok(Connection { stream, addr: addr.to_owned(), needs_reopening: false })
+        Ok(Connection { stream, addr: addr.to_owned(), needs_reopening: false, timeout: TIMEOUT })
     }
 
     /// Sends one request and reads the response.
     /// # Errors
-    /// The connection breaks, or no response arrives within 15 s.
+    /// The connection breaks, or no response arrives in time.
     pub async fn request(
         &mut self,
         method: &str,
@@ -54,7 +56,7 @@ impl Connection {
         body: &[u8],
     ) -> anyhow::Result<Answer> {
         if self.needs_reopening {
-            *self = Connection::open(&self.addr).await?;
+            self.stream = Connection::open(&self.addr).await?.stream;
         }
         let mut head = format!("{method} {path} HTTP/1.1\r\nHost: {}\r\n", self.addr);
         for (name, value) in headers {
@@ -75,7 +77,7 @@ impl Connection {
     pub async fn raw(&mut self, bytes: &[u8]) -> anyhow::Result<Answer> {
         // A node may reject the request and close before reading all of it, so a write error is ignored.
         let _ = self.stream.write_all(bytes).await;
-        tokio::time::timeout(TIMEOUT, self.read_response()).await.context("timed out waiting for the response")?
+        tokio::time::timeout(self.timeout, self.read_response()).await.context("timed out waiting for the response")?
     }
 
     async fn read_response(&mut self) -> anyhow::Result<Answer> {

@@ -98,8 +98,10 @@ async fn confirmed_action_keeps_its_key_across_failovers() -> anyhow::Result<()>
     let mia = verified_visitor(&shop, "mia").await?;
     shop.ask(&mia, QUESTION).await?.expect_answer("knowledge", PROMPT)?;
     replace_leader(&mut shop, &mia).await?;
-    let confirmation = shop.ask(&mia, "10241855").await?.message;
+    shop.ask(&mia, "10241854").await?;
+    let confirmation = shop.ask(&mia, "sorry wrong one, it's 10241855").await?.message;
     ensure!(confirmation["choices"] == json!(["Confirm", "Cancel"]), "{confirmation}");
+    ensure!(confirmation["text"].to_string().contains("10241855"), "{confirmation}");
     replace_leader(&mut shop, &mia).await?;
 
     orders.respond([Part::Stall]);

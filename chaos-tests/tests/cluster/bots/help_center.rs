@@ -69,3 +69,32 @@ async fn public_routes_reveal_no_text_of_a_private_entry() -> anyhow::Result<()>
     ensure!(read(&shop, "/help/shop").await?.status == 404);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entry_for_agents_reaches_no_visitor_or_llm() -> anyhow::Result<()> {
+    const QUESTION: &str = "What discount can agents give?";
+    let (shop, llm) = Shop::with_llm().await?;
+    let file = format!("Title,Question,Answer\nDiscount,{QUESTION},Use the code {SECRET}\n");
+    // A later import that names no visibility must keep it.
+    for query in ["&visibility=agents", "", "&mode=merge"] {
+        let imported = shop.upload(&format!("/v1/knowledge?file=a.csv{query}"), file.as_bytes()).await?;
+        ensure!(json_of(&imported)?["preview"][0]["agents_only"] == true, "{query}: {}", imported.text());
+    }
+    shop.put("/v1/appearance", json!({ "suggestions": true })).await?;
+    shop.set_bot("helper", json!({ "menu": ["Discount"] })).await?;
+    llm.answer(&[HANDBOOK], LLM_ANSWER);
+
+    let visitor = shop.visitor().await?;
+    let greeting = shop.ask(&visitor, "Hello").await?.message;
+    ensure!(!greeting.to_string().contains(QUESTION), "{greeting}");
+    shop.ask(&visitor, QUESTION).await?.expect_answer("llm", LLM_ANSWER)?;
+    ensure!(!llm.last_request()?.body.to_string().contains(SECRET));
+    let typed = read(&shop, "/v1/sites/shop/suggestions").await?.text();
+    ensure!(typed.contains(HOURS_QUESTION) && !typed.contains(QUESTION), "{typed}");
+
+    let best = &shop.post(&visitor.path("/suggestions"), json!({})).await?["suggestions"][0];
+    ensure!(best["entry"] == "Discount" && best["agents_only"] == true, "{best}");
+    let publish = json!({ "names": ["Discount"], "public": true });
+    ensure!(shop.request(&shop.owner.token, "POST", "/v1/knowledge", publish).await?.status == 422);
+    Ok(())
+}

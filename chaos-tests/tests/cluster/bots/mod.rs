@@ -29,6 +29,8 @@ mod knowledge_base;
 mod llm_answers;
 /// LLMs that fail, and the limits on calls.
 mod llm_failures;
+/// The memory that one site can use.
+mod memory;
 /// Model files and the encoder.
 mod models;
 /// Plug-ins: events, questions and the message filter.

@@ -232,3 +232,39 @@ async fn new_leader_finishes_a_run_and_keeps_edits() -> anyhow::Result<()> {
     ensure!(answers == json!(expected), "{answers}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn slow_sources_do_not_delay_another_site() -> anyhow::Result<()> {
+    let slow = Shop::start(1).await?;
+    let site = Website::start().await?;
+    site.set("/slow", STALLED, "");
+    site.set_faq("/faq", ["Gifts", "Pets"], 3);
+    for number in 0..10 {
+        slow.put(&format!("{SOURCE}{number}"), json!({ "url": format!("{}/slow", site.url) })).await?;
+    }
+    wait::until("three pages stall", DEFAULT_TIMEOUT, async || (site.log.lock().len() >= 3).then_some(())).await?;
+    let other = Shop::on(slow.cluster, "demo").await?;
+    let run = refresh(&other, "", json!({ "url": format!("{}/faq", site.url) })).await?;
+    ensure!(run["added"] == 2, "{run}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_get_the_visibility_of_their_source() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    let site = Website::start().await?;
+    let count =
+        async |filter: &str| anyhow::Ok(shop.get(&format!("/v1/knowledge?{filter}=true")).await?["total"].take());
+    site.set_faq("/faq", ["Gifts", "Pets"], 3);
+    refresh(&shop, "", json!({ "url": format!("{}/faq", site.url), "visibility": "agents" })).await?;
+    ensure!(count("agents_only").await? == 2);
+    refresh(&shop, "", json!({ "visibility": "public" })).await?;
+    ensure!(count("agents_only").await? == 0 && count("public").await? == 2);
+
+    shop.post("/v1/knowledge", json!({ "names": ["Pets"], "public": false, "agents_only": true })).await?;
+    site.set_faq("/faq", ["Gifts", "Pets"], 5);
+    refresh(&shop, "", json!({})).await?;
+    let pets = shop.get("/v1/knowledge/Pets").await?;
+    ensure!(pets["agents_only"] == true && pets["answer"] == "Pets in 5 days", "{pets}");
+    Ok(())
+}
