@@ -1,5 +1,5 @@
 //! A command and a row field that simulate the next release in upgrade tests. They are not part of a released build.
-//! Invariant: neither is written before version 6 is active.
+//! Invariant: neither is written before version 7 is active.
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Reply};
@@ -11,7 +11,7 @@ use proto::ids::SessionId;
 use proto::version::Versions;
 
 /// The version that introduces this command and field.
-const VERSION: u16 = 6;
+const VERSION: u16 = 7;
 
 /// A session's row with an additional field.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -23,7 +23,7 @@ pub(crate) struct TalliedRow {
 proto::frozen!(TalliedRow = 240);
 
 impl Shard {
-    /// Returns up to `max` cached sessions that can be tallied. Returns none before version 6.
+    /// Returns up to `max` cached sessions that can be tallied. Returns none before version 7.
     pub fn to_tally(&self, max: usize) -> Vec<SessionId> {
         if self.work.version < VERSION {
             return Vec::new();

@@ -8,7 +8,7 @@ use std::fmt;
 /// Oldest version that this build supports.
 pub const VERSION_MIN: u16 = 1;
 /// Newest version that this build supports. The feature `next` simulates the next release in upgrade tests.
-pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 6 } else { 5 };
+pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 7 } else { 6 };
 /// The first released version, from commit ffdbc82. Its types and commands can be written under every version.
 pub const VERSION_FIRST: u16 = 1;
 

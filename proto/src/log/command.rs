@@ -299,7 +299,7 @@ impl Command {
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
-            Command::Tally { .. } => 6,
+            Command::Tally { .. } => 7,
             Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
             Command::PruneAudit { .. } => AUDIT_PRUNING_SINCE,
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,

@@ -20,7 +20,7 @@ mod handoffs;
 /// Public articles, and changes to many entries.
 mod help_center;
 /// The verified identity that plug-ins and custom bots receive.
-mod identity;
+pub mod identity;
 /// Files that need too much memory to parse.
 mod import_limits;
 /// Imports, transcripts, reports and the review queue.

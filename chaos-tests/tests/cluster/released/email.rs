@@ -43,3 +43,20 @@ async fn third_release_email_conversation_continues_and_loses_no_file() -> anyho
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_email_thread_continues() -> anyhow::Result<()> {
+    let cluster = run(unpack_cluster(&released(5))?).await?;
+    let address = &cluster.node(1).client;
+    let owner = http::login(address, fill_v5::SITE, "olga", PASSWORD).await?.token;
+    let bearer = format!("Bearer {}", create_key(address, &owner, "inbound", &["mail:receive"]).await?);
+    let first = json_of(&deliver(&cluster, &bearer, fill_v5::EMAIL).await?)?;
+    ensure!(first["dup"] == true, "{first}");
+    for id in ["before", "after"] {
+        let reply = fill_v5::EMAIL.replace("Message-ID:", &format!("Message-ID: <{id}@home.example>\r\nIn-Reply-To:"));
+        let result = json_of(&deliver(&cluster, &bearer, &reply).await?)?;
+        ensure!(result["session"] == first["session"] && result["dup"] == false, "{result}");
+        finalize(&cluster).await?;
+    }
+    Ok(())
+}

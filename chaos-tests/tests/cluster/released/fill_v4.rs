@@ -62,7 +62,7 @@ async fn upload(shop: &Shop, path: &str, file: &[u8]) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn wait_for_text(shop: &Shop, path: &str, text: &str) -> anyhow::Result<()> {
+pub async fn wait_for_text(shop: &Shop, path: &str, text: &str) -> anyhow::Result<()> {
     shop.wait_for(path, |found| found.to_string().contains(text)).await.map(drop)
 }
 

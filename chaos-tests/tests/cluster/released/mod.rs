@@ -8,6 +8,8 @@ mod record;
 mod fill;
 /// Fills a release with the features of format version 4.
 mod fill_v4;
+/// Fills a release with the features of format version 5.
+mod fill_v5;
 
 /// Tests that a conversation by email continues.
 mod email;
@@ -368,6 +370,26 @@ async fn third_release_backup_restores() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_encrypted_backup_restores() -> anyhow::Result<()> {
     check_restores(&released(4).join("encrypted")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
+    check_opens(&released(5)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(5)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_encrypted_data_opens() -> anyhow::Result<()> {
+    check_opens(&released(5).join("encrypted")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_encrypted_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(5).join("encrypted")).await
 }
 
 #[test]

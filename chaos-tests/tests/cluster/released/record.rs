@@ -14,7 +14,7 @@ const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(120);
 /// Released nodes keep report data for 400 days.
 const REPORTS_COMPARED_MS: u64 = 390 * 86_400_000;
 /// Fields that are not recorded, because they hold measurements or counts for recent days.
-const RECENT: [&str; 4] = ["tokens_today", "answered", "handed_off", "used_bytes"];
+const RECENT: [&str; 6] = ["tokens_today", "answered", "handed_off", "helped", "not_helped", "used_bytes"];
 
 pub fn out_directory() -> anyhow::Result<PathBuf> {
     std::env::var_os("EVERDESK_RELEASED_OUT").map(PathBuf::from).context("EVERDESK_RELEASED_OUT is not set")
@@ -36,7 +36,9 @@ async fn record_release_data() -> anyhow::Result<()> {
     wait::until("the node has a certificate", BACKGROUND_TIMEOUT, has_certificate).await?;
 
     let mut demo = fill::demo_site(&cluster).await?;
-    let filled = Box::pin(fill_v4::all(cluster)).await?;
+    let store = fill_v4::add_site(cluster, fill_v5::SITE).await?;
+    demo.requests.extend(Box::pin(fill_v5::all(&store)).await?);
+    let filled = Box::pin(fill_v4::all(store.cluster)).await?;
     demo.requests.extend(filled.requests);
     back_up(&filled.cluster).await?;
     save(filled.cluster, demo, &out).await?;

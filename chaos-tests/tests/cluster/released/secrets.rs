@@ -37,13 +37,23 @@ pub fn totp_code(secret: &str) -> anyhow::Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
+    check_secrets(&released(4)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
+    check_secrets(&released(5)).await
+}
+
+async fn check_secrets(folder: &Path) -> anyhow::Result<()> {
     // This certificate authority never responds, so the node can serve only the stored certificate.
     let authority = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let directory = format!("https://{}/dir", authority.local_addr()?);
-    let mut cluster = unpack_cluster(&released(4))?;
+    let mut cluster = unpack_cluster(folder)?;
     let flags = LISTEN_FLAGS.into_iter().chain(["--domain", DOMAIN, "--acme-directory", &directory]);
     cluster.args.extend(flags.map(str::to_owned));
-    let (cluster, secrets) = (run(cluster).await?, read::<Secrets>(&released(4), "secrets.json")?);
+    let cluster = run(cluster).await?;
+    let secrets: Secrets = read(folder, "secrets.json")?;
     finalize(&cluster).await?;
 
     let has_certificate = async || cluster.status(1).await.ok()?.raw["https"][0]["expires_ms"].as_u64();

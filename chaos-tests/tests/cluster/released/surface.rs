@@ -9,7 +9,7 @@ use proto::client::{EVENT_KINDS, ErrorCode, reply, request};
 use std::collections::BTreeSet;
 
 /// The format versions of the releases.
-const RELEASES: [u16; 3] = [1, 3, 4];
+const RELEASES: [u16; 4] = [1, 3, 4, 5];
 /// The files of a release, with one name per line. From version 4 on, they omit the names of earlier releases.
 const FILES: [&str; 6] =
     ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt", "variables.txt", "socket.txt"];
