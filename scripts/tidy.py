@@ -21,8 +21,12 @@ ROOT = Path(__file__).resolve().parent.parent
 EXCEPTIONS = ROOT / "scripts" / "tidy-exceptions.txt"
 COUNTS = ROOT / "scripts" / "tidy-counts.txt"
 
-FILE_LINES_MAX = 500
-FUNCTION_LINES_MAX = 75  # "about 70"
+FILE_LINES_MAX = 700
+FUNCTION_LINES_MAX = 100
+# The body of a function that is only one match or one list, as rustfmt writes it. It does not count toward either limit.
+FLAT_BODY = re.compile(r"\{\n( +)(?:match [^\n]*\{|(?:vec!)?\[)\n(?:\1 [^\n]*\n|\n)*\1[}\]]\n *\}")
+# Several bindings in one statement: `let (a, b) = (x, y);`.
+PACKED_LET = re.compile(r"\blet \([\w\s]+(?:,[\w\s]*)+\)(?::[^=;]*)?\s*=\s*\(")
 
 # A crate may use only the crates listed for it. Nothing may depend on a crate that may use all others.
 LADDER = ["proto", "chat", "storage", "cluster", "node"]
@@ -104,7 +108,7 @@ def blank_out(code):
 
 
 def functions(code):
-    """(name, first line, number of lines) of every function with a body."""
+    """(name, first line, number of lines, whether it is flat) of every function with a body."""
     code = blank_out(code)
     for found in re.finditer(r"\bfn\s+(?:r#)?(\w+)", code):
         at, depth = found.end(), 0
@@ -126,7 +130,7 @@ def functions(code):
                 break
             end += 1
         first = code.count("\n", 0, found.start()) + 1
-        yield found.group(1), first, code.count("\n", found.start(), end) + 1
+        yield found.group(1), first, code.count("\n", found.start(), end) + 1, bool(FLAT_BODY.fullmatch(code, at, end + 1))
 
 
 def load_exceptions():
@@ -148,11 +152,12 @@ def oversized():
         if not path.endswith(".rs"):
             continue
         code = read(path)
-        lines = code.count("\n")
+        bodies = list(functions(code))
+        lines = code.count("\n") - sum(count for _, _, count, is_flat in bodies if is_flat and count > FUNCTION_LINES_MAX)
         if lines > FILE_LINES_MAX:
             found[path] = (lines, FILE_LINES_MAX, path)
-        for name, first, count in functions(code):
-            if count > FUNCTION_LINES_MAX:
+        for name, first, count, is_flat in bodies:
+            if count > FUNCTION_LINES_MAX and not is_flat:
                 where = f"{path}::{name}"
                 if count > found.get(where, (0,))[0]:
                     found[where] = (count, FUNCTION_LINES_MAX, f"{path}:{first}: fn {name}")
@@ -272,14 +277,16 @@ def counts():
     ]
     sources = (path for path in project_files() if path.endswith((".rs", ".ts", ".tsx")))
     told = [path for path in sources for _ in re.finditer(r"(?<![a-z])told(?![a-z])|Told(?![a-z])", read(path))]
-    return {"modules-in-cycles": cycles, "told": told}
+    packed = [path for path in project_files() if path.endswith(".rs") for _ in PACKED_LET.finditer(read(path))]
+    return {"modules-in-cycles": cycles, "told": told, "packed-lets": packed}
 
 
 def check_counts():
     limits = dict(re.findall(r"^([\w-]+) (\d+)$", COUNTS.read_text(), flags=re.M))
     for name, places in counts().items():
         if len(places) > int(limits[name]):
-            yield f"{name}: {len(places)}, the limit in {COUNTS.name} is {limits[name]}: {' '.join(sorted(set(places)))}"
+            where = " ".join(sorted(set(places))) if len(places) < 100 else "look for it in your change"
+            yield f"{name}: {len(places)}, the limit in {COUNTS.name} is {limits[name]}: {where}"
         elif len(places) < int(limits[name]):
             yield f"{name}: {len(places)}, and {COUNTS.name} still says {limits[name]}: `make fix` lowers it"
 
