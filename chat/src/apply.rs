@@ -243,127 +243,20 @@ impl Shard {
     }
 
     fn dispatch(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        Ok(match command {
-            Command::Experiment { session, step } => self.experiment_step(rows, session, *step)?,
-            Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer, None)?,
-            Command::BotTurn { session, bot, answer, dialog } => self.bot_turn(rows, session, bot, *answer, *dialog)?,
-            Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
-            Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,
-            Command::ReplaceResources { site, kind, items } => self.replace_resources(rows, site, kind, items)?,
-            Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens)?,
-            Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
+        match command {
+            Command::Experiment { session, step } => self.experiment_step(rows, session, *step),
+            Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer, None),
+            Command::BotTurn { session, bot, answer, dialog } => self.bot_turn(rows, session, bot, *answer, *dialog),
+            Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason),
+            Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items),
+            Command::ReplaceResources { site, kind, items } => self.replace_resources(rows, site, kind, items),
+            Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens),
+            Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change),
             Command::Channel { session, site, account, change } => {
-                self.change_channel(rows, (session, site), account, *change)?
+                self.change_channel(rows, (session, site), account, *change)
             }
-            Command::SendEmail { .. } | Command::Thread { .. } => self.dispatch_email(rows, command)?,
-            Command::Send { .. }
-            | Command::SendOpening { .. }
-            | Command::Act { .. }
-            | Command::NoteWithFiles { .. }
-            | Command::RejectSend { .. }
-            | Command::RejectPlainText { .. }
-            | Command::Notice { .. }
-            | Command::SendEncrypted { .. } => self.dispatch_send(rows, command)?,
-            Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read)?,
-            Command::OpenSession { .. }
-            | Command::Identify { .. }
-            | Command::SetIdentity { .. }
-            | Command::Logout { .. }
-            | Command::EndVisitorLogins { .. } => self.dispatch_login(rows, command)?,
-            Command::Close { session, by } => self.close(rows, session, by, String::new())?,
-            Command::Reassign { session, agent } => self.reassign(rows, session, agent)?,
-            Command::CloseIfUnchanged { .. } | Command::ReassignIfUnchanged { .. } | Command::Release { .. } => {
-                self.dispatch_if_unchanged(rows, command)?
-            }
-            Command::AgentLogin { agent, site, name, token } => self.agent_login(rows, agent, site, name, token)?,
-            Command::AgentPresence { agent, online } => self.agent_presence(rows, agent, online)?,
-            Command::DeliverMail { from, seq, message } => self.receive(rows, from, seq, message)?,
-            Command::OutboxAcked { to, upto } => self.outbox_acked(rows, to, upto)?,
-            Command::SetShardVersion { version } => self.set_version(rows, version)?,
-            Command::PutTeam { .. } | Command::PutSeat { .. } => self.dispatch_staffing(rows, command)?,
-            Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules)?,
-            Command::Accept { .. } | Command::Decline { .. } | Command::Take { .. } | Command::Transfer { .. } => {
-                self.dispatch_claim(rows, command)?
-            }
-            Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
-            Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| (*schedule).into())),
-            Command::SetSiteSla { site, sla } => self.set_sla(site, Some(*sla)),
-            Command::Ticket { session: id, site, by, open, change } => self.mark(rows, id, (site, by), open, change)?,
-            Command::RunRule { session, site, run } => self.run_rule(rows, (session, site), *run)?,
-            Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
-            Command::Tick => self.run_due_timers(rows)?,
-            Command::SetVisitorInfo { session, about } => self.about(rows, session, about)?,
-            Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed)?,
-            Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text)?,
-            Command::Audit { .. } | Command::QueuedAudit { .. } => self.dispatch_audit(rows, command)?,
-            Command::PruneAudit { site, upto } => self.prune_audit(rows, site, upto)?,
-            Command::AttachmentChunk { .. } | Command::AttachmentDone { .. } => self.dispatch_upload(rows, command)?,
-            Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change)?,
-            Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq)?,
-            Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms)?,
-            Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms)?,
-            Command::Import { session, site, change } => self.import(rows, (session, site), *change)?,
-            Command::Directory { site, change } => self.change_directory(rows, site, *change)?,
-            Command::ReportIdentifiers { sessions, next } => self.report_identifiers(rows, &sessions, next)?,
-            Command::Merge { session, token, into } => self.merge(rows, session, token, into)?,
-            Command::Prompt { session, site, prompt } => self.prompt(rows, session, site, *prompt)?,
-            Command::Block { session, until_ms } => self.block(rows, session, until_ms)?,
-            Command::Erase { session, upto, forget } => self.erase(rows, session, upto, forget)?,
-            Command::Archive { session, change } => self.archive(rows, session, *change)?,
-            Command::Email { change } => self.email_change(rows, change)?,
-            Command::PutSiteIfUnchanged { site, rules, before } => self.desk_change_site(rows, site, *rules, before)?,
-            Command::Agent { agent, change } => self.agent_change(rows, agent, *change)?,
-            #[cfg(feature = "next")]
-            Command::Tally { session } => self.tally(rows, session)?,
-        })
-    }
-
-    /// Applies an agent's request to get or pass on a conversation.
-    fn dispatch_claim(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer),
-            Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer),
-            Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n),
-            Command::Transfer { site, agent, session, conversation, part, to } => {
-                self.desk_transfer(rows, site, agent, session, (conversation, part), to)
-            }
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
-    /// Appends an entry to an audit chain.
-    fn dispatch_audit(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms),
-            Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms),
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
-    /// Applies a step of an upload.
-    fn dispatch_upload(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
-                self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)
-            }
-            Command::AttachmentDone { session, by, attachment, source, sha256 } => {
-                self.attachment_done(rows, session, by, attachment, (source, sha256))
-            }
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
-    fn dispatch_staffing(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules),
-            Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules),
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
-    /// Applies every kind of send.
-    fn dispatch_send(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
+            Command::SendEmail { session, site, email } => self.send_email(rows, (session, site), *email),
+            Command::Thread { session, site, change } => self.change_thread(rows, (session, site), *change),
             Command::Send { session, from, device, n, cid, text, reply_to, attachments } => {
                 let content = SendContent::Message { text, reply_to, attachments, opening: Opening::default() };
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
@@ -394,7 +287,75 @@ impl Shard {
                 let sender = Sender { from: Party::System, site: Some(site), device, n: 0, cid };
                 self.send(rows, session, sender, SendContent::Notice(notice))
             }
-            _ => unreachable!("`dispatch` passes only these commands"),
+            Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read),
+            Command::OpenSession { session, site, visitor, token } => {
+                self.open_session(rows, session, site, visitor, token)
+            }
+            Command::Identify { session, site, visitor, token, proof, until_ms } => {
+                self.identify(rows, session, (site, visitor, token), proof, until_ms)
+            }
+            Command::SetIdentity { session, token, identity } => self.set_identity(rows, session, token, *identity),
+            Command::Logout { session, token } => self.logout(rows, session, token),
+            Command::EndVisitorLogins { session } => self.end_visitor_logins(rows, session),
+            Command::Close { session, by } => self.close(rows, session, by, String::new()),
+            Command::Reassign { session, agent } => self.reassign(rows, session, agent),
+            Command::CloseIfUnchanged { session, by, seen, reason } => {
+                self.close_if_unchanged(rows, session, by, seen, reason)
+            }
+            Command::ReassignIfUnchanged { session, agent, seen } => {
+                self.reassign_if_unchanged(rows, session, agent, seen)
+            }
+            Command::Release { session, by, seen, team } => self.release_if_unchanged(rows, session, by, seen, team),
+            Command::AgentLogin { agent, site, name, token } => self.agent_login(rows, agent, site, name, token),
+            Command::AgentPresence { agent, online } => self.agent_presence(rows, agent, online),
+            Command::DeliverMail { from, seq, message } => self.receive(rows, from, seq, message),
+            Command::OutboxAcked { to, upto } => self.outbox_acked(rows, to, upto),
+            Command::SetShardVersion { version } => self.set_version(rows, version),
+            Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules),
+            Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules),
+            Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules),
+            Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer),
+            Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer),
+            Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n),
+            Command::Transfer { site, agent, session, conversation, part, to } => {
+                self.desk_transfer(rows, site, agent, session, (conversation, part), to)
+            }
+            Command::AgentState { agent, state } => self.agent_state(rows, agent, state),
+            Command::SetSla { site, schedule } => Ok(self.set_sla(site, schedule.map(|schedule| (*schedule).into()))),
+            Command::SetSiteSla { site, sla } => Ok(self.set_sla(site, Some(*sla))),
+            Command::Ticket { session: id, site, by, open, change } => self.mark(rows, id, (site, by), open, change),
+            Command::RunRule { session, site, run } => self.run_rule(rows, (session, site), *run),
+            Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left),
+            Command::Tick => self.run_due_timers(rows),
+            Command::SetVisitorInfo { session, about } => self.about(rows, session, about),
+            Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed),
+            Command::PutResource { site, kind, name, text } => self.put_resource(rows, site, kind, name, text),
+            Command::Audit { site, act } => self.audit_act(rows, site, *act, self.work.clock_ms),
+            Command::QueuedAudit { site, act, at_ms } => self.audit_queued(rows, site, *act, at_ms),
+            Command::PruneAudit { site, upto } => self.prune_audit(rows, site, upto),
+            Command::AttachmentChunk { session, attachment, by, variant, number, bytes } => {
+                self.attachment_chunk(rows, (session, attachment), by, (variant, number), bytes.0)
+            }
+            Command::AttachmentDone { session, by, attachment, source, sha256 } => {
+                self.attachment_done(rows, session, by, attachment, (source, sha256))
+            }
+            Command::Webhook { webhook, change } => self.webhook_change(rows, webhook, change),
+            Command::DismissMention { agent, session, seq } => self.dismiss_mention(rows, agent, session, seq),
+            Command::RecordUse { session, at_ms } => self.record_use(rows, session, at_ms),
+            Command::Expire { session, kind, before_ms } => self.expire(rows, session, kind, before_ms),
+            Command::Import { session, site, change } => self.import(rows, (session, site), *change),
+            Command::Directory { site, change } => self.change_directory(rows, site, *change),
+            Command::ReportIdentifiers { sessions, next } => self.report_identifiers(rows, &sessions, next),
+            Command::Merge { session, token, into } => self.merge(rows, session, token, into),
+            Command::Prompt { session, site, prompt } => self.prompt(rows, session, site, *prompt),
+            Command::Block { session, until_ms } => self.block(rows, session, until_ms),
+            Command::Erase { session, upto, forget } => self.erase(rows, session, upto, forget),
+            Command::Archive { session, change } => self.archive(rows, session, *change),
+            Command::Email { change } => self.email_change(rows, change),
+            Command::PutSiteIfUnchanged { site, rules, before } => self.desk_change_site(rows, site, *rules, before),
+            Command::Agent { agent, change } => self.agent_change(rows, agent, *change),
+            #[cfg(feature = "next")]
+            Command::Tally { session } => self.tally(rows, session),
         }
     }
 

@@ -13,7 +13,7 @@ use crate::state::rows::{self, Changes, ProofRow, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, TokenHash};
+use proto::log::command::TokenHash;
 use proto::model::identity::SignedIdentity;
 
 /// The stored identity of a verified visitor. Added in format version 5.
@@ -61,22 +61,6 @@ impl IdentityState {
 }
 
 impl Shard {
-    /// Applies every command that begins or ends a visitor's login.
-    pub(crate) fn dispatch_login(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::OpenSession { session, site, visitor, token } => {
-                self.open_session(rows, session, site, visitor, token)
-            }
-            Command::Identify { session, site, visitor, token, proof, until_ms } => {
-                self.identify(rows, session, (site, visitor, token), proof, until_ms)
-            }
-            Command::SetIdentity { session, token, identity } => self.set_identity(rows, session, token, *identity),
-            Command::Logout { session, token } => self.logout(rows, session, token),
-            Command::EndVisitorLogins { session } => self.end_visitor_logins(rows, session),
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
     /// Opens the session of a verified visitor.
     pub(crate) fn identify(
         &mut self,

@@ -7,7 +7,7 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::history::HistoryRange;
 use crate::state::rows::Rows;
 use proto::ids::{AgentId, SessionId, TeamId};
-use proto::log::command::{Command, EventBody, Party};
+use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 
 /// A change of a conversation's state.
@@ -30,20 +30,6 @@ struct ChangesSince {
 }
 
 impl Shard {
-    /// Applies the commands that depend on the last event that their sender has seen.
-    pub(crate) fn dispatch_if_unchanged(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::CloseIfUnchanged { session, by, seen, reason } => {
-                self.close_if_unchanged(rows, session, by, seen, reason)
-            }
-            Command::ReassignIfUnchanged { session, agent, seen } => {
-                self.reassign_if_unchanged(rows, session, agent, seen)
-            }
-            Command::Release { session, by, seen, team } => self.release_if_unchanged(rows, session, by, seen, team),
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
     /// Closes the conversation that was open after event `seen`. Succeeds without a change if that conversation was
     /// closed since, or if a visitor saw no open conversation. An agent who got the conversation only after `seen` is
     /// rejected, just as their first attempt was.

@@ -14,7 +14,7 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::codec::encode_bare;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Command, EventBody, Mail, Party};
+use proto::log::command::{EventBody, Mail, Party};
 use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddress};
 use proto::model::desk::{About, Channel, RoutingRequest};
 use proto::model::experiment::Opening;
@@ -62,15 +62,7 @@ pub(crate) fn headers_bytes(event: &HeadersEvent) -> usize {
 }
 
 impl Shard {
-    pub(crate) fn dispatch_email(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
-        match command {
-            Command::SendEmail { session, site, email } => self.send_email(rows, (session, site), *email),
-            Command::Thread { session, site, change } => self.change_thread(rows, (session, site), *change),
-            _ => unreachable!("`dispatch` passes only these commands"),
-        }
-    }
-
-    fn change_thread(
+    pub(crate) fn change_thread(
         &mut self,
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),
@@ -134,7 +126,7 @@ impl Shard {
 
     /// Appends all messages of an email and its headers, or nothing. A refusal is not stored, because an agent may
     /// release the email later.
-    fn send_email(
+    pub(crate) fn send_email(
         &mut self,
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),

@@ -343,7 +343,43 @@ impl Command {
             Command::ReplaceResources { .. } => 5,
             Command::PutResources { kind, .. } => kind.version().max(4),
             Command::Act { act: Act::Ask { .. }, .. } => 2,
-            _ => VERSION_FIRST,
+            Command::OpenSession { .. }
+            | Command::Send { .. }
+            | Command::Cursor { .. }
+            | Command::Close { .. }
+            | Command::AgentLogin { .. }
+            | Command::AgentPresence { .. }
+            | Command::DeliverMail { .. }
+            | Command::OutboxAcked { .. }
+            | Command::SetShardVersion { .. }
+            | Command::Reassign { .. }
+            | Command::CloseIfUnchanged { .. }
+            | Command::ReassignIfUnchanged { .. }
+            | Command::PutTeam { .. }
+            | Command::PutSeat { .. }
+            | Command::PutSite { .. }
+            | Command::Accept { .. }
+            | Command::Decline { .. }
+            | Command::Take { .. }
+            | Command::AgentState { .. }
+            | Command::Tick
+            | Command::SetVisitorInfo { .. }
+            | Command::Release { .. }
+            | Command::Transfer { .. }
+            | Command::Act { .. }
+            | Command::SetOpenState { .. }
+            | Command::DismissMention { .. }
+            | Command::Webhook { .. }
+            | Command::Block { .. }
+            | Command::RejectSend { .. }
+            | Command::Erase { .. }
+            | Command::Identify { .. }
+            | Command::Logout { .. }
+            | Command::Merge { .. }
+            | Command::Audit { .. }
+            | Command::AttachmentChunk { .. }
+            | Command::AttachmentDone { .. }
+            | Command::Prompt { .. } => VERSION_FIRST,
         }
     }
 

@@ -235,7 +235,37 @@ impl MetaCommand {
                     | SiteChange::KeepLogins { .. },
                 ..
             } => 2,
-            _ => VERSION_FIRST,
+            MetaCommand::Bootstrap { .. }
+            | MetaCommand::CreateJoinToken { .. }
+            | MetaCommand::Join { .. }
+            | MetaCommand::MoveNode { .. }
+            | MetaCommand::AddReplica { .. }
+            | MetaCommand::SetVoter { .. }
+            | MetaCommand::RetireReplica { .. }
+            | MetaCommand::AddSite { .. }
+            | MetaCommand::AddAgent { .. }
+            | MetaCommand::SetNodeState { .. }
+            | MetaCommand::SetNodeDead { .. }
+            | MetaCommand::SetNodeZone { .. }
+            | MetaCommand::RetireExcess { .. }
+            | MetaCommand::MoveReplica { .. }
+            | MetaCommand::AddAuthority { .. }
+            | MetaCommand::DropAuthorities
+            | MetaCommand::SetNodeTrust { .. }
+            | MetaCommand::SetNodeVersions { .. }
+            | MetaCommand::Finalize { .. }
+            | MetaCommand::CreateApiToken { .. }
+            | MetaCommand::RevokeApiToken { .. }
+            | MetaCommand::SetSetting { .. }
+            | MetaCommand::BeginIdempotent { .. }
+            | MetaCommand::EndIdempotent { .. }
+            | MetaCommand::SetAgentRole { .. }
+            | MetaCommand::PutWebhook { .. }
+            | MetaCommand::SetWebhookSecret { .. }
+            | MetaCommand::RemoveWebhook { .. }
+            | MetaCommand::CreateApiKey { .. }
+            | MetaCommand::RevokeApiKey { .. }
+            | MetaCommand::ConfigureSite { .. } => VERSION_FIRST,
         }
     }
 }

@@ -204,7 +204,12 @@ impl EmailChange {
             {
                 2
             }
-            _ => VERSION_FIRST,
+            EmailChange::Step(..)
+            | EmailChange::Results(..)
+            | EmailChange::RequestTranscript { .. }
+            | EmailChange::Unsubscribe { .. }
+            | EmailChange::Retry { .. }
+            | EmailChange::Discard { .. } => VERSION_FIRST,
         }
     }
 

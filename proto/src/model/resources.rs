@@ -112,7 +112,13 @@ impl ItemKind {
             | ItemKind::AgentEmail => 4,
             ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
             ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule | ItemKind::ImportRun => 5,
-            _ => VERSION_FIRST,
+            ItemKind::Canned
+            | ItemKind::Macro
+            | ItemKind::Attribute
+            | ItemKind::Blocked
+            | ItemKind::View
+            | ItemKind::Trigger
+            | ItemKind::TriggerCount => VERSION_FIRST,
         }
     }
 
