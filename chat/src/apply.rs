@@ -25,6 +25,7 @@ use crate::session::message::{SendContent, Sender};
 use crate::site::audit::Entries;
 use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
+use crate::state::checkpointed::checkpointed;
 use crate::state::erased::Erased;
 use crate::state::keys;
 use crate::state::read_cache::ReadCache;
@@ -89,6 +90,34 @@ pub struct Shard {
     pub(crate) writing: bool,
 }
 
+checkpointed!(Shard {
+    tables: [
+        inbox_index,
+        contact_index,
+        sessions,
+        agents,
+        desks,
+        requests,
+        queue,
+        directory,
+        numbers,
+        timers,
+        webhooks,
+        items,
+        resource_usage,
+        chains,
+        audits,
+        attachments,
+        rollups,
+        drilldowns,
+        agent_times,
+        objects,
+        emails,
+        work
+    ],
+    other: [me, reason_index, inbox, read_cache, writing],
+});
+
 /// The context that every command needs in addition to the objects that it changes.
 pub(crate) struct Work {
     shards: u32,
@@ -108,6 +137,11 @@ pub(crate) struct Work {
     pub first_new_hour: u32,
     effects: Vec<Effect>,
 }
+
+checkpointed!(Work {
+    tables: [erased, slas, outbox, feed],
+    other: [shards, clock_ms, version, tick, journal, tallies, first_new_hour, effects],
+});
 
 impl Work {
     /// Sends a mail through the outbox, even to an actor of this shard, so that all mail takes the same path.

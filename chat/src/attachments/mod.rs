@@ -18,10 +18,10 @@ use crate::limits::{
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session;
 use crate::state::cache::{MemorySize, Table};
+use crate::state::checkpointed::{Checkpoint, TableRow, checkpointed};
 use crate::state::keys;
 use crate::state::rows::{
-    self, AttachmentRow, Changes, ChunkRow, CompletedUploadRow, DailyUsageRow, PieceRow, Rows, StoredFileRow, TimerRow,
-    UsageRow,
+    self, AttachmentRow, ChunkRow, CompletedUploadRow, DailyUsageRow, PieceRow, Rows, StoredFileRow, TimerRow, UsageRow,
 };
 use crate::state::state_hash::Note;
 use crate::state::timers::{TimerKey, TimerQueue};
@@ -103,6 +103,40 @@ struct UploadedChunk {
     bytes: Vec<u8>,
     /// Imported files are exempt from the daily limit, because an import uploads the files of many days at once.
     is_imported: bool,
+}
+
+checkpointed!(Attachments { tables: [metadata, chunks, days, usage, local], other: [] });
+
+impl TableRow<AttachmentKey> for Option<AttachmentRow> {
+    fn write(&mut self, key: AttachmentKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::attachment(key), self.as_ref());
+    }
+}
+
+impl TableRow<ChunkKey> for Chunk {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, key: ChunkKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::attachment_chunk(key), self.0.as_ref());
+    }
+}
+
+impl TableRow<SessionId> for DailyUsageRow {
+    fn write(&mut self, session: SessionId, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::attachment_day(session), Some(self));
+    }
+}
+
+impl TableRow<SiteId> for UsageRow {
+    fn write(&mut self, site: SiteId, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::attachment_usage(site), Some(self));
+    }
+}
+
+impl TableRow<LocalFileKey> for Option<StoredFileRow> {
+    fn write(&mut self, key: LocalFileKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::local_file(key), self.as_ref());
+    }
 }
 
 impl Attachments {
@@ -330,56 +364,6 @@ impl Attachments {
             Some(row) if row.seq.is_none() => self.remove(rows, work, timers, objects, key),
             _ => Ok(()),
         }
-    }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.metadata.begin_checkpoint(|key, row| {
-            out.push((keys::attachment(key), row.as_ref().map(proto::codec::encode)));
-        });
-        self.chunks.begin_checkpoint(|key, chunk| {
-            out.push((keys::attachment_chunk(key), chunk.0.as_ref().map(proto::codec::encode)));
-        });
-        self.days.begin_checkpoint(|session, row| rows::save(out, keys::attachment_day(session), row));
-        self.usage.begin_checkpoint(|site, row| rows::save(out, keys::attachment_usage(site), row));
-        self.local
-            .begin_checkpoint(|key, row| out.push((keys::local_file(key), row.as_ref().map(proto::codec::encode))));
-    }
-
-    pub(crate) fn saved(&mut self, written: bool) {
-        self.metadata.end_checkpoint(written, |_| ());
-        self.chunks.end_checkpoint(written, |_| ());
-        self.days.end_checkpoint(written, |_| ());
-        self.usage.end_checkpoint(written, |_| ());
-        self.local.end_checkpoint(written, |_| ());
-    }
-
-    pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        self.metadata.droppable(uses);
-        self.days.droppable(uses);
-        self.usage.droppable(uses);
-        self.local.droppable(uses);
-    }
-
-    pub(crate) fn drop_unused(&mut self, last_used: u64) {
-        self.metadata.drop_unused(last_used, |_| ());
-        self.days.drop_unused(last_used, |_| ());
-        self.usage.drop_unused(last_used, |_| ());
-        self.local.drop_unused(last_used, |_| ());
-    }
-
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        let files = self.metadata.dirty_bytes() + self.chunks.dirty_bytes() + self.local.dirty_bytes();
-        files + self.days.dirty_bytes() + self.usage.dirty_bytes()
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.metadata.bytes() + self.chunks.bytes() + self.local.bytes() + self.days.bytes() + self.usage.bytes()
-    }
-
-    #[cfg(test)]
-    pub(crate) fn recount(&self) -> usize {
-        let files = self.metadata.recount() + self.chunks.recount() + self.local.recount();
-        files + self.days.recount() + self.usage.recount()
     }
 }
 

@@ -11,8 +11,9 @@ use crate::limits::{
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::{MemorySize, Table};
+use crate::state::checkpointed::{Checkpoint, TableRow, checkpointed};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, EmailKeyRow, EmailProgressRow, EmailRow, LegacyEmailRow, Rows};
+use crate::state::rows::{self, EmailKeyRow, EmailProgressRow, EmailRow, LegacyEmailRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::SecretBytes;
@@ -65,6 +66,38 @@ pub(crate) struct Emails {
     counts: BTreeMap<SiteId, usize>,
     /// The total number of emails. It is cached because every new email is checked against the limit.
     count: usize,
+}
+
+checkpointed!(Emails { tables: [waiting, settings, legacy, progress], other: [is_loaded, counts, count] });
+
+impl TableRow<EmailKey> for Option<EmailRow> {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, key: EmailKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::email(key), self.as_ref());
+    }
+}
+
+impl TableRow<SessionId> for Option<EmailKeyRow> {
+    fn write(&mut self, session: SessionId, checkpoint: &mut Checkpoint) {
+        checkpoint.changes.push((keys::email_preferences(session), self.as_ref().map(EmailKeyRow::encode)));
+    }
+}
+
+impl TableRow<()> for LegacyEmailRow {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, (): (), checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::EMAIL_LEGACY.to_vec(), Some(self));
+    }
+}
+
+impl TableRow<()> for EmailProgressRow {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, (): (), checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::EMAIL_PROGRESS.to_vec(), Some(self));
+    }
 }
 
 impl Emails {
@@ -175,46 +208,6 @@ impl Emails {
             self.settings.put(session, work.tick, None);
         }
         Ok(())
-    }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.waiting.begin_checkpoint(|key, row| out.push((keys::email(key), row.as_ref().map(proto::codec::encode))));
-        self.settings.begin_checkpoint(|session, row| {
-            out.push((keys::email_preferences(session), row.as_ref().map(EmailKeyRow::encode)));
-        });
-        self.legacy.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_LEGACY.to_vec(), row));
-        self.progress.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_PROGRESS.to_vec(), row));
-    }
-
-    pub(crate) fn saved(&mut self, written: bool) {
-        self.waiting.end_checkpoint(written, |_| ());
-        self.settings.end_checkpoint(written, |_| ());
-        self.legacy.end_checkpoint(written, |_| ());
-        self.progress.end_checkpoint(written, |_| ());
-    }
-
-    pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        self.settings.droppable(uses);
-    }
-
-    pub(crate) fn drop_unused(&mut self, last_used: u64) {
-        self.settings.drop_unused(last_used, |_| ());
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.waiting.bytes() + self.settings.bytes() + self.legacy.bytes() + self.progress.bytes()
-    }
-
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        self.waiting.dirty_bytes()
-            + self.settings.dirty_bytes()
-            + self.legacy.dirty_bytes()
-            + self.progress.dirty_bytes()
-    }
-
-    #[cfg(test)]
-    pub(crate) fn recount(&self) -> usize {
-        self.waiting.recount() + self.settings.recount() + self.legacy.recount() + self.progress.recount()
     }
 }
 

@@ -6,8 +6,9 @@ use crate::apply::Shard;
 use crate::limits::{FEED_BLOCK, FEED_ENTRIES_RETAINED, FEED_SCAN_MAX};
 use crate::outcome::ApplyError;
 use crate::session::history::HistoryRange;
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, FeedBlockRow, FeedEntryRow, Rows, corrupt};
+use crate::state::rows::{self, FeedBlockRow, FeedEntryRow, Rows, corrupt};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Event;
 use proto::peer::feed::{FeedItem, FeedPage};
@@ -68,6 +69,46 @@ pub(crate) struct Feed {
     written: u64,
     /// Entries up to this number are in the checkpoint that is being written.
     writing: u64,
+}
+
+impl Checkpointed for Feed {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        let out = &mut checkpoint.changes;
+        self.writing = self.head;
+        for block in first_block(self.written)..first_block(self.head) {
+            out.push((keys::feed(block), None));
+        }
+        if self.head == self.written {
+            return;
+        }
+        let memory_first = self.memory_first();
+        for block in self.written / FEED_BLOCK..=(self.head - 1) / FEED_BLOCK {
+            let (first, last) = (block * FEED_BLOCK + 1, self.head.min((block + 1) * FEED_BLOCK));
+            let entries = (first..=last).map(|number| {
+                let index = usize::try_from(number - memory_first).expect("unwritten blocks are in memory");
+                self.entries[index]
+            });
+            rows::save(out, keys::feed(block), &FeedBlockRow { entries: entries.collect() });
+        }
+    }
+
+    /// Ends a checkpoint, and drops the written entries from memory, except for the open block.
+    fn saved(&mut self, written: bool) {
+        if !written {
+            return;
+        }
+        self.written = self.writing;
+        let keep_from = self.written / FEED_BLOCK * FEED_BLOCK + 1;
+        while self.memory_first() < keep_from && self.entries.pop_front().is_some() {}
+        if self.entries.capacity() > 8 * FEED_BLOCK as usize {
+            self.entries.shrink_to(2 * FEED_BLOCK as usize);
+        }
+    }
+
+    fn size(&self, kind: Size) -> usize {
+        let entries = if kind == Size::Dirty { (self.head - self.written) as usize } else { self.entries.len() };
+        entries * size_of::<FeedEntryRow>()
+    }
 }
 
 impl Feed {
@@ -132,46 +173,6 @@ impl Feed {
         }
         found.truncate(scan_max);
         Ok(found)
-    }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.writing = self.head;
-        for block in first_block(self.written)..first_block(self.head) {
-            out.push((keys::feed(block), None));
-        }
-        if self.head == self.written {
-            return;
-        }
-        let memory_first = self.memory_first();
-        for block in self.written / FEED_BLOCK..=(self.head - 1) / FEED_BLOCK {
-            let (first, last) = (block * FEED_BLOCK + 1, self.head.min((block + 1) * FEED_BLOCK));
-            let entries = (first..=last).map(|number| {
-                let index = usize::try_from(number - memory_first).expect("unwritten blocks are in memory");
-                self.entries[index]
-            });
-            rows::save(out, keys::feed(block), &FeedBlockRow { entries: entries.collect() });
-        }
-    }
-
-    /// Ends a checkpoint, and drops the written entries from memory, except for the open block.
-    pub(crate) fn saved(&mut self, written: bool) {
-        if !written {
-            return;
-        }
-        self.written = self.writing;
-        let keep_from = self.written / FEED_BLOCK * FEED_BLOCK + 1;
-        while self.memory_first() < keep_from && self.entries.pop_front().is_some() {}
-        if self.entries.capacity() > 8 * FEED_BLOCK as usize {
-            self.entries.shrink_to(2 * FEED_BLOCK as usize);
-        }
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.entries.len() * size_of::<FeedEntryRow>()
-    }
-
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        (self.head - self.written) as usize * size_of::<FeedEntryRow>()
     }
 }
 

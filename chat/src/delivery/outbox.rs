@@ -3,8 +3,9 @@
 
 use crate::limits::MAILS_CACHED_MAX;
 use crate::outcome::ApplyError;
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, MailsRow, Rows, corrupt};
+use crate::state::rows::{self, MailsRow, Rows, corrupt};
 use proto::ids::ShardId;
 use proto::log::command::Mail;
 use std::collections::{BTreeMap, VecDeque};
@@ -42,6 +43,49 @@ impl Lane {
     /// The lowest seq in memory; `head + 1` if there is none.
     fn memory_first(&self) -> u64 {
         self.head + 1 - self.mails.len() as u64
+    }
+}
+
+impl Checkpointed for Outbox {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        let out = &mut checkpoint.changes;
+        for (to, lane) in &mut self.lanes {
+            for seq in lane.rows_first..=lane.acked.min(lane.rows_last) {
+                out.push((keys::mail(*to, seq), None));
+            }
+            lane.rows_first_next = lane.acked + 1;
+            let first = lane.memory_first();
+            for seq in lane.written.max(lane.acked) + 1..=lane.head {
+                let mail = &lane.mails[usize::try_from(seq - first).expect("unwritten mails are in memory")];
+                rows::save(out, keys::mail(*to, seq), mail);
+            }
+            lane.writing = lane.head;
+            lane.rows_last = lane.head;
+        }
+        self.dirty_mails = 0;
+    }
+
+    /// Ends a checkpoint, and drops the written mails from memory, except for the newest ones.
+    fn saved(&mut self, written: bool) {
+        for lane in self.lanes.values_mut() {
+            if !written {
+                self.dirty_mails += lane.mails.len();
+                continue;
+            }
+            lane.written = lane.written.max(lane.writing);
+            lane.rows_first = lane.rows_first.max(lane.rows_first_next);
+            while lane.mails.len() > MAILS_CACHED_MAX && lane.memory_first() <= lane.written {
+                lane.mails.pop_front();
+                self.cached_mails -= 1;
+            }
+            if lane.mails.is_empty() {
+                lane.mails.shrink_to(64);
+            }
+        }
+    }
+
+    fn size(&self, kind: Size) -> usize {
+        MAIL_BYTES * if kind == Size::Dirty { self.dirty_mails } else { self.cached_mails }
     }
 }
 
@@ -140,49 +184,5 @@ impl Outbox {
             next += 1;
         }
         Ok(mails)
-    }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        for (to, lane) in &mut self.lanes {
-            for seq in lane.rows_first..=lane.acked.min(lane.rows_last) {
-                out.push((keys::mail(*to, seq), None));
-            }
-            lane.rows_first_next = lane.acked + 1;
-            let first = lane.memory_first();
-            for seq in lane.written.max(lane.acked) + 1..=lane.head {
-                let mail = &lane.mails[usize::try_from(seq - first).expect("unwritten mails are in memory")];
-                rows::save(out, keys::mail(*to, seq), mail);
-            }
-            lane.writing = lane.head;
-            lane.rows_last = lane.head;
-        }
-        self.dirty_mails = 0;
-    }
-
-    /// Ends a checkpoint, and drops the written mails from memory, except for the newest ones.
-    pub(crate) fn saved(&mut self, written: bool) {
-        for lane in self.lanes.values_mut() {
-            if !written {
-                self.dirty_mails += lane.mails.len();
-                continue;
-            }
-            lane.written = lane.written.max(lane.writing);
-            lane.rows_first = lane.rows_first.max(lane.rows_first_next);
-            while lane.mails.len() > MAILS_CACHED_MAX && lane.memory_first() <= lane.written {
-                lane.mails.pop_front();
-                self.cached_mails -= 1;
-            }
-            if lane.mails.is_empty() {
-                lane.mails.shrink_to(64);
-            }
-        }
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.cached_mails * MAIL_BYTES
-    }
-
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        self.dirty_mails * MAIL_BYTES
     }
 }

@@ -7,6 +7,7 @@ use super::identifiers::identifier_kind;
 use super::store::{Directory, DirectoryRow, Editor, Key, Section};
 use crate::outcome::ApplyError;
 use crate::session::channel::LinkState;
+use crate::state::checkpointed::{Checkpoint, Checkpointed};
 use crate::state::keys;
 use crate::state::kinds::Kind;
 use crate::state::rows::{self, Changes, Rows, SessionRow};
@@ -108,8 +109,8 @@ impl LiveSessions {
         if directory.get(rows, Key::SCAN)?.is_some() {
             directory.put(Key::SCAN, None);
         }
-        let mut changes = Changes::new();
-        directory.save(&mut changes);
-        Ok(changes)
+        let mut checkpoint = Checkpoint::default();
+        directory.save(&mut checkpoint);
+        Ok(checkpoint.changes)
     }
 }

@@ -4,9 +4,10 @@
 use crate::limits::CUSTOMER_MEMBERS_MAX;
 use crate::outcome::ApplyError;
 use crate::state::cache::{MemorySize, Table};
+use crate::state::checkpointed::{Checkpoint, TableRow, checkpointed};
 use crate::state::keys;
 use crate::state::kinds::Kind;
-use crate::state::rows::{self, Changes, Rows};
+use crate::state::rows::{self, Rows};
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Mail;
@@ -133,13 +134,19 @@ pub(crate) struct Directory {
     pub table: Table<Key, Unwritten>,
 }
 
+checkpointed!(Directory { tables: [table], other: [] });
+
+impl TableRow<Key> for Unwritten {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, key: Key, checkpoint: &mut Checkpoint) {
+        checkpoint.put(key.bytes(), self.0.as_ref());
+    }
+}
+
 impl Directory {
     pub(crate) fn new() -> Directory {
         Directory { table: Table::new() }
-    }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.table.begin_checkpoint(|key, row| out.push((key.bytes(), row.0.as_ref().map(proto::codec::encode))));
     }
 
     pub(crate) fn put(&mut self, key: Key, row: Option<DirectoryRow>) {

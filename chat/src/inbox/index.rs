@@ -6,6 +6,7 @@ use crate::apply::Shard;
 use crate::limits::INBOX_SEARCH_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys::{self, Dated};
 use crate::state::rows::{self, Changes, InboxRow, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
@@ -38,6 +39,24 @@ pub(crate) enum Index {
     Complete,
 }
 
+impl Checkpointed for Index {
+    fn save(&mut self, _: &mut Checkpoint) {
+        if let Index::Missing(skipped) = self {
+            *self = Index::Writing(std::mem::take(skipped));
+        }
+    }
+
+    fn saved(&mut self, written: bool) {
+        if let Index::Writing(skipped) = self {
+            *self = if written { Index::Complete } else { Index::Missing(std::mem::take(skipped)) };
+        }
+    }
+
+    fn size(&self, _: Size) -> usize {
+        0
+    }
+}
+
 impl Index {
     /// The state of the index after the shard was opened.
     pub(crate) fn load(exists: bool) -> Index {
@@ -46,18 +65,6 @@ impl Index {
 
     pub(crate) fn is_complete(&self) -> bool {
         matches!(self, Index::Complete)
-    }
-
-    pub(crate) fn begin_checkpoint(&mut self) {
-        if let Index::Missing(skipped) = self {
-            *self = Index::Writing(std::mem::take(skipped));
-        }
-    }
-
-    pub(crate) fn saved(&mut self, written: bool) {
-        if let Index::Writing(skipped) = self {
-            *self = if written { Index::Complete } else { Index::Missing(std::mem::take(skipped)) };
-        }
     }
 }
 

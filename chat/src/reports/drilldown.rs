@@ -9,8 +9,9 @@ use crate::outcome::ApplyError;
 use crate::reports::query::{open_breaches, requested_id};
 use crate::reports::rollup::{HELPED, NOT_HELPED, RollupKey, Scope, Tally};
 use crate::state::cache::{MemorySize, Table};
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size, TableRow};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, Rows, corrupt};
+use crate::state::rows::{self, Rows, corrupt};
 use bincode::{Decode, Encode};
 use proto::client::SlaTarget;
 use proto::ids::{SessionId, SiteId};
@@ -48,16 +49,32 @@ pub(crate) struct Drilldowns {
     stored_until_ms: u64,
 }
 
+impl TableRow<DrilldownKey> for DrilldownRow {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, key: DrilldownKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::drilldown(key), (!self.counts.is_empty()).then_some(&*self));
+    }
+}
+
+impl Checkpointed for Drilldowns {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        self.stored_until_ms = checkpoint.clock_ms;
+        self.table.save(checkpoint);
+    }
+
+    fn saved(&mut self, written: bool) {
+        self.table.saved(written);
+    }
+
+    fn size(&self, kind: Size) -> usize {
+        self.table.size(kind)
+    }
+}
+
 impl Drilldowns {
     pub(crate) fn new(clock_ms: u64) -> Drilldowns {
         Drilldowns { table: Table::new(), stored_until_ms: clock_ms }
-    }
-
-    pub(crate) fn save(&mut self, clock_ms: u64, out: &mut Changes) {
-        self.stored_until_ms = clock_ms;
-        self.table.begin_checkpoint(|key, row| {
-            out.push((keys::drilldown(key), (!row.counts.is_empty()).then(|| proto::codec::encode(&*row))));
-        });
     }
 
     fn unwritten(&self, first: DrilldownKey) -> impl Iterator<Item = (&DrilldownKey, &DrilldownRow)> {

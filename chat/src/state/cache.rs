@@ -1,6 +1,7 @@
 //! Write-back caches, which track the values that are in memory, that have changed, and that a checkpoint is writing.
 //! Invariant: an unwritten value is never dropped.
 
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size, TableRow};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Deref;
@@ -249,12 +250,6 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
         }
     }
 
-    /// Appends the last use and the size of every evictable value to `uses`.
-    pub(crate) fn droppable(&self, uses: &mut Vec<(u64, usize)>) {
-        let clean = self.slots.values().filter(|slot| slot.dirty_state.is_clean());
-        uses.extend(clean.map(|slot| (slot.last_used, SLOT_BYTES + slot.value.bytes())));
-    }
-
     /// Drops clean values that were last used at `last_used` or before.
     pub(crate) fn drop_unused(&mut self, last_used: u64, dropped: impl FnMut(K)) {
         self.drop_clean(|_, slot| slot.last_used <= last_used, dropped);
@@ -276,17 +271,36 @@ impl<K: Copy + Ord, V: MemorySize> Table<K, V> {
             keep
         });
     }
+}
 
-    pub(crate) fn bytes(&self) -> usize {
-        self.tracker.bytes
+impl<K: Copy + Ord, V: MemorySize + TableRow<K>> Checkpointed for Table<K, V> {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        self.begin_checkpoint(|key, value| value.write(key, checkpoint));
     }
 
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        self.tracker.dirty_bytes
+    fn saved(&mut self, written: bool) {
+        self.end_checkpoint(written, |value| value.written(written));
     }
 
-    #[cfg(test)]
-    pub(crate) fn recount(&self) -> usize {
-        self.slots.values().map(|slot| SLOT_BYTES + slot.value.bytes()).sum()
+    fn size(&self, kind: Size) -> usize {
+        match kind {
+            Size::Cached => self.tracker.bytes,
+            Size::Dirty => self.tracker.dirty_bytes,
+            #[cfg(test)]
+            Size::Recounted => self.slots.values().map(|slot| SLOT_BYTES + slot.value.bytes()).sum(),
+        }
+    }
+
+    fn evictable(&self, uses: &mut Vec<(u64, usize)>) {
+        if V::IS_EVICTABLE {
+            let clean = self.slots.values().filter(|slot| slot.dirty_state.is_clean());
+            uses.extend(clean.map(|slot| (slot.last_used, SLOT_BYTES + slot.value.bytes())));
+        }
+    }
+
+    fn evict_until(&mut self, last_used: u64) {
+        if V::IS_EVICTABLE {
+            self.drop_unused(last_used, |_| ());
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! Invariant: an erasure is reported with the checkpoint that writes it. Nothing here affects an outcome.
 
 use crate::lifecycle::Erase;
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::kinds::Kind;
 use proto::ids::{SessionId, SiteId};
 use std::collections::BTreeSet;
@@ -23,6 +24,26 @@ pub(crate) struct Erased {
     /// Each owner comes with whether its erasure is urgent.
     pending: BTreeSet<(Owner, bool)>,
     writing: BTreeSet<(Owner, bool)>,
+}
+
+impl Checkpointed for Erased {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        for &id in &checkpoint.amended {
+            self.add_session(id, false);
+        }
+        self.writing = std::mem::take(&mut self.pending);
+    }
+
+    fn saved(&mut self, written: bool) {
+        let writing = std::mem::take(&mut self.writing);
+        if !written {
+            self.pending.extend(writing);
+        }
+    }
+
+    fn size(&self, _: Size) -> usize {
+        0
+    }
 }
 
 impl Erased {
@@ -46,17 +67,6 @@ impl Erased {
 
     pub(crate) fn add_log(&mut self) {
         self.pending.insert((Owner::Log, true));
-    }
-
-    pub(crate) fn begin_checkpoint(&mut self) {
-        self.writing = std::mem::take(&mut self.pending);
-    }
-
-    pub(crate) fn end_checkpoint(&mut self, written: bool) {
-        let writing = std::mem::take(&mut self.writing);
-        if !written {
-            self.pending.extend(writing);
-        }
     }
 
     /// The key prefixes that the erasures of the current checkpoint affect.

@@ -3,6 +3,7 @@
 pub(crate) mod backup_rows;
 pub(crate) mod cache;
 pub(crate) mod checkpoint;
+pub(crate) mod checkpointed;
 pub(crate) mod erased;
 pub(crate) mod keys;
 pub(crate) mod kinds;
@@ -13,5 +14,6 @@ pub(crate) mod rows;
 pub(crate) mod session_scan;
 pub(crate) mod side_rows;
 pub(crate) mod state_hash;
+mod table_rows;
 pub(crate) mod timers;
 mod usage;

@@ -4,8 +4,9 @@
 
 use crate::outcome::ApplyError;
 use crate::state::cache::{MemorySize, Table};
+use crate::state::checkpointed::{Checkpoint, Checkpointed, Size, TableRow};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, Rows, TimerRow, corrupt};
+use crate::state::rows::{self, Rows, TimerRow, corrupt};
 use proto::ids::{SessionId, SiteId};
 
 /// The number of wake-up timers that are read at once. About twice as many can be in memory.
@@ -43,6 +44,31 @@ fn is_wake(timer: Option<TimerRow>) -> bool {
 }
 
 const FIRST_KEY: TimerKey = TimerKey { due_ms: 0, site: SiteId(0), session: SessionId(0) };
+
+impl TableRow<TimerKey> for Option<TimerRow> {
+    const IS_EVICTABLE: bool = false;
+
+    fn write(&mut self, key: TimerKey, checkpoint: &mut Checkpoint) {
+        checkpoint.put(keys::timer(key.due_ms, key.site, key.session), self.as_ref());
+    }
+}
+
+impl Checkpointed for TimerQueue {
+    fn save(&mut self, checkpoint: &mut Checkpoint) {
+        self.table.save(checkpoint);
+    }
+
+    fn saved(&mut self, written: bool) {
+        self.table.saved(written);
+        if written && self.wakes_added >= WAKES_KEPT {
+            self.trim();
+        }
+    }
+
+    fn size(&self, kind: Size) -> usize {
+        self.table.size(kind)
+    }
+}
 
 impl TimerQueue {
     pub(crate) fn new() -> TimerQueue {
@@ -141,33 +167,6 @@ impl TimerQueue {
         self.gap = Some(self.gap.map_or(surplus, |gap| gap.min(surplus)));
         self.table.drop_matching(|due, timer| *due >= surplus && is_wake(*timer));
     }
-
-    pub(crate) fn save(&mut self, out: &mut Changes) {
-        self.table.begin_checkpoint(|due, timer| {
-            let TimerKey { due_ms, site, session } = due;
-            out.push((keys::timer(due_ms, site, session), timer.as_ref().map(proto::codec::encode)));
-        });
-    }
-
-    pub(crate) fn saved(&mut self, written: bool) {
-        self.table.end_checkpoint(written, |_| ());
-        if written && self.wakes_added >= WAKES_KEPT {
-            self.trim();
-        }
-    }
-
-    pub(crate) fn bytes(&self) -> usize {
-        self.table.bytes()
-    }
-
-    pub(crate) fn dirty_bytes(&self) -> usize {
-        self.table.dirty_bytes()
-    }
-
-    #[cfg(test)]
-    pub(crate) fn recount(&self) -> usize {
-        self.table.recount()
-    }
 }
 
 #[cfg(test)]
@@ -183,9 +182,9 @@ mod tests {
     }
 
     fn checkpoint(queue: &mut TimerQueue, rows: &mut RowMap) {
-        let mut changes = Changes::new();
-        queue.save(&mut changes);
-        write(rows, changes);
+        let mut checkpoint = Checkpoint::default();
+        queue.save(&mut checkpoint);
+        write(rows, checkpoint.changes);
         queue.saved(true);
     }
 
@@ -203,7 +202,7 @@ mod tests {
             let mut rows = stored.clone();
             assert_eq!(queue.pop(&rows, 0, 0).unwrap(), None);
             assert_eq!(queue.all().unwrap().count(), WAKES_KEPT + 1, "timers of other kinds stay in memory");
-            assert_eq!(queue.bytes(), queue.recount());
+            assert_eq!(queue.size(Size::Cached), queue.size(Size::Recounted));
 
             // Both changes are among the timers that are not in memory.
             queue.remove(at(COUNT), 0);
