@@ -3,55 +3,55 @@
 use chat::lifecycle::Restore;
 
 chat::row_kinds! {
-    Cluster = b'C': erase Never, expire Never, export No, restore Adjusted;
-    Node = b'N': erase Never, expire Never, export No, restore Adjusted;
-    Replica = b'R': erase Never, expire Never, export No, restore Adjusted;
-    JoinToken = b'T': erase Never, expire Automatic, export No, restore Rebuilt;
-    Authority = b'K': erase Never, expire Automatic, export No, restore Omitted;
-    Trust = b'H': erase Never, expire Never, export No, restore Rebuilt;
-    Versions = b'V': erase Never, expire Never, export No, restore Rebuilt;
-    Lineage = b'L': erase Never, expire Never, export No, restore Adjusted;
-    Acme = b'h': erase Never, expire Never, export No, restore Omitted;
+    Cluster = b'C': erase Never, restore Copied;
+    Node = b'N': erase Never, restore Copied;
+    Replica = b'R': erase Never, restore Copied;
+    JoinToken = b'T': erase Never, restore Rebuilt;
+    Authority = b'K': erase Never, restore Omitted;
+    Trust = b'H': erase Never, restore Rebuilt;
+    Versions = b'V': erase Never, restore Rebuilt;
+    Lineage = b'L': erase Never, restore Copied;
+    Acme = b'h': erase Never, restore Omitted;
 
-    Founder = b'f': erase Never, expire Never, export No, restore Adjusted;
-    ApiToken = b'P': erase Never, expire Never, export No, restore Adjusted;
-    Setting = b'G': erase Never, expire Never, export No, restore Copied;
+    Founder = b'f': erase Never, restore Copied;
+    ApiToken = b'P': erase Never, restore Copied;
+    Setting = b'G': erase Never, restore Copied;
     /// A response about a visitor is stored as the ID of their session.
-    Idempotency = b'O': erase Site, expire Automatic, export No, restore Copied;
-    QueuedAudit = b'Q': erase Never, expire Automatic, export No, restore Adjusted;
-    Erasure = b'e': erase Never, expire Automatic, export No, restore Copied;
-    ErasedSite = b'E': erase Never, expire Never, export No, restore Adjusted;
-    PrunedAudit = b'd': erase Never, expire Never, export No, restore Copied;
-    VisitorAccess = b'z': erase Never, expire Automatic, export No, restore Copied;
-    Amendment = b'n': erase Never, expire Automatic, export No, restore Copied;
-    BackupLocations = b'B': erase Never, expire Never, export No, restore Adjusted;
+    Idempotency = b'O': erase Site, restore Copied;
+    QueuedAudit = b'Q': erase Never, restore Copied;
+    Erasure = b'e': erase Never, restore Copied;
+    ErasedSite = b'E': erase Never, restore Copied;
+    PrunedAudit = b'd': erase Never, restore Copied;
+    VisitorAccess = b'z': erase Never, restore Copied;
+    Amendment = b'n': erase Never, restore Copied;
+    BackupLocations = b'B': erase Never, restore Copied;
 
-    Site = b'S': erase Never, expire Never, export No, restore Copied;
-    SiteConfig = b'F': erase Never, expire Never, export No, restore Copied;
-    SiteRules = b'r': erase Never, expire Never, export No, restore Copied;
-    SiteExpiry = b'x': erase Never, expire Never, export No, restore Copied;
-    SiteFiles = b'l': erase Never, expire Never, export No, restore Copied;
-    Revision = b'v': erase Never, expire Never, export No, restore Copied;
-    SiteEmail = b'm': erase Site, expire Never, export No, restore Copied;
-    IdentityKeys = b'I': erase Site, expire Never, export No, restore Omitted;
-    ApiKey = b'Y': erase Site, expire Never, export No, restore Adjusted;
+    Site = b'S': erase Never, restore Copied;
+    SiteConfig = b'F': erase Never, restore Copied;
+    SiteRules = b'r': erase Never, restore Copied;
+    SiteExpiry = b'x': erase Never, restore Copied;
+    SiteFiles = b'l': erase Never, restore Copied;
+    Revision = b'v': erase Never, restore Copied;
+    SiteEmail = b'm': erase Site, restore Copied;
+    IdentityKeys = b'I': erase Site, restore Omitted;
+    ApiKey = b'Y': erase Site, restore Copied;
     /// The devices are erased, and the site's public keys are kept.
-    Keyring = b'q': erase Site, expire Never, export No, restore Copied;
-    KeysReplaced = b'k': erase Never, expire Never, export No, restore Copied;
+    Keyring = b'q': erase Site, restore Copied;
+    KeysReplaced = b'k': erase Never, restore Copied;
 
     /// The password is erased, and the name is replaced with the ID.
-    Agent = b'A': erase Site, expire Never, export No, restore Adjusted;
-    Account = b'a': erase Never, expire Never, export No, restore Adjusted;
-    Profile = b'p': erase Site, expire Never, export No, restore Copied;
-    SignIn = b'u': erase Site, expire Never, export No, restore Copied;
-    SignInSecret = b'U': erase Site, expire Never, export No, restore Omitted;
+    Agent = b'A': erase Site, restore Copied;
+    Account = b'a': erase Never, restore Copied;
+    Profile = b'p': erase Site, restore Copied;
+    SignIn = b'u': erase Site, restore Copied;
+    SignInSecret = b'U': erase Site, restore Omitted;
 
-    Webhook = b'W': erase Site, expire Never, export No, restore Copied;
-    WebhookSecret = b'X': erase Site, expire Never, export No, restore Omitted;
-    Connector = b'c': erase Site, expire Never, export No, restore Copied;
-    ConnectorSecret = b's': erase Site, expire Never, export No, restore Omitted;
-    Plugin = b'w': erase Site, expire Never, export No, restore Copied;
-    ModuleChunk = b'M': erase Site, expire Automatic, export No, restore Copied;
+    Webhook = b'W': erase Site, restore Copied;
+    WebhookSecret = b'X': erase Site, restore Omitted;
+    Connector = b'c': erase Site, restore Copied;
+    ConnectorSecret = b's': erase Site, restore Omitted;
+    Plugin = b'w': erase Site, restore Copied;
+    ModuleChunk = b'M': erase Site, restore Copied;
 }
 
 /// Whether backups have the row of the meta group with this key.
