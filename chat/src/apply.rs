@@ -13,7 +13,7 @@ use crate::desk::numbers::Numbers;
 use crate::desk::queue::Queue;
 use crate::desk::{Desk, Requests};
 use crate::directory::store::Directory;
-use crate::inbox::index::{self, Index};
+use crate::inbox::index::Index;
 use crate::limits::{SWEEPS_PER_COMMAND_MAX, TIMERS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
 use crate::reports::drilldown::Drilldowns;
@@ -41,7 +41,7 @@ use proto::model::bot::HandoffReason;
 use proto::model::experiment::Opening;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
-use proto::version::{VERSION_FIRST, Versions};
+use proto::version::{Feature, VERSION_FIRST, Versions};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -144,6 +144,10 @@ checkpointed!(Work {
 });
 
 impl Work {
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        feature.is_in(self.version)
+    }
+
     /// Sends a mail through the outbox, even to an actor of this shard, so that all mail takes the same path.
     pub(crate) fn mail(&mut self, mail: Mail) {
         let to = mail.target().shard(self.shards);
@@ -203,8 +207,8 @@ impl Shard {
             directory: Directory::new(),
             numbers: Table::new(),
             timers: TimerQueue::new(),
-            inbox_index: Index::load(version >= index::VERSION),
-            contact_index: Index::load(version >= index::CONTACTS_SINCE),
+            inbox_index: Index::load(Feature::InboxIndex.is_in(version)),
+            contact_index: Index::load(Feature::ListedContacts.is_in(version)),
             webhooks: Table::new(),
             reason_index: None,
             items: Table::new(),
@@ -404,10 +408,10 @@ impl Shard {
     /// Activates a format version if it is newer than the active one.
     fn set_version(&mut self, rows: &dyn Rows, version: u16) -> Result<Reply, ApplyError> {
         check_version(version)?;
-        if self.work.version < index::VERSION && version >= index::VERSION {
+        if !self.work.has(Feature::InboxIndex) && Feature::InboxIndex.is_in(version) {
             self.begin_inbox(rows)?;
         }
-        if self.work.version < version.min(index::SENDERS_SINCE) && version >= index::CONTACTS_SINCE {
+        if self.work.version < version.min(Feature::ListedSenders.since()) && Feature::ListedContacts.is_in(version) {
             self.begin_contacts(rows, version)?;
         }
         self.retire_legacy_email_keys(rows, version)?;

@@ -16,8 +16,7 @@ use chaos_tests::cluster::{Cluster, SITE, ShardStatus, binary, directory};
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{http, oracle, restored, wait};
 use everdesk_client::Via;
-use proto::model::ticket::TICKETS_SINCE;
-use proto::version::{VERSION_MAX, VERSION_MIN};
+use proto::version::{Feature, VERSION_MAX, VERSION_MIN};
 
 use crate::shop::Shop;
 
@@ -257,7 +256,7 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
     let password = "correct horse battery staple";
     upgrade.cluster.add_agent("tess", password).await?;
     let login = everdesk_client::http::login(&upgrade.cluster.node(1).client, SITE, "tess", password).await?;
-    upgrade.wait_partial_tickets(&login.token, released < TICKETS_SINCE).await?;
+    upgrade.wait_partial_tickets(&login.token, released < Feature::Tickets.since()).await?;
     upgrade.switch_binary(3, &new).await?;
 
     // The release must be able to read what this build has written.

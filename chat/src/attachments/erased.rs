@@ -8,9 +8,6 @@ use crate::state::rows::{AttachmentRow, Rows};
 use proto::ids::{AttachmentId, SessionId};
 use std::collections::BTreeSet;
 
-/// From this version on, erasing a visitor also deletes their unsent uploads, and stops those in progress.
-pub(crate) const UPLOADS_ERASED_SINCE: u16 = 5;
-
 impl Attachments {
     /// The session's attachments that pass `filter`, in ascending order.
     pub(crate) fn find(

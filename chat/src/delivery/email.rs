@@ -21,11 +21,10 @@ use proto::model::email::{
     AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailStage,
     EmailStep,
 };
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 const HOUR_MS: u64 = 3_600_000;
-/// The first version that keeps an email as undeliverable if the queue has no room for it.
-const OVERFLOW_SINCE: u16 = 5;
 const OVERFLOW_REASON: &str = "the email queue was full";
 const OVERFLOW_RETENTION_MS: u64 = 7 * 24 * HOUR_MS;
 
@@ -285,7 +284,7 @@ impl Shard {
             }
             if self.emails.is_full(site) {
                 progress.missed += 1;
-                if self.work.version >= OVERFLOW_SINCE {
+                if self.work.has(Feature::EmailOverflow) {
                     self.keep_overflow(&mut progress, site, session, kind, seq);
                 }
                 continue;

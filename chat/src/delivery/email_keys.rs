@@ -13,10 +13,9 @@ use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
 use proto::model::email::EmailChange;
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
-/// The first version that has signing keys. From this version on, logouts and merges also affect emails.
-pub(crate) const KEYS_SINCE: u16 = 4;
 /// The length of a signature in bytes. A reply address has room for 14 bytes in addition to its expiry date.
 pub const EMAIL_SIGNATURE_BYTES: usize = 14;
 /// How long the links and reply addresses of older versions stay valid once version 4 is active.
@@ -116,7 +115,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn email_preferences(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
         let row = self.emails.settings(rows, session)?;
-        let key = if self.work.version >= KEYS_SINCE { row.signing_key() } else { row.legacy_key() };
+        let key = if self.work.has(Feature::EmailKeys) { row.signing_key() } else { row.legacy_key() };
         Ok(EmailPreferences { unsubscribed: row.preferences.unsubscribed, key })
     }
 
@@ -137,7 +136,7 @@ impl Shard {
         key: SecretBytes,
     ) -> Result<(), ApplyError> {
         let mut row = self.emails.settings(rows, id)?;
-        match self.work.version >= KEYS_SINCE {
+        match self.work.has(Feature::EmailKeys) {
             _ if key.0.len() != EMAIL_SECRET_BYTES => return Ok(()),
             true if row.key.is_none() => row.key = Some(key),
             false if row.preferences.secret.0.is_empty() => row.preferences.secret = key,
@@ -150,7 +149,7 @@ impl Shard {
     /// Invalidates all links and reply addresses of the session. The next email gets a new key.
     pub(crate) fn revoke_email_keys(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let row = self.emails.settings(rows, id)?;
-        if self.work.version >= KEYS_SINCE && row != row.revoked() {
+        if self.work.has(Feature::EmailKeys) && row != row.revoked() {
             self.put_preferences(id, row.revoked());
         }
         Ok(())
@@ -184,7 +183,7 @@ impl Shard {
             None => rows::read::<LegacyEmailRow>(rows, "legacy email", keys::EMAIL_LEGACY)?,
         };
         let accepts_legacy =
-            self.work.version < KEYS_SINCE || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
+            !self.work.has(Feature::EmailKeys) || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
         let row = self.emails.settings(rows, id)?;
         let mut keys = row.signing_key().into_iter().chain(row.legacy_key().filter(|_| accepts_legacy));
         Ok(keys.any(|key| is_same(&key.sign(text), signature)))
@@ -192,7 +191,10 @@ impl Shard {
 
     /// Starts the grace period for legacy signatures when `version` is the first one with signing keys.
     pub(crate) fn retire_legacy_email_keys(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if self.work.version < KEYS_SINCE && version >= KEYS_SINCE && self.emails.progress(rows)?.is_some() {
+        if !self.work.has(Feature::EmailKeys)
+            && Feature::EmailKeys.is_in(version)
+            && self.emails.progress(rows)?.is_some()
+        {
             let until_ms = self.work.clock_ms.saturating_add(LEGACY_VALID_MS);
             self.work.journal.note(Note::Email, &[until_ms]);
             self.emails.legacy.put((), self.work.tick, LegacyEmailRow { until_ms });

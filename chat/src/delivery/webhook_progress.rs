@@ -12,11 +12,8 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, VisitorId, WebhookId};
 use proto::log::command::Event;
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookState, WebhookStep};
+use proto::version::Feature;
 use std::collections::BTreeMap;
-
-/// The first format version in which an erasure clears the reasons of a session's failed deliveries. Release 0.3.0
-/// stored a plug-in's error there, which can quote the visitor.
-const REASONS_ERASED_SINCE: u16 = 5;
 
 /// For each webhook, the sessions that have a reason, as sorted [`short_id`]s. The first erasure builds it in memory, so
 /// that the others read only the webhooks that they change.
@@ -53,7 +50,7 @@ impl Shard {
             (WebhookChange::End, Some(_)) => None,
             (_, None) => return Ok(Reply::Rejected(Rejection::Changed)),
             (WebhookChange::Step(mut step), Some(mut state)) => {
-                if self.work.version >= REASONS_ERASED_SINCE && keep_reasons_erased(&mut step, &state) {
+                if self.work.has(Feature::ReasonsErased) && keep_reasons_erased(&mut step, &state) {
                     self.work.erased.add_log();
                 }
                 if let Some(refusal) = check_step(&step, &state, self.work.feed.head()) {
@@ -101,7 +98,7 @@ impl Shard {
 
     /// Clears the reasons of a session's dead letters and backlogs. The caller schedules the scrub.
     pub(crate) fn erase_delivery_reasons(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.version < REASONS_ERASED_SINCE {
+        if !self.work.has(Feature::ReasonsErased) {
             return Ok(());
         }
         if self.reason_index.is_none() {
@@ -120,7 +117,7 @@ impl Shard {
 
     /// Clears the reasons that earlier erasures have left, if the shard is about to reach version 5.
     pub(crate) fn erase_earlier_delivery_reasons(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if self.work.version < REASONS_ERASED_SINCE && version >= REASONS_ERASED_SINCE {
+        if !self.work.has(Feature::ReasonsErased) && Feature::ReasonsErased.is_in(version) {
             let webhooks = self.webhooks(rows)?;
             // Steps have repeated such reasons in the log, including reasons that were replaced since.
             if !webhooks.is_empty() {

@@ -6,9 +6,6 @@ use crate::host_names::{PUNYCODE, with_unicode_names};
 use crate::percent;
 use proto::model::desk::Predicate;
 
-/// The first version in which routes decode URLs.
-pub(super) const VERSION: u16 = 3;
-
 /// Whether a URL matches a route's predicate. Returns false if the value is not a URL.
 pub(super) fn url_matches(address: &str, test: &Predicate) -> bool {
     let is_address = address.starts_with('/') || address.contains("://");

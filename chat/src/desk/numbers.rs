@@ -10,7 +10,7 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::model::import::IMPORT_NUMBER_MAX;
-use proto::model::ticket::TICKETS_SINCE;
+use proto::version::Feature;
 
 /// By default, a restore skips this many numbers, because customers may know some that were issued after the backup.
 pub const SKIPPED_NUMBERS_DEFAULT: u32 = 100_000;
@@ -68,7 +68,7 @@ impl Shard {
         session: SessionId,
         conversation: u64,
     ) -> Result<(), ApplyError> {
-        if self.work.version < TICKETS_SINCE {
+        if !self.work.has(Feature::Tickets) {
             return Ok(());
         }
         let number = self.find_number(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + 1;
@@ -130,7 +130,7 @@ impl Shard {
         session: SessionId,
         conversation: u64,
     ) -> Result<(), ApplyError> {
-        if self.work.version < TICKETS_SINCE {
+        if !self.work.has(Feature::Tickets) {
             return Ok(());
         }
         match self.find_number(rows, site, NumberKey::Session(session))? {

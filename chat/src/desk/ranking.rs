@@ -8,7 +8,7 @@ use crate::outcome::Rejection;
 use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest, SeatState};
-use proto::model::ticket::TICKETS_SINCE;
+use proto::version::Feature;
 use std::cmp::Reverse;
 
 /// The order in which an agent takes from lanes: their own teams first, then by precedence. Tickets break ties.
@@ -19,7 +19,7 @@ pub(super) type Precedence = (Reverse<u8>, bool);
 
 impl RequirementsRow {
     pub(super) fn precedence(&self, version: u16) -> Precedence {
-        (Reverse(self.priority), self.channel == Channel::EMAIL && version >= TICKETS_SINCE)
+        (Reverse(self.priority), self.channel == Channel::EMAIL && Feature::Tickets.is_in(version))
     }
 }
 
@@ -155,7 +155,7 @@ fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -
         return matches_value(&when.test, routing.channel.name(), false);
     }
     let mut values = routing.facts.iter().take(FACTS_MAX).filter(|(name, _)| *name == when.fact);
-    values.any(|(_, value)| matches_value(&when.test, value, version >= address::VERSION))
+    values.any(|(_, value)| matches_value(&when.test, value, Feature::DecodedUrls.is_in(version)))
 }
 
 pub(crate) fn matches_value(test: &Predicate, value: &str, decodes_urls: bool) -> bool {

@@ -11,9 +11,10 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, DetailName, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
-use proto::model::directory::{DIRECTORY_SINCE, Identifier, IdentifierKind, Identifiers, Source};
+use proto::model::directory::{Identifier, IdentifierKind, Identifiers, Source};
 use proto::model::import::ImportChange;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -249,7 +250,7 @@ fn affected_by(command: &Command) -> Option<SessionId> {
 
 impl Shard {
     pub(crate) fn watch_identifiers(&self, rows: &dyn Rows, command: &Command) -> Result<Option<Watched>, ApplyError> {
-        let Some(session) = affected_by(command).filter(|_| self.work.version >= DIRECTORY_SINCE) else {
+        let Some(session) = affected_by(command).filter(|_| self.work.has(Feature::Directory)) else {
             return Ok(None);
         };
         let unedited = Edit::default();
@@ -339,7 +340,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn next_identifier_report(&self, rows: &dyn Rows) -> Result<Option<Command>, ApplyError> {
         let after = match self.directory.get(rows, Key::SCAN)? {
-            _ if self.work.version < DIRECTORY_SINCE => return Ok(None),
+            _ if !self.work.has(Feature::Directory) => return Ok(None),
             Some(DirectoryRow::Scan(None)) => return Ok(None),
             Some(DirectoryRow::Scan(after)) => after,
             _ => None,

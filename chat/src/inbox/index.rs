@@ -13,13 +13,8 @@ use proto::ids::{SessionId, SiteId};
 use proto::model::action::Whose;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 
-/// The first version that has the index.
-pub(crate) const VERSION: u16 = 2;
-/// The first version that lists customers who never had a conversation.
-pub(crate) const CONTACTS_SINCE: u16 = 4;
-/// The first version that lists a platform's senders who never had a conversation.
-pub(crate) const SENDERS_SINCE: u16 = 5;
 /// Facts that the widget reports automatically. They do not identify a visitor.
 const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
 /// These details identify a visitor best, so they come first in the searchable text, whose length is limited.
@@ -106,7 +101,7 @@ impl IndexBackfill {
 
 /// Whether activating this version can add an index row for the session.
 fn is_added_by(version: u16, session: &SessionRow) -> bool {
-    version < CONTACTS_SINCE || session.is_listed_contact(version)
+    !Feature::ListedContacts.is_in(version) || session.is_listed_contact(version)
 }
 
 /// The index section that holds a session's row.
@@ -149,7 +144,13 @@ impl SessionRow {
 
     /// Whether this version lists the session as a contact. An older node would not delete a newer kind of index row.
     pub(crate) fn is_listed_contact(&self, version: u16) -> bool {
-        self.is_contact() && version >= if self.attributes.is_empty() { SENDERS_SINCE } else { CONTACTS_SINCE }
+        self.is_contact()
+            && version
+                >= if self.attributes.is_empty() {
+                    Feature::ListedSenders.since()
+                } else {
+                    Feature::ListedContacts.since()
+                }
     }
 }
 
@@ -248,7 +249,7 @@ impl Session {
 impl Shard {
     /// Starts the index when version 2 becomes active.
     pub(crate) fn begin_inbox(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.inbox_index = self.begin_index(rows, VERSION)?;
+        self.inbox_index = self.begin_index(rows, Feature::InboxIndex.since())?;
         Ok(())
     }
 
@@ -261,7 +262,9 @@ impl Shard {
     /// Returns the scans that the current checkpoint needs. Call it after [`Shard::begin_checkpoint`].
     pub fn index_backfill(&self) -> IndexBackfill {
         let mut scans = Vec::new();
-        for (version, index) in [(VERSION, &self.inbox_index), (self.work.version, &self.contact_index)] {
+        for (version, index) in
+            [(Feature::InboxIndex.since(), &self.inbox_index), (self.work.version, &self.contact_index)]
+        {
             if let Index::Writing(skipped) = index {
                 scans.push((version, skipped.clone()));
             }

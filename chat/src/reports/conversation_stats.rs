@@ -6,7 +6,7 @@ use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
 use crate::reports::departures::DepartureRow;
 use crate::reports::rollup::{Scope, Tally};
-use crate::reports::tenure::{self, TENURE_SINCE, Tenure, TenureStatsRow};
+use crate::reports::tenure::{self, Tenure, TenureStatsRow};
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -14,14 +14,12 @@ use crate::state::rows::{self, BotRow, Changes, DurationsRow, OpenRow, RatedRow,
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{Mail, Party};
 use proto::model::desk::RoutingRequest;
-use proto::model::sla::SLA_SINCE;
 use proto::model::ticket::SPAM;
 use proto::peer::report::ConversationTimes;
+use proto::version::Feature;
 
 /// If a conversation's agent reopens it within this time, the close is undone.
 pub(crate) const UNDO_WINDOW_MS: u64 = 60_000;
-/// From this version on, a closed conversation keeps its counters, so that the close can be undone.
-const UNDO_SINCE: u16 = 4;
 
 /// Counters of the last conversation, in a separate row.
 #[derive(Default)]
@@ -238,13 +236,13 @@ impl Session {
         let scope = self.scope(Some(agent));
         work.tally(scope, Tally::Assigned);
         if let Some(ms) = waited {
-            work.tally(if work.version >= TENURE_SINCE { scope.without_agent() } else { scope }, Tally::Wait(ms));
+            work.tally(if work.has(Feature::Tenure) { scope.without_agent() } else { scope }, Tally::Wait(ms));
         }
     }
 
     /// Records that the conversation moves between agents and the queue. Call this before its team changes.
     fn record_move(&mut self, work: &Work, from: Option<AgentId>, to: Option<AgentId>) {
-        if work.version < TENURE_SINCE {
+        if !work.has(Feature::Tenure) {
             return;
         }
         let overdue = self.sla_clock(work).filter(|clock| clock.due_ms < work.clock_ms);
@@ -328,7 +326,7 @@ impl Session {
             let scope = self.sla_scope(self.agent_at(clock.due_ms, assignee));
             work.tally_at(scope, clock.due_ms, Tally::SlaBreached(clock.target));
         }
-        if work.version < UNDO_SINCE || self.stats.row.opened_ms == 0 {
+        if !work.has(Feature::UndoneCloses) || self.stats.row.opened_ms == 0 {
             self.stats.reset(is_abandoned);
         }
     }
@@ -407,7 +405,7 @@ impl Work {
         request: &RoutingRequest,
         team: TeamId,
     ) {
-        if self.version >= SLA_SINCE && team != request.team.unwrap_or(ALL_AGENTS) {
+        if Feature::Sla.is_in(self.version) && team != request.team.unwrap_or(ALL_AGENTS) {
             self.mail(Mail::Routed { session, conversation, team });
         }
     }

@@ -15,8 +15,9 @@ use crate::state::rows::{self, Rows, corrupt};
 use bincode::{Decode, Encode};
 use proto::client::SlaTarget;
 use proto::ids::{SessionId, SiteId};
-use proto::peer::drilldown::{DRILLDOWN_SINCE, DrilldownFilter, DrilldownMetric};
+use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
+use proto::version::Feature;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -132,7 +133,7 @@ impl Shard {
         rollup: RollupKey,
         (tally, is_subtracted): (Tally, bool),
     ) -> Result<(), ApplyError> {
-        let listed = tally.listed(rollup.kind).filter(|_| self.work.version >= DRILLDOWN_SINCE);
+        let listed = tally.listed(rollup.kind).filter(|_| self.work.has(Feature::Drilldown));
         let (Some((metric, is_negative)), Some(session)) = (listed, scope.session) else { return Ok(()) };
         let key = (scope.site, Reverse(at_ms), session);
         let may_be_stored = at_ms <= self.drilldowns.stored_until_ms;
@@ -158,7 +159,7 @@ impl Shard {
         (scope, at_ms): (Scope, u64),
         label: RollupKey,
     ) -> Result<bool, ApplyError> {
-        let Some(session) = scope.session.filter(|_| self.work.version >= DRILLDOWN_SINCE) else { return Ok(false) };
+        let Some(session) = scope.session.filter(|_| self.work.has(Feature::Drilldown)) else { return Ok(false) };
         let key = (scope.site, Reverse(at_ms), session);
         let row: DrilldownRow = match self.drilldowns.table.peek(&key) {
             Some(row) => row.clone(),
@@ -175,7 +176,7 @@ impl Shard {
         site: SiteId,
         before_ms: u64,
     ) -> Result<bool, ApplyError> {
-        if self.work.version < DRILLDOWN_SINCE || before_ms == 0 {
+        if !self.work.has(Feature::Drilldown) || before_ms == 0 {
             return Ok(false);
         }
         let first = (site, Reverse(before_ms - 1), SessionId(0));

@@ -14,8 +14,8 @@ use proto::client::SlaTarget;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
-use proto::model::sla::SLA_SINCE;
 use proto::peer::report::{HOUR_MS, Metrics, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
+use proto::version::Feature;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -35,9 +35,6 @@ pub(crate) struct RollupKey {
 
 /// `None` marks a deleted rollup.
 pub(crate) type Rollups = Table<RollupKey, Option<QuarterHoursRow>>;
-
-/// The first version that splits an hour into quarters.
-const QUARTERS_SINCE: u16 = 3;
 
 /// The shared ID of all labels beyond the hourly limit.
 pub(crate) const OTHER_LABELS: u128 = 0;
@@ -214,7 +211,7 @@ impl Scope {
         let site = self.whole_site.then(|| key(ReportKind::Site, 0));
         let team = self.team.map(|team| key(ReportKind::Team, u128::from(team.0)));
         let agent = self.agent.map(|agent| key(ReportKind::Agent, u128::from(agent.0)));
-        let channel = self.channel.filter(|_| version >= SLA_SINCE);
+        let channel = self.channel.filter(|_| Feature::Sla.is_in(version));
         let channel = channel.map(|channel| key(ReportKind::Channel, u128::from(channel.0)));
         [site, team, agent, channel].into_iter().flatten()
     }
@@ -275,7 +272,7 @@ impl Work {
 
     /// True if hours are split into quarters.
     pub(crate) fn has_quarters(&self) -> bool {
-        self.version >= QUARTERS_SINCE
+        Feature::QuarterHours.is_in(self.version)
     }
 
     /// Returns the quarter of the hour that the current command counts toward.
@@ -405,7 +402,8 @@ impl Shard {
 
     /// Deletes rollups that are too old, a limited number at a time.
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
-        let kept_hours = if self.work.version >= 5 { ROLLUP_RETENTION_HOURS } else { RETENTION_HOURS_BEFORE_VERSION_5 };
+        let kept_hours =
+            if self.work.has(Feature::LongReports) { ROLLUP_RETENTION_HOURS } else { RETENTION_HOURS_BEFORE_VERSION_5 };
         let first_kept = hour_of(self.work.clock_ms).saturating_sub(kept_hours);
         let mut old = BTreeSet::new();
         for kind in ReportKind::ALL {

@@ -8,9 +8,6 @@ use bincode::{Decode, Encode};
 use proto::codec::Frozen;
 use proto::ids::{AgentId, SessionId};
 
-/// From this version on, an agent's statistics include only the time in which the conversation was theirs.
-pub(super) const TENURE_SINCE: u16 = 5;
-
 /// The time that a conversation has spent with its last agent, counted since another agent last had it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Tenure {

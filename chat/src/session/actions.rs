@@ -18,7 +18,8 @@ use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
-use proto::model::thread::{EmailHeaders, HeadersEvent, THREADS_SINCE};
+use proto::model::thread::{EmailHeaders, HeadersEvent};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -44,7 +45,7 @@ impl Session {
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
             Act::Recall { seq }
-                if author.version >= THREADS_SINCE && author.party != Party::Visitor && self.has_mailbox() =>
+                if Feature::Threads.is_in(author.version) && author.party != Party::Visitor && self.has_mailbox() =>
             {
                 self.check_undo(rows, id, author, *seq)?
             }
@@ -77,7 +78,9 @@ impl Session {
             Act::Snooze { conversation, until_ms } => self.check_snooze(author, *conversation, *until_ms),
             // Supervisors and API keys act on behalf of the site when they wake another agent's snoozed conversation.
             Act::Reopen { conversation }
-                if author.party == Party::System && author.version >= 4 && self.is_snoozed(*conversation) =>
+                if author.party == Party::System
+                    && Feature::SystemSnooze.is_in(author.version)
+                    && self.is_snoozed(*conversation) =>
             {
                 self.check_site(author)
             }
@@ -199,7 +202,7 @@ impl Session {
                 (!is_valid_time).then_some(Rejection::ActInvalid)
             }
             // A plugin or an API key snoozes the conversation for its agent.
-            (Party::System, Some(open)) if author.version >= 4 && open.agent.is_some() => {
+            (Party::System, Some(open)) if Feature::SystemSnooze.is_in(author.version) && open.agent.is_some() => {
                 self.check_site(author).or((!is_valid_time).then_some(Rejection::ActInvalid))
             }
             _ => Some(Rejection::NotYours),
@@ -215,12 +218,16 @@ impl Session {
             return Some(Rejection::ConversationClosed);
         }
         let is_allowed = match self.open {
-            None if conversation == 0 => author.version >= 3 && self.conversations == 0 && self.merged_into.is_none(),
+            None if conversation == 0 => {
+                Feature::AgentOpensFirst.is_in(author.version) && self.conversations == 0 && self.merged_into.is_none()
+            }
             None => self.conversations == conversation,
-            Some(open) if author.version >= 2 && open.number == conversation => match open.snoozed {
-                Some(snoozed) if author.party != Party::Agent(snoozed.agent) => return Some(Rejection::NotYours),
-                snoozed => snoozed.is_some(),
-            },
+            Some(open) if Feature::WakeSnoozed.is_in(author.version) && open.number == conversation => {
+                match open.snoozed {
+                    Some(snoozed) if author.party != Party::Agent(snoozed.agent) => return Some(Rejection::NotYours),
+                    snoozed => snoozed.is_some(),
+                }
+            }
             Some(_) => false,
         };
         (!is_allowed).then_some(Rejection::Changed)
@@ -297,7 +304,7 @@ impl Session {
                     work.mail(Mail::Mentioned { agent, site: self.site, session: id, seq });
                 }
                 if party == Party::System
-                    && work.version >= THREADS_SINCE
+                    && work.has(Feature::Threads)
                     && let Some(email) = self.recalled_email_of_note(rows, id, seq)?
                 {
                     return self.recall(rows, id, email, work.version);
@@ -366,7 +373,7 @@ impl Session {
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
                 EventBody::Act { from, device, n, cid, .. }
-                    if version >= THREADS_SINCE && quoted_email(&event.body) == Some(target) =>
+                    if Feature::Threads.is_in(version) && quoted_email(&event.body) == Some(target) =>
                 {
                     let act = Act::Note { text: String::new(), mentions: Vec::new() };
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
@@ -402,7 +409,7 @@ pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
 }
 
 fn check_emoji(emoji: &str, version: u16) -> Option<Rejection> {
-    let bytes_max = if version >= 4 { EMOJI_BYTES_MAX } else { 32 };
+    let bytes_max = if Feature::LongEmojis.is_in(version) { EMOJI_BYTES_MAX } else { 32 };
     let is_well_formed = (1..=bytes_max).contains(&emoji.len())
         && !emoji.chars().any(|char| char.is_control() || char.is_whitespace() || char.is_ascii());
     // Keycap emojis begin with an ASCII digit.

@@ -21,8 +21,9 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step};
 use proto::model::desk::RoutingRequest;
-use proto::model::dialog::{BotTurn, DIALOG_SINCE, DialogRecord, DialogStep};
+use proto::model::dialog::{BotTurn, DialogRecord, DialogStep};
 use proto::text::Text;
+use proto::version::Feature;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
@@ -166,7 +167,7 @@ impl Session {
         let record = BotRecord { question_seq, handoff: Some(reason), ..BotRecord::default() };
         // A visitor who asks for a person right after an entry did not get the answer that they needed.
         let follows_entry = row.has_answered && row.missed.is_empty() && !row.entries.is_empty();
-        if work.version >= DIALOG_SINCE
+        if work.has(Feature::Dialog)
             && reason == HandoffReason::Requested
             && follows_entry
             && let Some(row) = self.bot.change()
@@ -216,7 +217,7 @@ impl Session {
                 work.tally_bot(self.site, id, row.terms.bot, Tally::Closed);
             }
         }
-        if work.version >= DIALOG_SINCE || (has_reply && !row.is_active) {
+        if work.has(Feature::Dialog) || (has_reply && !row.is_active) {
             for question_seq in row.missed {
                 work.mail(Mail::Review { site: self.site, session: id, question_seq, closed_seq: self.log.head() });
             }

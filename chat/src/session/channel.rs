@@ -22,12 +22,12 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
-    CONTEXT_SINCE, ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend,
-    FailureReason, QueuedSend, ReplyAddress,
+    ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend, FailureReason,
+    QueuedSend, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
-use proto::model::thread::{EmailThread, Filtered, THREADS_SINCE};
-use proto::model::ticket::TICKETS_SINCE;
+use proto::model::thread::{EmailThread, Filtered};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -217,7 +217,7 @@ impl Session {
         if let SendContent::Message { reply_to, .. } = &mut content
             && self.link.get().is_some()
             && author.party == Party::Visitor
-            && author.version >= CONTEXT_SINCE
+            && Feature::ChannelContext.is_in(author.version)
             && self.check_reply_to(rows, id, *reply_to)?.is_some()
         {
             *reply_to = None;
@@ -411,7 +411,7 @@ impl Shard {
         }
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
             let session = guard.change();
-            if self.work.version >= THREADS_SINCE && session.has_mailbox() {
+            if self.work.has(Feature::Threads) && session.has_mailbox() {
                 session.keep_defaults();
             }
             session.about = about;
@@ -444,7 +444,7 @@ impl Shard {
             ChannelChange::Failed { seq, .. }
             | ChannelChange::Bounced { seq, .. }
             | ChannelChange::SentToSome { queued_send: QueuedSend { seq, .. }, .. }
-                if work.version >= TICKETS_SINCE =>
+                if work.has(Feature::Tickets) =>
             {
                 guard.is_agent_message(rows, id, *seq)?
             }

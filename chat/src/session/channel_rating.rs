@@ -11,7 +11,8 @@ use crate::state::timers::TimerQueue;
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::model::channel::{RATING_CHOICES, RATINGS_SINCE};
+use proto::model::channel::RATING_CHOICES;
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// For how long after the close a bare number counts as a score, in milliseconds.
@@ -24,7 +25,8 @@ impl Session {
     /// leader skips it.
     pub(crate) fn publish_close(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
         let has_room = self.link.get().is_some_and(|link| link.queue.len() < crate::limits::CHANNEL_QUEUE_MAX);
-        if has_room && work.version >= RATINGS_SINCE && self.check_visitor(Party::Visitor, work.clock_ms).is_none() {
+        if has_room && work.has(Feature::ChannelRatings) && self.check_visitor(Party::Visitor, work.clock_ms).is_none()
+        {
             self.publish(id, work, timers, event);
         } else {
             work.event(self.site, id, event);
@@ -34,7 +36,9 @@ impl Session {
     /// Whether the author was asked to rate the closed conversation. The buttons stay usable, so a second tap changes
     /// the score.
     pub(crate) fn awaits_rating(&self, author: Author) -> bool {
-        let Some(link) = self.link.get().filter(|_| author.version >= RATINGS_SINCE) else { return false };
+        let Some(link) = self.link.get().filter(|_| Feature::ChannelRatings.is_in(author.version)) else {
+            return false;
+        };
         let is_rated = self.rating.as_ref().is_some_and(|rating| rating.conversation == self.conversations);
         author.party == Party::Visitor && self.open.is_none() && (is_rated || link.choices == RATING_CHOICES)
     }

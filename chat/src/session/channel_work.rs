@@ -6,7 +6,7 @@ use crate::session::Session;
 use crate::session::channel::{ChannelTask, ChannelWork, PARKED_MS, PENDING_MAX};
 use crate::state::rows::{Rows, TimerRow};
 use proto::ids::SessionId;
-use proto::model::thread::THREADS_SINCE;
+use proto::version::Feature;
 
 impl Shard {
     /// Returns the pending work for messaging platforms. It is empty until the first `Tick` has loaded the timers.
@@ -30,7 +30,7 @@ impl Shard {
                 let is_archived = queued.seq <= session.log.archived.last();
                 messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
             }
-            let has_email = self.work.version >= THREADS_SINCE && session.has_mailbox();
+            let has_email = self.work.has(Feature::Threads) && session.has_mailbox();
             let email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
             Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages }))
         };

@@ -8,12 +8,12 @@ use crate::apply::Shard;
 use crate::limits::MERGED_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
-use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
 use proto::model::audit::AuditAction;
 use proto::model::desk::About;
+use proto::version::Feature;
 
 /// The number of sessions that one command reads.
 pub(crate) const SESSIONS_PER_SCAN: usize = 128;
@@ -21,7 +21,7 @@ pub(crate) const SESSIONS_PER_SCAN: usize = 128;
 impl Shard {
     /// Starts the scan if the shard is about to reach version 5.
     pub(crate) fn begin_merge_scan(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if self.work.version < INHERITED_SINCE && version >= INHERITED_SINCE {
+        if !self.work.has(Feature::InheritedDetails) && Feature::InheritedDetails.is_in(version) {
             self.scan_merges(rows, None)?;
         }
         Ok(())

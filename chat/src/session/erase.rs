@@ -5,13 +5,11 @@
 
 use crate::apply::Shard;
 use crate::archive::files_of;
-use crate::attachments::erased::UPLOADS_ERASED_SINCE;
 use crate::directory::store::{DirectoryRow, Key};
 use crate::limits::ERASE_EVENTS_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session;
 use crate::session::history::{self, HistoryRange};
-use crate::session::inherited::INHERITED_SINCE;
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId, SiteId};
@@ -19,10 +17,8 @@ use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::channel::ChannelChange;
 use proto::model::desk::About;
 use proto::model::email::EmailChange;
+use proto::version::Feature;
 use std::collections::BTreeMap;
-
-/// The first format version in which a session notifies the desk of an erasure, with `Mail::Erased`.
-const DESK_NOTIFIED_SINCE: u16 = 5;
 
 /// Whether a command puts a visitor's data into the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +74,7 @@ impl Shard {
         upto: u64,
         forget: bool,
     ) -> Result<Reply, ApplyError> {
-        let mail = match forget && self.work.version >= INHERITED_SINCE {
+        let mail = match forget && self.work.has(Feature::InheritedDetails) {
             true => self.with_session(rows, id, |session| session.erasure_mail(id))?.flatten(),
             false => None,
         };
@@ -155,7 +151,7 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         self.work.erased.add_session(id, is_urgent);
         let routed_by = self.with_session(rows, id, |session| (session.conversations > 0).then_some(session.site))?;
-        if let Some(site) = routed_by.flatten().filter(|_| self.work.version >= DESK_NOTIFIED_SINCE) {
+        if let Some(site) = routed_by.flatten().filter(|_| self.work.has(Feature::ErasureMail)) {
             self.work.mail(Mail::Erased { site, session: id, is_urgent });
         }
         Ok(())
@@ -272,7 +268,7 @@ impl Shard {
         }
         drop(guard);
         work.erased.add_session(id, false);
-        if forget && work.version >= UPLOADS_ERASED_SINCE {
+        if forget && work.has(Feature::UploadsErased) {
             files.extend(self.attachments.find(rows, id, |row| row.seq.is_none_or(|seq| seq <= last))?);
         }
         for file in files {

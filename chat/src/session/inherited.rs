@@ -22,9 +22,6 @@ use proto::model::action::{Act, Whose};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The first version with `InheritedRow` and `Mail::MergeErased`.
-pub(super) const INHERITED_SINCE: u16 = 5;
-
 /// Added in version 5. It holds names, and no values.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct InheritedRow {

@@ -4,10 +4,8 @@
 //! verified session.
 
 use crate::apply::{Shard, Work};
-use crate::delivery::email_keys::KEYS_SINCE;
 use crate::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session::inherited::INHERITED_SINCE;
 use crate::session::{self, Session};
 use crate::state::rows::{AttributeRow, Rows};
 use crate::state::state_hash::Note;
@@ -15,6 +13,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{DetailName, EventBody, Mail, MergedData, Party, TokenHash};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
+use proto::version::Feature;
 
 /// The device name of the acts that record a merge.
 const DEVICE: &str = "merge";
@@ -43,7 +42,7 @@ impl Shard {
         let version = self.work.version;
         let check_merge = |session: &Session| match session.merged_into {
             // This is a retry after a lost reply. The first attempt merged the session and revoked the token.
-            Some(known) if version >= 2 && known == into && session.tokens.is_empty() => Ok(0),
+            Some(known) if Feature::VisitorLogins.is_in(version) && known == into && session.tokens.is_empty() => Ok(0),
             _ if !session.tokens.contains(&token) => Err(Rejection::NotYours),
             // Send the mail again, in case it was lost in a cluster failure.
             Some(known) if known == into => Ok(session.log.head()),
@@ -105,13 +104,13 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
-        if work.version >= KEYS_SINCE && by == MergeInitiator::Visitor {
+        if work.has(Feature::EmailKeys) && by == MergeInitiator::Visitor {
             // On a shared computer, the address may belong to the previous user.
             carried.attributes.retain(|(name, _)| name != EMAIL);
             carried.about.facts.retain(|(name, _)| name != EMAIL);
         }
         let (site, upto) = (session.site, session.log.head());
-        if work.version >= 2 {
+        if work.has(Feature::VisitorLogins) {
             // The page has a new token, so revoke the old one. Otherwise anyone who finds it on a shared computer could
             // use it.
             session.end_logins(id, work);
@@ -136,7 +135,7 @@ impl Shard {
         if session.site != site || session.merged.contains(&from) {
             return Ok(());
         }
-        if session.merged_into == Some(from) && work.version >= KEYS_SINCE {
+        if session.merged_into == Some(from) && work.has(Feature::EmailKeys) {
             // Two customers were merged into each other at the same time. The one with the lower ID survives.
             if from < id {
                 return Ok(());
@@ -176,7 +175,7 @@ impl Session {
             self.about = carried.about;
             copied.extend(self.fact_names());
         }
-        if work.version >= INHERITED_SINCE {
+        if work.has(Feature::InheritedDetails) {
             self.inherit(from, copied);
         }
         if self.merged.len() >= MERGED_MAX {

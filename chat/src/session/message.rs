@@ -18,17 +18,16 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
-use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, Download, HELD_SINCE};
+use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, Download};
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
 use proto::model::notice::Notice;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
+use proto::version::Feature;
 
 /// Stored instead of a seq when a send was rejected. Real seqs start at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
-/// From this format version on, a platform's file or note is refused if its sender was erased in the meantime.
-const LATE_FILES_REFUSED_SINCE: u16 = 5;
 
 /// The sender, and the fields that identify the send.
 pub(crate) struct Sender {
@@ -149,7 +148,7 @@ impl Shard {
             // A platform can also add a note to a session on the website, which never had a link.
             Party::Agent(_) | Party::System | Party::Bot(_) => session.is_forgotten(),
         };
-        Ok(self.work.version >= LATE_FILES_REFUSED_SINCE
+        Ok(self.work.has(Feature::LateFilesRefused)
             && self.with_session(rows, id, is_unlinked)? == Some(true)
             && self.find_sent(rows, id, sender.from, &sender.device, sender.n, sender.cid.as_str())?.is_none())
     }
@@ -239,7 +238,7 @@ impl Session {
         file: Download,
     ) -> Result<(), ApplyError> {
         // Nodes hold messages only once the cluster is at that version, which its shards reach a little later.
-        if work.version >= HELD_SINCE || file.is_held() {
+        if work.has(Feature::HeldMessages) || file.is_held() {
             let slot = self.devices.load(rows, id, Party::Visitor, DEVICE_QUEUED)?;
             let at = self.devices.get_or_add(slot, Party::Visitor, DEVICE_QUEUED);
             if self.devices.get(at).sent(rows, id, 0, &file.cid)?.is_none() {

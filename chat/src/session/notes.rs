@@ -12,10 +12,9 @@ use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
-/// The first version in which notes can be changed.
-pub(super) const EDITABLE_SINCE: u16 = 4;
 const TRIMMED_CID_PREFIX: &str = "trimmed-";
 const OMISSION_CID_PREFIX: &str = "omitted-";
 
@@ -73,7 +72,10 @@ impl Session {
         let SendContent::Act(act @ (Act::Edit { seq, .. } | Act::Recall { seq })) = &content else {
             return Ok(content);
         };
-        if author.version < EDITABLE_SINCE || author.party == Party::Visitor || *seq <= self.log.archived.last() {
+        if !Feature::EditableNotes.is_in(author.version)
+            || author.party == Party::Visitor
+            || *seq <= self.log.archived.last()
+        {
             return Ok(content);
         }
         let is_own_note = self.log.find(rows, id, *seq)?.is_some_and(|event| match event.body.note() {

@@ -19,10 +19,10 @@ use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddre
 use proto::model::desk::{About, Channel, RoutingRequest};
 use proto::model::experiment::Opening;
 use proto::model::thread::{
-    EMAIL_ADDRESSES_MAX, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, THREADS_SINCE,
-    ThreadChange,
+    EMAIL_ADDRESSES_MAX, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange,
 };
 use proto::model::ticket::STATUS;
+use proto::version::Feature;
 
 /// Replaces `ChannelRow` in a thread, and in the session of a sender who has email state.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -258,7 +258,7 @@ impl Shard {
     ) -> Result<bool, ApplyError> {
         Ok((sender.device == DEVICE || sender.device == DEVICE_WITHOUT_BOTS)
             && sender.from == Party::Visitor
-            && self.work.version >= THREADS_SINCE
+            && self.work.has(Feature::Threads)
             && self.with_session(rows, id, Session::has_mailbox)? == Some(true))
     }
 }

@@ -13,7 +13,8 @@ use proto::log::command::Party;
 use proto::model::action::{Act, Whose};
 use proto::model::bot::HandoffReason;
 use proto::model::desk::Channel;
-use proto::model::ticket::{SPAM, TICKETS_SINCE, UNDELIVERED};
+use proto::model::ticket::{SPAM, UNDELIVERED};
+use proto::version::Feature;
 
 impl Session {
     /// Whether an agent wrote the message. An archived one is assumed to be theirs, so that no command waits for it.
@@ -33,7 +34,7 @@ impl Session {
         timers: &mut TimerQueue,
         recipients: &str,
     ) {
-        if work.version < TICKETS_SINCE || self.conversations == 0 || self.has_status(SPAM) {
+        if !work.has(Feature::Tickets) || self.conversations == 0 || self.has_status(SPAM) {
             return;
         }
         let name = if recipients.is_empty() { self.recipient() } else { recipients };

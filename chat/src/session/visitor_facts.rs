@@ -10,7 +10,8 @@ use crate::state::state_hash::Note;
 use proto::ids::SessionId;
 use proto::log::command::{DetailName, Party};
 use proto::model::desk::About;
-use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE};
+use proto::model::identity::IDENTITY_NAMES;
+use proto::version::Feature;
 
 pub(crate) fn is_well_formed(about: &About) -> bool {
     let is_text = |text: &String| !text.chars().any(char::is_control);
@@ -41,13 +42,13 @@ impl Shard {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        if work.version >= 2 && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
+        if work.has(Feature::BlockedFacts) && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
         if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
-        if work.version >= IDENTITY_SINCE && imitates_identity(&about) {
+        if work.has(Feature::Identity) && imitates_identity(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
         let is_fact = |name: &DetailName| matches!(name, DetailName::Fact(_));

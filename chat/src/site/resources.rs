@@ -20,13 +20,12 @@ use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId};
 use proto::model::bot::ResourcePage;
-use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
+use proto::model::resources::{Item, ItemKind};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-/// From this version on, shards enforce the limits of personal resources. Nodes check them in every version.
-const PERSONAL_LIMITS_SINCE: u16 = 4;
 /// The total size of a site's agent pictures, in bytes.
 const PICTURES_BYTES_MAX_BEFORE_VERSION_5: u64 = 48 << 20;
 
@@ -67,7 +66,7 @@ pub(super) fn counts_of(text: &str) -> (u64, u64) {
 
 /// Returns the limits of a kind: the bytes per resource, the number of resources, and their total bytes.
 fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
-    let is_raised = version >= LARGE_TEAMS_SINCE;
+    let is_raised = Feature::LargeTeams.is_in(version);
     match kind {
         _ if kind.is_personal() => (RESOURCE_ITEM_BYTES_MAX, u64::MAX, u64::MAX),
         ItemKind::Picture if is_raised => (RESOURCE_PICTURE_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_RESOURCES_MAX.1),
@@ -114,7 +113,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::LimitReached("site resources")));
         }
         // Before version 5, shards did not limit an agent's subscriptions.
-        let is_limited = self.work.version >= PERSONAL_LIMITS_SINCE && key.1 != ItemKind::PushSubscription;
+        let is_limited = self.work.has(Feature::PersonalLimits) && key.1 != ItemKind::PushSubscription;
         if is_limited && let (Some(item), Some(agent)) = (&item, owner) {
             let stored = self.scan_items(rows, site, key.1, key.1.is_personal().then_some(agent))?;
             if let Err(reason) = check_personal_limits(self.work.version, kind, &stored, item) {
@@ -134,7 +133,7 @@ impl Shard {
 
     /// The kind in which this shard stores the agents' own resources of `kind`, if it keeps them apart.
     fn personal_kind(&self, kind: ItemKind) -> Option<ItemKind> {
-        kind.personal().filter(|_| self.work.version >= LARGE_TEAMS_SINCE)
+        kind.personal().filter(|_| self.work.has(Feature::LargeTeams))
     }
 
     /// The key at which a resource is stored, or would be.
@@ -355,7 +354,7 @@ impl Shard {
             None => (keys::items(site, kind), 0..=u128::MAX),
         };
         let mut found: BTreeMap<ItemKey, Item> = BTreeMap::new();
-        let rows_max = usize::try_from(limits_of(kind, LARGE_TEAMS_SINCE).1).unwrap_or(usize::MAX);
+        let rows_max = usize::try_from(limits_of(kind, Feature::LargeTeams.since()).1).unwrap_or(usize::MAX);
         rows::each(rows, "item", &prefix, rows_max, |_, row: ItemRow| {
             found.insert(key_of(site, kind, &row.item.name), row.item);
             Ok(())

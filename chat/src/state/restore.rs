@@ -26,9 +26,7 @@ use crate::state::rows::{
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
 use proto::model::desk::{About, RoutingRequest};
-use proto::model::directory::DIRECTORY_SINCE;
-use proto::model::ticket::TICKETS_SINCE;
-use proto::version::VERSION_FIRST;
+use proto::version::{Feature, VERSION_FIRST};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The data collected from all shards. Its size grows with sessions and agents, not with messages.
@@ -238,7 +236,7 @@ impl Reconciliation {
             self.rebuild_desk(site, rows, &mut out, &mut summary)?;
         }
         // A shard that was backed up before it reached that version gets its pins from the scan of the sessions.
-        let has_directories = version_of(rows)? >= DIRECTORY_SINCE;
+        let has_directories = Feature::Directory.is_in(version_of(rows)?);
         out.extend(self.live.changes(rows, |site| has_directories && Target::Desk(site).shard(self.shards) == shard)?);
         summary.logins = self.rebuild_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
@@ -316,7 +314,7 @@ impl Reconciliation {
         let mut changes = Changes::new();
         desk.save(site, &mut changes);
         out.extend(changes);
-        if version >= TICKETS_SINCE {
+        if Feature::Tickets.is_in(version) {
             let open = self.conversations.get(&site).into_iter().flatten();
             out.extend(numbers::restored(
                 rows,

@@ -8,7 +8,8 @@ use proto::ids::AttachmentId;
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, FILE_OBJECT_BYTES, FILE_PART_BYTES, FileObject};
-use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, LARGE_FILES_SINCE, Variant};
+use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, Variant};
+use proto::version::Feature;
 
 const CHANGED: Reply = Reply::Rejected(Rejection::Changed);
 
@@ -242,7 +243,7 @@ fn recall_or_erasure_marks_the_file_object_for_deletion() {
 /// Session 1 has a message with file 7, which needs two objects. A leader has announced the first one as "old".
 fn with_interrupted_move() -> World {
     let mut world = with_session();
-    world.apply(Command::SetShardVersion { version: LARGE_FILES_SINCE });
+    world.apply(Command::SetShardVersion { version: Feature::LargeFiles.since() });
     let full = (FILE_OBJECT_BYTES / CHUNK_BYTES_MAX as u64) as u32;
     for number in 0..=full {
         world.apply(chunk(1, 7, Party::Visitor, number, vec![1; if number < full { CHUNK_BYTES_MAX } else { 9 }]));

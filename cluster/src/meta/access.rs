@@ -5,10 +5,10 @@ use super::kinds::Kind;
 use super::rows::{ApiTokenRow, IdempotencyRow, SettingRow};
 use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
-use super::versions::SITE_SHARES_SINCE;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, IdempotencyState, IdempotentResponse, TokenHash};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -18,8 +18,6 @@ const API_TOKENS_MAX: usize = 1_000;
 const SETTINGS_MAX: usize = 256;
 /// A storage quota is stored as a setting whose name is this prefix followed by the site's ID.
 pub const QUOTA_SETTING_PREFIX: &str = "storage_quota_mib.";
-/// From this version on, quotas do not count toward `SETTINGS_MAX`. The number of sites limits them.
-const QUOTAS_EXEMPT_SINCE: u16 = 5;
 /// Longest name and value of a setting, in bytes.
 const SETTING_BYTES_MAX: usize = 256;
 /// Maximum number of stored idempotency keys. At the limit, the site with the most keys loses its oldest finished one.
@@ -31,8 +29,6 @@ const IDEMPOTENCY_TTL_MS: u64 = 24 * 60 * 60 * 1_000;
 const IDEMPOTENCY_LOCK_MS: u64 = 60_000;
 /// Longest answer that is stored, in bytes.
 pub const IDEMPOTENCY_BODY_BYTES_MAX: usize = 8 << 10;
-/// From this version on, closing a site empties its stored responses.
-const RESPONSES_CLEARED_SINCE: u16 = 5;
 
 impl MetaState {
     /// The value of a setting; `None` when it was never set.
@@ -94,7 +90,7 @@ impl MetaState {
     /// Whether a setting counts toward `SETTINGS_MAX`.
     fn is_counted(&self, name: &str) -> bool {
         let site = name.strip_prefix(QUOTA_SETTING_PREFIX).and_then(|id| id.parse::<SiteId>().ok());
-        self.version() < QUOTAS_EXEMPT_SINCE || site.is_none_or(|site| !self.sites.contains_key(&site))
+        !Feature::QuotasExempt.is_in(self.version()) || site.is_none_or(|site| !self.sites.contains_key(&site))
     }
 
     /// Whether a write with this idempotency key is stored.
@@ -140,7 +136,7 @@ impl MetaState {
     fn has_used_its_share(&self, now_ms: u64, key: &TokenHash) -> bool {
         let own =
             self.idempotency_keys.iter().filter(|(other, row)| other[..4] == key[..4] && !is_finished(row, now_ms));
-        self.version() >= SITE_SHARES_SINCE && self.sites.len() > 1 && own.count() >= IDEMPOTENCY_KEYS_MAX / 2
+        Feature::SiteShares.is_in(self.version()) && self.sites.len() > 1 && own.count() >= IDEMPOTENCY_KEYS_MAX / 2
     }
 
     /// Returns the oldest key whose request was answered or abandoned. Keys of requests in progress must stay, or those
@@ -150,7 +146,7 @@ impl MetaState {
     fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
         let finished = || self.idempotency_keys.iter().filter(|(_, row)| is_finished(row, now_ms));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
-        if self.version() >= 2 {
+        if Feature::SiteIdempotencyKeys.is_in(self.version()) {
             finished().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
         }
         let count = |key: &TokenHash| counts.get(&key[..4]).copied().unwrap_or_default();
@@ -182,7 +178,7 @@ impl MetaState {
     /// Empties the bodies of a site's stored responses, so that none outlives its erasure. The keys are kept, so that a
     /// retry still runs only once.
     pub(super) fn clear_stored_responses(&mut self, site: SiteId) {
-        if self.version() < RESPONSES_CLEARED_SINCE {
+        if !Feature::ResponsesCleared.is_in(self.version()) {
             return;
         }
         let mut cleared = Vec::new();

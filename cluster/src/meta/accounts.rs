@@ -8,6 +8,7 @@ use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of agents in a cluster. Before version 4, removed agents count too.
@@ -18,9 +19,6 @@ const AGENT_ROWS_MAX: usize = 500_000;
 const SITE_AGENTS_MAX: usize = 10_000;
 /// Maximum number of stored agents in a site, including removed ones. Operators can add more.
 const SITE_AGENT_ROWS_MAX: usize = 20_000;
-/// From this version on, the meta group enforces the limits of a site and the rule for lowering a role. Nodes check
-/// both in every version.
-const STRICT_SINCE: u16 = 4;
 
 const HIGHER_ROLE_TEXT: &str = "that agent has a higher role than yours";
 const NO_AGENT: &str = "no such agent";
@@ -81,7 +79,7 @@ impl MetaState {
                 refused("an agent with this name already exists in this site")
             };
         }
-        let is_limited = by != ChangedBy::Operator && self.version() >= STRICT_SINCE;
+        let is_limited = by != ChangedBy::Operator && Feature::StrictAccounts.is_in(self.version());
         let has_room = if is_limited { self.check_site_limit(site) } else { Ok(()) };
         if let Err(reason) = self.check_new_agent(&name).and(has_room) {
             return refused(reason);
@@ -100,7 +98,7 @@ impl MetaState {
         if !is_valid_name(name) {
             return Err("the agent name must be 1 to 64 letters, digits or -_.@");
         }
-        let rows_max = if self.version() >= STRICT_SINCE { AGENT_ROWS_MAX } else { AGENTS_MAX };
+        let rows_max = if Feature::StrictAccounts.is_in(self.version()) { AGENT_ROWS_MAX } else { AGENTS_MAX };
         match self.is_full(self.agents.keys().copied(), AGENTS_MAX, rows_max) {
             true => Err("the cluster has reached its limit of agents"),
             false => Ok(()),
@@ -149,7 +147,7 @@ impl MetaState {
         if !is_allowed {
             return refused(if is_own { "you cannot make this change to your own account" } else { HIGHER_ROLE_TEXT });
         }
-        if self.version() >= STRICT_SINCE && self.demotes_peer(agent, by, &change) {
+        if Feature::StrictAccounts.is_in(self.version()) && self.demotes_peer(agent, by, &change) {
             return refused("you can demote only agents whose role is lower than yours");
         }
         self.apply_change(agent, change);
@@ -199,7 +197,7 @@ impl MetaState {
                 continue;
             }
             names.push(row.name.clone());
-            if version < 2 {
+            if !Feature::Accounts.is_in(version) {
                 // Version 1 has no other way to lock an agent out.
                 row.password = String::new();
                 continue;
@@ -254,7 +252,7 @@ impl MetaState {
 
     /// Ends earlier logins when `AddAgent` has replaced the password of an existing agent.
     pub(super) fn password_changed(&mut self, agent: AgentId) {
-        if self.version() >= 2 {
+        if Feature::Accounts.is_in(self.version()) {
             self.accounts.entry(agent).or_default().generation += 1;
             self.changed(Kind::Account, &agent.0.to_be_bytes());
         }

@@ -7,17 +7,14 @@ use super::rows::ErasureRow;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
 use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
-use proto::model::resources::LARGE_TEAMS_SINCE;
 use proto::peer::MetaReply;
+use proto::version::Feature;
 
 const KEYS_MAX: usize = 500;
 /// Allows two devices for each agent that a site can have. The keyring must fit in one row.
 const DEVICES_PER_SITE_MAX: usize = 20_000;
 const DEVICES_PER_SITE_MAX_BEFORE_VERSION_5: usize = 1_000;
 const DEVICES_PER_AGENT_MAX: usize = 8;
-/// From this version on, the time of a new setup is recorded. Key numbers restart at 1, so they cannot tell the setups
-/// apart.
-const KEYS_REPLACED_SINCE: u16 = 5;
 
 impl MetaState {
     /// `None` if the site never had a key.
@@ -37,7 +34,7 @@ impl MetaState {
             return refused(reason);
         }
         let were_deleted = self.keyring(site).is_some_and(|before| before.keys.is_empty());
-        if were_deleted && !row.keyring.keys.is_empty() && self.version() >= KEYS_REPLACED_SINCE {
+        if were_deleted && !row.keyring.keys.is_empty() && Feature::KeysReplaced.is_in(self.version()) {
             self.keys_replaced.insert(site, ErasureRow { at_ms: now_ms });
             self.changed(Kind::KeysReplaced, &site.0.to_be_bytes());
         }
@@ -110,7 +107,7 @@ fn add_device(
     if own().any(|device| device.public_key == public_key) {
         return Ok(());
     }
-    let (site_max, reason) = if version >= LARGE_TEAMS_SINCE {
+    let (site_max, reason) = if Feature::LargeTeams.is_in(version) {
         (DEVICES_PER_SITE_MAX, "an agent can have at most 8 devices, and a site 20,000: remove unused ones")
     } else {
         (

@@ -6,10 +6,8 @@ use super::rows::{AGENT_MAX, FounderRow, LineageRow, NUMBER_MAX, NodeRow, Replic
 use super::state::MetaState;
 use proto::ids::{ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{IdentityMode, NodeAddress, NodeState, TokenHash};
+use proto::version::Feature;
 use std::collections::BTreeMap;
-
-/// From this version on, the node that has the founder's token is recorded.
-const FOUNDER_SINCE: u16 = 2;
 
 /// The new values for a cluster that is restored or recovered.
 #[derive(Debug, Clone)]
@@ -79,7 +77,7 @@ impl MetaState {
         self.versions.clear();
         let node = NodeId(cluster.next_node);
         cluster.next_node += 1;
-        if version >= FOUNDER_SINCE && params.admin_token.is_some() {
+        if Feature::FounderNode.is_in(version) && params.admin_token.is_some() {
             self.founder = Some(FounderRow { node: Some(node), ..self.founder.take().unwrap_or_default() });
         }
         // A restored cluster may run next to the original, so it writes to a location only after its own backup there.

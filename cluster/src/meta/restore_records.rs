@@ -8,8 +8,9 @@ use super::state::{MetaState, refused};
 use proto::ids::{NodeId, SessionId, SiteId};
 use proto::log::command::{MetaCommand, SiteChange};
 use proto::model::email::EmailRules;
-use proto::model::restore_record::{Amendment, RESTORE_RECORDS_SINCE, RestoreRecord};
+use proto::model::restore_record::{Amendment, RestoreRecord};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 
 /// Maximum number of remembered backup locations.
 pub const BACKUP_LOCATIONS_MAX: usize = 16;
@@ -21,7 +22,7 @@ const AMENDMENTS_MAX: usize = 20_000;
 impl MetaState {
     /// Whether a backup may exist that lacks a change to a visitor.
     pub fn needs_restore_records(&self) -> bool {
-        self.version() >= RESTORE_RECORDS_SINCE && (!self.backup_locations().is_empty() || self.lineage.is_some())
+        Feature::RestoreRecords.is_in(self.version()) && (!self.backup_locations().is_empty() || self.lineage.is_some())
     }
 
     /// The backup locations, each with the node that last made a backup there. The newest is last.

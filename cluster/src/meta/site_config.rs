@@ -11,6 +11,7 @@ use proto::model::attachment::LARGE_FILE_BYTES_MAX;
 use proto::model::email::EmailRules;
 use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
+use proto::version::Feature;
 
 /// Maximum retention in days. A retention of 0 means forever.
 const RETENTION_DAYS_MAX: u32 = 36_500;
@@ -82,7 +83,7 @@ impl MetaState {
     }
 
     fn record_retention_change(&mut self, now_ms: u64, site: SiteId, days: u32) {
-        if self.version() < 2 {
+        if !Feature::RetentionChanges.is_in(self.version()) {
             return;
         }
         let effective_days = |days: u32| if days == 0 { u32::MAX } else { days };

@@ -21,15 +21,13 @@ use proto::model::end_to_end::KeyringRow;
 use proto::model::restore_record::Amendment;
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
-use proto::version::Versions;
+use proto::version::{Feature, Versions};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of nodes per cluster.
 const NODES_MAX: usize = 64;
 /// Maximum number of stored join tokens. A used one is kept while its node is a member, so that the node can retry.
 const TOKENS_MAX: usize = 1_000;
-/// Before this format version, the tokens of removed nodes were kept too.
-const TOKEN_CLEANUP_SINCE: u16 = 5;
 /// Maximum number of sites per cluster.
 const SITES_MAX: usize = 10_000;
 /// Longest name of a site or agent, in bytes.
@@ -225,7 +223,7 @@ impl MetaState {
     fn create_token(&mut self, now_ms: u64, token: TokenHash, expires_ms: u64) -> MetaReply {
         let is_obsolete = |row: &TokenRow| match row.spent {
             None => row.expires_ms <= now_ms,
-            Some((_, node)) => self.version() >= TOKEN_CLEANUP_SINCE && !self.is_member(node),
+            Some((_, node)) => Feature::TokenCleanup.is_in(self.version()) && !self.is_member(node),
         };
         let obsolete: Vec<TokenHash> =
             self.tokens.iter().filter(|(_, row)| is_obsolete(row)).map(|(hash, _)| *hash).collect();

@@ -7,9 +7,6 @@ use proto::ids::NodeId;
 use proto::peer::MetaReply;
 use proto::version::Versions;
 
-/// From this version on, one site cannot use up the plug-in modules or idempotency keys of the cluster.
-pub(super) const SITE_SHARES_SINCE: u16 = 5;
-
 impl MetaState {
     /// The cluster's active version, or 0 while there is no cluster.
     pub fn version(&self) -> u16 {

@@ -7,8 +7,9 @@ use crate::meta::QueuedAuditRow;
 use futures_util::future::join_all;
 use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditEntry, AuditPage, AuditPhase};
+use proto::model::audit::{AuditAction, AuditEntry, AuditPage, AuditPhase};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +36,7 @@ pub enum AuditWriteError {
 impl ClusterNode {
     /// Whether audit entries can be written even if the shard of their chain is unavailable.
     pub fn can_queue_audit(&self) -> bool {
-        self.version() >= AUDIT_QUEUE_SINCE && self.nodes_missing_for_quorum(META_SHARD).is_empty()
+        Feature::AuditQueue.is_in(self.version()) && self.nodes_missing_for_quorum(META_SHARD).is_empty()
     }
 
     /// Writes an entry to the disks of a quorum. Returns the value for `begun` in the entry with the action's result.

@@ -11,7 +11,7 @@ use proto::ids::{META_SHARD, ReplicaId, ShardId};
 use proto::peer::{LogPoint, VoteRow};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
-use proto::version::VERSION_FIRST;
+use proto::version::{Feature, VERSION_FIRST};
 use std::sync::Arc;
 use std::time::Instant;
 use storage::{LogOptions, Opened, RaftLog, StateTable, StorageError};
@@ -22,8 +22,6 @@ const DIRTY_BYTES_MAX: usize = 1 << 20;
 /// Checkpoints are staggered over this many turns. Running them all at once would delay messages for their combined
 /// duration.
 const CHECKPOINT_SLOTS: u32 = 8;
-/// From this format version on, every node reports on its replicas.
-const REPLICA_REPORTS_SINCE: u16 = 5;
 
 impl ClusterNode {
     /// Opens and starts one replica, unless it already runs. A lost log is recorded in `replicas_with_lost_log` and is
@@ -162,7 +160,7 @@ impl ClusterNode {
             group.halt_as_diverged().await;
             return false;
         }
-        !reports.is_empty() || others.is_empty() || self.version() < REPLICA_REPORTS_SINCE
+        !reports.is_empty() || others.is_empty() || !Feature::ReplicaReports.is_in(self.version())
     }
 
     pub(crate) async fn destroy_rows(&self, replica: ReplicaId) {

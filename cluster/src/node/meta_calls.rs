@@ -11,6 +11,7 @@ use proto::codec;
 use proto::ids::{META_SHARD, NodeId, ReplicaId};
 use proto::log::command::{MetaBatch, MetaCommand};
 use proto::peer::{MetaCall, MetaReply};
+use proto::version::Feature;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use storage::{LogOptions, RaftLog};
@@ -26,6 +27,17 @@ pub const UPGRADE_PENDING_TEXT: &str =
     "the cluster is being upgraded: this feature is available after `everdesk admin upgrade finalize`";
 
 impl ClusterNode {
+    /// Whether the active format version has the feature.
+    pub fn has(&self, feature: Feature) -> bool {
+        feature.is_in(self.version())
+    }
+
+    /// # Errors
+    /// The feature needs a newer version than the active one. The text is for the user.
+    pub fn require(&self, feature: Feature) -> Result<(), &'static str> {
+        if self.has(feature) { Ok(()) } else { Err(UPGRADE_PENDING_TEXT) }
+    }
+
     pub fn outgoing_ids(&self) -> OutgoingIds {
         self.with_meta(MetaState::outgoing_ids).unwrap_or_default()
     }

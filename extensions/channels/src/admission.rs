@@ -11,10 +11,9 @@ use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
 use proto::peer::ShardReply;
+use proto::version::Feature;
 
 const DAY_MS: u64 = 86_400_000;
-/// The first format version with `Command::NoteWithFiles`.
-const NOTE_FILES_SINCE: u16 = 4;
 pub(crate) const MAYBE_ERASED_TEXT: &str =
     "it arrived before a restore, and may belong to a conversation that was erased (to delete it, erase its sender)";
 
@@ -132,7 +131,7 @@ pub(crate) async fn add_note(
 /// # Errors
 /// The upgrade is not finalized. The problem type defers only this message, so that others do not wait.
 pub(crate) fn check_note_files(host: &impl Host) -> Result<(), Error> {
-    if host.version() >= NOTE_FILES_SINCE {
+    if Feature::NoteFiles.is_in(host.version()) {
         return Ok(());
     }
     let kind = Some("urn:everdesk:problem:upgrade-pending".to_owned());

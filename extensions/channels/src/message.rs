@@ -9,10 +9,8 @@ use proto::log::command::{Command, Party, Target};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
-
-/// The first version that numbers the parts of a visitor's long text, so that a recall can find them.
-const NUMBERED_PARTS_SINCE: u16 = 5;
 
 /// Stores a text, as several messages if it is long. Returns whether any of them is new.
 pub(crate) async fn send_text(
@@ -23,7 +21,7 @@ pub(crate) async fn send_text(
     text: &str,
     mut reply_to: Option<u64>,
 ) -> Result<bool, Error> {
-    let is_numbered = from == Party::Visitor && host.version() >= NUMBERED_PARTS_SINCE;
+    let is_numbered = from == Party::Visitor && Feature::NumberedParts.is_in(host.version());
     let (mut rest, mut is_new) = (text.len(), false);
     for (number, part) in parts(text).into_iter().enumerate() {
         let mut cid = if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nrest {rest}")) };

@@ -8,8 +8,9 @@ use crate::{Account, Sender};
 use host::{Error, Host};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Target};
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange};
+use proto::model::directory::DirectoryChange;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 
 /// Adds the session of `user` to the customer of `parent`. With `only_if_new`, an existing session is left alone, so
 /// that receipts do not undo a supervisor's separation.
@@ -20,7 +21,7 @@ pub(crate) async fn join(
     only_if_new: bool,
 ) -> Result<(), Error> {
     let (site, session) = (account.site, visitor_of(account, &user.user).session);
-    let applies = account.platform.spec().name == "whatsapp" && host.version() >= DIRECTORY_SINCE;
+    let applies = account.platform.spec().name == "whatsapp" && Feature::Directory.is_in(host.version());
     if !applies || session == parent || user.user.is_empty() {
         return Ok(());
     }

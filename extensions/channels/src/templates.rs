@@ -12,8 +12,6 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
-/// The first format version in which every node can send a filled template.
-pub const TEMPLATES_SINCE: u16 = 5;
 /// The longest value of a variable, in characters. It is WhatsApp's limit for a whole body.
 pub const VALUE_CHARS_MAX: usize = 1_024;
 /// The device name of the messages that are filled templates.

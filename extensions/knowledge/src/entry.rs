@@ -31,10 +31,6 @@ const BOT_NAME_BYTES_MAX: usize = 64;
 pub const PAGE_BYTES_MAX: usize = 512;
 /// Maximum length of a source's name, in bytes of UTF-8.
 const SOURCE_NAME_BYTES_MAX: usize = 64;
-/// The format version from which entries can have fields besides `RELEASED_FIELDS`.
-pub const NEW_FIELDS_SINCE: u16 = 5;
-/// The format version from which entries can be for agents only, and sources have a visibility.
-pub const AGENTS_ONLY_SINCE: u16 = 6;
 /// The fields of format version 4.
 const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
@@ -159,7 +155,7 @@ impl Default for Entry {
 }
 
 impl Entry {
-    /// Returns the name of a field in use that needs [`NEW_FIELDS_SINCE`].
+    /// Returns the name of a field in use that needs `Feature::EntryFields`.
     pub fn new_field(&self) -> Option<String> {
         self.new_fields().next().map(|(name, _)| name)
     }

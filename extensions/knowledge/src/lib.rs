@@ -12,8 +12,8 @@ pub mod merge;
 
 pub use detect::Pattern;
 pub use entry::{
-    ACTIONS_MAX, AGENTS_ONLY_SINCE, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, NEW_FIELDS_SINCE,
-    Origin, PAGE_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX, Visibility, check_category, check_name,
+    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, Origin, PAGE_BYTES_MAX,
+    QUESTION_BYTES_MAX, QUESTIONS_MAX, Visibility, check_category, check_name,
 };
 pub use flow::{Button, Prompt};
 pub use import::{
@@ -26,7 +26,7 @@ pub fn demo_entries() -> Vec<(String, Entry)> {
     read_demo(include_str!("../demo.json"))
 }
 
-/// Returns the demo shop's guided flows, which need [`NEW_FIELDS_SINCE`].
+/// Returns the demo shop's guided flows, which need `Feature::EntryFields`.
 pub fn demo_flows() -> Vec<(String, Entry)> {
     read_demo(include_str!("../demo-flows.json"))
 }

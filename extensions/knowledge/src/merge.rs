@@ -27,7 +27,7 @@ pub struct File<'a> {
     pub name: &'a str,
     /// Whether an entry that another file has under the same name is a different entry.
     pub is_separate: bool,
-    /// Whether entries get an [`Origin`]. See [`crate::NEW_FIELDS_SINCE`].
+    /// Whether entries get an [`Origin`]. See `Feature::EntryFields`.
     pub has_origin: bool,
     /// See [`crate::Parsed::cleared`]. Only `public` applies, because the other fields may hold edits.
     pub cleared: &'a BTreeMap<String, Vec<String>>,

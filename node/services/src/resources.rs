@@ -10,9 +10,9 @@ use node_sockets::calls::shards::{call_shard, done, resources_call};
 use node_sockets::reads::lists::{BlockedNameRequest, RESPONSE_TIMEOUT};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::bot::BOTS_SINCE;
-use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
+use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -124,7 +124,7 @@ pub async fn remove_agent_resources(app: &App, site: SiteId, agent: AgentId) -> 
 pub async fn remove_personal_orphans(app: &App, site: SiteId) -> Result<(), Problem> {
     for (kind, personal) in [(ItemKind::Canned, ItemKind::PersonalCanned), (ItemKind::View, ItemKind::PersonalView)] {
         remove_orphans(app, site, kind, None).await?;
-        if app.cluster.version() >= LARGE_TEAMS_SINCE {
+        if app.cluster.has(Feature::LargeTeams) {
             let is_removed = |owner: AgentId| app.cluster.with_meta(|state| state.is_removed(owner)) == Some(true);
             remove_where(app, site, personal, |name| chat::resource_owner(kind, name).is_some_and(is_removed)).await?;
         }
@@ -156,7 +156,7 @@ async fn remove_orphans(
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
     for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
-        if app.cluster.version() >= BOTS_SINCE {
+        if app.cluster.has(Feature::Bots) {
             remove_where(app, site, kind, |_| true).await?;
             continue;
         }
@@ -199,9 +199,7 @@ pub async fn write_many(
     kind: ItemKind,
     all: Vec<(String, Option<String>)>,
 ) -> Result<(), Problem> {
-    if app.cluster.version() < BOTS_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Bots).map_err(Problem::refused)?;
     let (shard, mut all) = (app.cluster.router.shard_of(Target::Desk(site)), all.into_iter().peekable());
     while all.peek().is_some() {
         let (mut items, mut bytes) = (Vec::new(), 0);

@@ -19,6 +19,7 @@ use proto::log::command::{Command, MetaCommand, NodeState, Party, Target};
 use proto::model::agent::AgentChange;
 use proto::model::desk::{SeatRules, TeamRules};
 use proto::peer::{MetaReply, Page, Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -217,7 +218,7 @@ impl SimNode {
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
         let token = secrets::mint_agent_token(agent, generation, None)?;
-        let command = if self.cluster.version() >= 2 {
+        let command = if self.cluster.has(Feature::Accounts) {
             let change = AgentChange::LogIn { site, name, token: token.hash(), device: String::new() };
             Command::Agent { agent, change: Box::new(change) }
         } else {

@@ -5,29 +5,29 @@ use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamI
 use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
-use crate::model::attachment::{Attachment, LARGE_FILES_SINCE, LEGACY_CHUNKS_MAX, Variant};
-use crate::model::audit::{AUDIT_PRUNING_SINCE, AUDIT_QUEUE_SINCE, AuditAction};
-use crate::model::automation::{AUTOMATION_SINCE, RuleRun};
+use crate::model::attachment::{Attachment, LEGACY_CHUNKS_MAX, Variant};
+use crate::model::audit::AuditAction;
+use crate::model::automation::RuleRun;
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
-use crate::model::channel::{CONTEXT_SINCE, ChannelChange};
+use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, SeatRules, SeatState, SiteRules, TeamRules};
-use crate::model::dialog::{DIALOG_SINCE, DialogRecord};
-use crate::model::directory::{DIRECTORY_SINCE, DirectoryChange};
+use crate::model::dialog::DialogRecord;
+use crate::model::directory::DirectoryChange;
 use crate::model::email::EmailChange;
 use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
-use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
-use crate::model::identity::{IDENTITY_SINCE, SignedIdentity};
-use crate::model::import::{IMPORT_SINCE, ImportChange};
-use crate::model::notice::{NOTICES_SINCE, Notice};
+use crate::model::expiry::ExpiryKind;
+use crate::model::identity::SignedIdentity;
+use crate::model::import::ImportChange;
+use crate::model::notice::Notice;
 use crate::model::resources::ItemKind;
 use crate::model::sla::{SiteSla, SlaSchedule};
-use crate::model::thread::{EmailSend, THREADS_SINCE, ThreadChange};
-use crate::model::ticket::{TICKETS_SINCE, TicketChange};
+use crate::model::thread::{EmailSend, ThreadChange};
+use crate::model::ticket::TicketChange;
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
-use crate::version::VERSION_FIRST;
+use crate::version::{Feature, VERSION_FIRST};
 use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
@@ -300,30 +300,34 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 7,
-            Command::QueuedAudit { .. } => AUDIT_QUEUE_SINCE,
-            Command::PruneAudit { .. } => AUDIT_PRUNING_SINCE,
-            Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => LARGE_FILES_SINCE,
-            Command::Directory { .. } | Command::ReportIdentifiers { .. } => DIRECTORY_SINCE,
+            Command::QueuedAudit { .. } => Feature::AuditQueue.since(),
+            Command::PruneAudit { .. } => Feature::AuditPruning.since(),
+            Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => Feature::LargeFiles.since(),
+            Command::Directory { .. } | Command::ReportIdentifiers { .. } => Feature::Directory.since(),
             Command::Customer { change, .. }
                 if matches!(**change, CustomerChange::Tombstone | CustomerChange::Erase { .. }) =>
             {
-                DIRECTORY_SINCE
+                Feature::Directory.since()
             }
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => CONTEXT_SINCE,
-            Command::Notice { .. } => NOTICES_SINCE,
-            Command::Ticket { .. } | Command::SetSiteSla { .. } => TICKETS_SINCE,
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => TICKETS_SINCE,
-            Command::RunRule { .. } => AUTOMATION_SINCE,
-            Command::BotTurn { .. } => DIALOG_SINCE,
-            Command::SendEmail { .. } | Command::Thread { .. } => THREADS_SINCE,
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => {
+                Feature::ChannelContext.since()
+            }
+            Command::Notice { .. } => Feature::Notices.since(),
+            Command::Ticket { .. } | Command::SetSiteSla { .. } => Feature::Tickets.since(),
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => {
+                Feature::Tickets.since()
+            }
+            Command::RunRule { .. } => Feature::Automation.since(),
+            Command::BotTurn { .. } => Feature::Dialog.since(),
+            Command::SendEmail { .. } | Command::Thread { .. } => Feature::Threads.since(),
             Command::Channel { change, .. }
                 if matches!(**change, ChannelChange::Start { .. } | ChannelChange::SentToSome { .. }) =>
             {
-                THREADS_SINCE
+                Feature::Threads.since()
             }
-            Command::Import { .. } => IMPORT_SINCE,
-            Command::SetIdentity { .. } => IDENTITY_SINCE,
-            Command::RecordUse { .. } | Command::Expire { .. } => EXPIRY_SINCE,
+            Command::Import { .. } => Feature::Import.since(),
+            Command::SetIdentity { .. } => Feature::Identity.since(),
+            Command::RecordUse { .. } | Command::Expire { .. } => Feature::Expiry.since(),
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }

@@ -3,16 +3,15 @@
 
 use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use crate::log::command::{SecretBytes, TokenHash};
-use crate::model::attachment::LARGE_FILES_SINCE;
-use crate::model::audit::{AUDIT_QUEUE_SINCE, AuditAction, AuditPhase};
+use crate::model::audit::{AuditAction, AuditPhase};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
-use crate::model::expiry::{EXPIRY_SINCE, ExpiryKind};
-use crate::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
+use crate::model::expiry::ExpiryKind;
+use crate::model::restore_record::RestoreRecord;
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
-use crate::version::{VERSION_FIRST, Versions};
+use crate::version::{Feature, VERSION_FIRST, Versions};
 use bincode::{Decode, Encode};
 
 /// One Raft entry of the meta group.
@@ -205,25 +204,25 @@ impl MetaCommand {
             | MetaCommand::RecordErasures { .. } => 2,
             MetaCommand::PutConnector { key, .. } | MetaCommand::RemoveConnector { key } => key.kind.version(),
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
-            MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => LARGE_FILES_SINCE,
+            MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => Feature::LargeFiles.since(),
             MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
                 if changes.iter().any(|change| matches!(change, SiteChange::FileSize { .. })) =>
             {
-                LARGE_FILES_SINCE
+                Feature::LargeFiles.since()
             }
-            MetaCommand::ConfigureSite { change: SiteChange::Expiry { .. }, .. } => EXPIRY_SINCE,
+            MetaCommand::ConfigureSite { change: SiteChange::Expiry { .. }, .. } => Feature::Expiry.since(),
             MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
                 if changes.iter().any(|change| matches!(change, SiteChange::Expiry { .. })) =>
             {
-                EXPIRY_SINCE
+                Feature::Expiry.since()
             }
             MetaCommand::PutModuleChunk { .. }
             | MetaCommand::SetPluginModule { .. }
             | MetaCommand::PutConfig { .. } => 4,
             MetaCommand::ChangeKeyring { .. } => 4,
             MetaCommand::SwapConnector { .. } => 5,
-            MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => AUDIT_QUEUE_SINCE,
-            MetaCommand::RecordForRestore { .. } => RESTORE_RECORDS_SINCE,
+            MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => Feature::AuditQueue.since(),
+            MetaCommand::RecordForRestore { .. } => Feature::RestoreRecords.since(),
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

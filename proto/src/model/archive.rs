@@ -3,6 +3,7 @@
 
 use crate::ids::{AttachmentId, SessionId};
 use crate::log::command::Event;
+use crate::version::Feature;
 use bincode::{Decode, Encode};
 
 /// An object of the archive that holds events.
@@ -78,13 +79,13 @@ pub enum ArchiveChange {
 }
 
 /// The first version with [`ArchiveChange::ConfirmUsed`].
-pub const CONFIRM_USED_SINCE: u16 = 5;
+pub const CONFIRM_USED_SINCE: u16 = Feature::ConfirmUsed.since();
 
 impl ArchiveChange {
     /// The version that introduced the change.
     pub fn version(&self) -> u16 {
         if matches!(self, ArchiveChange::ConfirmUsed { .. }) {
-            CONFIRM_USED_SINCE
+            Feature::ConfirmUsed.since()
         } else {
             crate::version::VERSION_FIRST
         }

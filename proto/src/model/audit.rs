@@ -3,6 +3,7 @@
 //! (docs/operate/audit.md).
 
 use crate::ids::SiteId;
+use crate::version::Feature;
 use bincode::{Decode, Encode};
 
 /// SHA-256.
@@ -12,9 +13,9 @@ pub type AuditHash = [u8; 32];
 pub const OPERATORS: SiteId = SiteId(0);
 
 /// From this format version on, entries wait in the meta group while the shard of their chain is unavailable.
-pub const AUDIT_QUEUE_SINCE: u16 = 5;
+pub const AUDIT_QUEUE_SINCE: u16 = Feature::AuditQueue.since();
 /// The first format version with `Command::PruneAudit`.
-pub const AUDIT_PRUNING_SINCE: u16 = 5;
+pub const AUDIT_PRUNING_SINCE: u16 = Feature::AuditPruning.since();
 /// The route in the audit entry of a transcript.
 pub const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
 

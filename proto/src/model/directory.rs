@@ -4,10 +4,11 @@
 
 use crate::ids::SessionId;
 use crate::model::import::ImportLink;
+use crate::version::Feature;
 use bincode::{Decode, Encode};
 
 /// The first format version with a directory.
-pub const DIRECTORY_SINCE: u16 = 5;
+pub const DIRECTORY_SINCE: u16 = Feature::Directory.since();
 
 /// A change of a site's directory. Repeating one leaves the directory as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -2,11 +2,11 @@
 //! Their contents are JSON that other parts interpret.
 //! Invariant: enums grow only at their end, structs never change.
 
-use crate::version::VERSION_FIRST;
+use crate::version::{Feature, VERSION_FIRST};
 use bincode::{Decode, Encode};
 
 /// From this version on, personal resources are stored per agent, and the limits of a site fit a large team.
-pub const LARGE_TEAMS_SINCE: u16 = 5;
+pub const LARGE_TEAMS_SINCE: u16 = Feature::LargeTeams.since();
 
 /// The kind of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -110,7 +110,9 @@ impl ItemKind {
             | ItemKind::Review
             | ItemKind::TokenCount
             | ItemKind::AgentEmail => 4,
-            ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => LARGE_TEAMS_SINCE,
+            ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => {
+                Feature::LargeTeams.since()
+            }
             ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule | ItemKind::ImportRun => 5,
             ItemKind::Canned
             | ItemKind::Macro

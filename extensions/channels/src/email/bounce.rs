@@ -10,8 +10,8 @@ use crate::{Account, LeftOut, Reason};
 use host::{Error, Host};
 use proto::log::command::{Event, EventBody};
 use proto::model::channel::{ChannelChange, Delivery, DeliveryState, FailureReason};
-use proto::model::ticket::TICKETS_SINCE;
 use proto::peer::Page;
+use proto::version::Feature;
 
 /// How many of a session's latest events are searched for the email that bounced.
 const BOUNCE_SCAN_MAX: u64 = 10_000;
@@ -55,7 +55,7 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         }
         let resends = deliveries.iter().filter(|one| one.of == seq && one.state == DeliveryState::Queued).count();
         let attempt = resends as u32;
-        let change = if host.version() >= TICKETS_SINCE {
+        let change = if Feature::Tickets.is_in(host.version()) {
             ChannelChange::Bounced { seq, attempt, recipients: recipients.clone(), detail: detail.clone() }
         } else {
             ChannelChange::Failed { seq, attempt, reason: FailureReason::Unreachable, detail: detail.clone() }

@@ -19,8 +19,9 @@ use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::{self, DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
-use proto::model::thread::{EmailPart, EmailSend, THREADS_SINCE};
+use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// The device name of replies by email.
@@ -300,7 +301,7 @@ pub(super) async fn store(
 ) -> Result<Stored, Error> {
     let id = identity.id.as_str();
     // Before version 5, a recall deletes the message's files, but would keep a note.
-    if host.version() < THREADS_SINCE && !content.trimmed.is_empty() {
+    if !Feature::Threads.is_in(host.version()) && !content.trimmed.is_empty() {
         let bytes = format!("{TRIMMED_HEADING}{}", std::mem::take(&mut content.trimmed)).into_bytes();
         content.files.push(File { name: TRIMMED_NAME.into(), bytes });
     }
@@ -353,7 +354,7 @@ pub(super) async fn store(
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
         // From version 5, a recall of the message finds this note by its cid.
         let cid = match host.version() {
-            THREADS_SINCE.. => chat::omission_note_cid(stored.seq),
+            version if Feature::Threads.is_in(version) => chat::omission_note_cid(stored.seq),
             _ => derive_cid(&format!("{id}\nnote")),
         };
         add_note_or(Notice::EmailIncomplete, host, (site, session), cid, text).await?;

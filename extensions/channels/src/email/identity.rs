@@ -14,7 +14,7 @@ use proto::ids::SessionId;
 use proto::log::command::Event;
 use proto::model::channel::InboundState;
 use proto::model::directory::Pin;
-use proto::model::thread::THREADS_SINCE;
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// Why an email with `Verdict::Removed` is left out.
@@ -68,7 +68,7 @@ pub(super) async fn identify(
     email: &Candidate,
     sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
 ) -> Result<Identity, Error> {
-    let (site, has_pins, cid) = (email.sender.site, host.version() >= THREADS_SINCE, message_cid(&email.id, 0));
+    let (site, has_pins, cid) = (email.sender.site, Feature::Threads.is_in(host.version()), message_cid(&email.id, 0));
     let plain = |verdict: Option<Verdict>| Identity { id: email.id.clone(), verdict };
     let seq_in = |state: &InboundState| state.earlier.as_ref().map(|(_, seq)| *seq).or(email.duplicate_of);
     if !has_pins && seq_in(&host.find_message(email.sender.session, &cid).await?).is_none() {

@@ -3,6 +3,7 @@
 use super::*;
 use crate::email::placement::{read_pins, relink};
 use proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
+use proto::version::Feature;
 
 const RELAYED: &str = "Received: from relay.example\r\nDelivered-To: help@shop.example\r\n";
 const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
@@ -37,7 +38,7 @@ impl Desk {
     fn upgraded(body: &str) -> Desk {
         let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
         assert!(desk.stores("", body));
-        desk.host.set_version(THREADS_SINCE);
+        desk.host.set_version(Feature::Threads.since());
         desk
     }
 
@@ -156,7 +157,7 @@ fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
     for [first, mut second] in similar_pairs() {
         let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
         let session = desk.receive(first.clone());
-        desk.host.set_version(THREADS_SINCE);
+        desk.host.set_version(Feature::Threads.since());
         let counts = || (desk.texts(session).len(), desk.filtered().len());
         for _ in 0..2 {
             assert!(matches!(desk.try_accept(second.clone()).unwrap(), Arrival::Ignored(_)));

@@ -30,7 +30,8 @@ use proto::log::command::{Command, Event, Party};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, InboundState, ReplyAddress};
 use proto::model::experiment::Opening;
-use proto::model::thread::{EmailHeaders, EmailSend, THREADS_SINCE};
+use proto::model::thread::{EmailHeaders, EmailSend};
+use proto::version::Feature;
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
 
@@ -55,7 +56,7 @@ pub async fn accept(
     mut email: Incoming,
     sent_from: &str,
 ) -> Result<Arrival, Error> {
-    let (has_headers, own) = (host.version() >= THREADS_SINCE, [account.get("address"), sent_from]);
+    let (has_headers, own) = (Feature::Threads.is_in(host.version()), [account.get("address"), sent_from]);
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
     let contact = email.contact(own).or_else(forwarder);
     let author = contact.as_ref().map_or("", |contact| contact.address.as_str());

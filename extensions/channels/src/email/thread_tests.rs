@@ -13,6 +13,7 @@ use proto::model::channel::ChannelChange;
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
+use proto::version::Feature;
 
 #[path = "identity_tests.rs"]
 mod identity_tests;
@@ -49,7 +50,7 @@ fn answering(id: u32) -> String {
 
 impl Desk {
     fn new() -> Desk {
-        Desk { host: ShardHost::new(THREADS_SINCE), account: mailbox("threads") }
+        Desk { host: ShardHost::new(Feature::Threads.since()), account: mailbox("threads") }
     }
 
     fn try_accept(&self, email: Incoming) -> Result<Arrival, Error> {
@@ -232,10 +233,10 @@ fn conversation_from_version_4_continues_and_a_late_intake_retries() {
     let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
     let old = desk.receive(email(MIA, 1, "", "Old"));
     let ours = format!("In-Reply-To: <{}>\r\n", desk.reply(old, "rest").2);
-    desk.host.set_version(THREADS_SINCE);
+    desk.host.set_version(Feature::Threads.since());
     desk.host.fake.state().version = Some(4);
     assert_eq!(desk.try_accept(email(MIA, 2, &answering(1), "Late")).unwrap_err().status, 503);
-    desk.host.set_version(THREADS_SINCE);
+    desk.host.set_version(Feature::Threads.since());
     for email in [email(MIA, 1, "", "Old"), email(MIA, 2, &answering(1), "Late"), email(MIA, 3, &ours, "Thanks")] {
         assert_eq!(desk.receive(email), old);
     }

@@ -13,6 +13,7 @@ use proto::ids::{AgentId, NodeId};
 use proto::log::command::{Command, TokenHash};
 use proto::model::agent::AgentChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use std::sync::{Arc, Weak};
 use tokio_util::task::TaskTracker;
@@ -121,7 +122,7 @@ impl AgentActorState {
         self.waiting = true;
         self.grace += 1;
         let agent = self.context.agent;
-        if self.context.shard.version() >= 2 {
+        if Feature::Accounts.is_in(self.context.shard.version()) {
             let change = Box::new(AgentChange::Unreachable);
             self.context.shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
         }

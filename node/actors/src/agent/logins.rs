@@ -14,6 +14,7 @@ use proto::ids::AgentId;
 use proto::log::command::{Command, TokenHash};
 use proto::model::agent::{AgentChange, Login};
 use proto::peer::{Refused, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 
 const DAY_MS: u64 = 86_400_000;
@@ -48,7 +49,7 @@ fn is_within_lifetime(login: &Login, rules: LoginRules, is_linked: bool, now_ms:
 pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: TokenHash) {
     let known = view.logins.iter().find(|login| login.token == token);
     let is_due = known.is_none_or(|login| login.seen_ms + LAST_USE_UPDATE_INTERVAL_MS <= now_ms());
-    if is_due && shard.version() >= 2 {
+    if is_due && Feature::Accounts.is_in(shard.version()) {
         let change = Box::new(AgentChange::Seen { token });
         shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
     }

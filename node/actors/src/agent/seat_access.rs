@@ -8,6 +8,7 @@ use proto::ids::{AgentId, Epoch};
 use proto::log::command::{Command, Target};
 use proto::model::agent::AgentChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -40,7 +41,7 @@ pub async fn follow(handle: Weak<NodeHandle>) {
 }
 
 async fn check_accounts(node: &Arc<ClusterNode>, applied: &mut SentSeatAccess) {
-    if node.version() < 2 {
+    if !node.has(Feature::Accounts) {
         return;
     }
     let barred: Vec<AgentId> = node

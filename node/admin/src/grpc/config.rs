@@ -15,13 +15,12 @@ use node_services::http::json_errors;
 use node_sockets::calls::meta::{META_TIMEOUT, propose, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::{ConfigChange, MetaCommand};
+use proto::version::Feature;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 type Values = BTreeMap<String, String>;
 
-/// The format version that introduced revisions.
-const REVISIONS_SINCE: u16 = 4;
 /// The only site setting that can have no value.
 const NULLABLE: &str = "archive_files_after_hours";
 
@@ -32,7 +31,7 @@ pub async fn catch_up(app: &App) -> Result<(), Problem> {
     if app.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot reach a majority of the cluster: try another node"));
     }
-    if app.cluster.version() < REVISIONS_SINCE {
+    if !app.cluster.has(Feature::Revisions) {
         return Err(Problem::new(StatusCode::PRECONDITION_FAILED, UPGRADE_PENDING_TEXT));
     }
     Ok(())

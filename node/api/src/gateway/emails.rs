@@ -30,6 +30,7 @@ use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::email::{EmailChange, EmailLanguage};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -40,9 +41,6 @@ static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
 
 /// The device name of the event that stores a confirmed address.
 pub(crate) const CONFIRM_DEVICE: &str = "confirm";
-
-/// The first version in which a transcript can cover a single conversation.
-const PARTS_SINCE: u16 = 2;
 
 /// The routes by which visitors get their transcript.
 pub fn open_routes() -> Vec<Route<Open>> {
@@ -262,7 +260,7 @@ async fn seq_range(app: &App, view: &SessionView, wanted: TranscriptRange) -> Re
         TranscriptRange::LastConversation => None,
     };
     // Nodes of version 1 do not support partial transcripts.
-    if app.cluster.version() < PARTS_SINCE {
+    if !app.cluster.has(Feature::PartialTranscripts) {
         return Ok(None);
     }
     let (events, _) = newest(app, view).await?;

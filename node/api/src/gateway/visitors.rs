@@ -26,8 +26,9 @@ use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
-use proto::model::identity::{IDENTITY_NAMES, IDENTITY_SINCE};
+use proto::model::identity::IDENTITY_NAMES;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -154,7 +155,7 @@ async fn verified_visitor(
     let visitor = node_helpdesk::customers::derive_visitor_id(site, "user", identity.user());
     let session = session_of(site, visitor);
     // Nodes of version 1 cannot read a token that names its key.
-    let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);
+    let names_key = app.cluster.with_meta(|state| Feature::VisitorLogins.is_in(state.version())) == Some(true);
     let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
     let token = secrets::mint_visitor_token(session, proven_by).map_err(|_| internal_error())?;
     let command = Command::Identify { session, site, visitor, token: token.hash(), proof, until_ms };
@@ -168,7 +169,7 @@ async fn verified_visitor(
     }
     let view = read_session(app, session).await.ok();
     let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
-    if !is_stored && app.cluster.version() >= IDENTITY_SINCE {
+    if !is_stored && app.cluster.has(Feature::Identity) {
         let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Done => {}

@@ -28,14 +28,13 @@ use proto::log::command::{Command, MetaCommand};
 use proto::model::channel::ChannelChange;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_024;
-/// The first format version in which every node can sign in to a mailbox with OAuth.
-const OAUTH_SINCE: u16 = 5;
 const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved bot token again to replace it";
 
 /// Omitted fields stay unchanged.
@@ -205,7 +204,7 @@ pub async fn set(
     let old = find(&app, site, checked_name(&path.name)?).await;
     let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
     let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
-    account.settings.allows_timed_keys |= old.is_none() && app.cluster.version() >= 5;
+    account.settings.allows_timed_keys |= old.is_none() && app.cluster.has(Feature::TimedKeys);
     update(&mut account, body)?;
     validate(&app, &account)?;
     // The provider may replace the refresh token at any time.
@@ -360,11 +359,11 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     if [base_url, handoff_text, away_text].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
         return Err(Problem::refused(format!("base_url and the texts must be at most {TEXT_BYTES_MAX} bytes")));
     }
-    if Provider::of(account).is_some() && app.cluster.version() < OAUTH_SINCE {
+    if Provider::of(account).is_some() && !app.cluster.has(Feature::MailboxOauth) {
         return Err(Problem::refused("oauth is available after the upgrade is finalized"));
     }
     match account.settings.rating_text.len() {
-        1.. if app.cluster.version() < proto::model::channel::RATINGS_SINCE => {
+        1.. if !app.cluster.has(Feature::ChannelRatings) => {
             return Err(Problem::refused("rating_text is available after the upgrade is finalized"));
         }
         0..=TEXT_BYTES_MAX => {}

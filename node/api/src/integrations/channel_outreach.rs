@@ -5,7 +5,6 @@ use actix_web::web::{Data, Json, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::{Sender, email, inbound, outbound};
 use chat::text::is_same;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use host::{Host, Visitor};
 use node_base::http::problem::Problem;
@@ -22,8 +21,8 @@ use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::model::thread::THREADS_SINCE;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use utoipa::ToSchema;
@@ -69,7 +68,7 @@ pub struct NewEmail {
 }
 
 pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
-    let has_threads = app.cluster.version() >= THREADS_SINCE;
+    let has_threads = app.cluster.has(Feature::Threads);
     let view = |one: Arc<LiveAccount>| MailboxView {
         threads: has_threads && email::Mailbox::has_threads(&one),
         name: one.name.clone(),
@@ -105,9 +104,7 @@ pub async fn new_email(
         view => Some(view?),
     };
     if body.new_thread || body.forward_of.is_some() {
-        if app.cluster.version() < THREADS_SINCE {
-            return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-        }
+        app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
         let mut parent = None;
         if let Some(source) = body.forward_of {
             let state = email_state(&app, site, source).await?;

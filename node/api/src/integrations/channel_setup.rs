@@ -11,14 +11,13 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 const DISPLAY_NAME_CHARS_MAX: usize = 64;
 const WELCOME_BYTES_MAX: usize = 1_024;
-/// Nodes of earlier format versions drop these settings when they save an account.
-const SETTINGS_SINCE: u16 = 5;
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -87,7 +86,7 @@ pub async fn publish_menu(app: Data<App>, Tenant(site): Tenant, path: Path<NameP
 pub(super) fn validate(app: &App, settings: &Settings) -> Result<(), Problem> {
     let Settings { platform, display_name, welcome_text, menu: items, .. } = settings;
     let is_used = !(display_name.is_empty() && welcome_text.is_empty() && items.is_empty());
-    let problem = if is_used && app.cluster.version() < SETTINGS_SINCE {
+    let problem = if is_used && !app.cluster.has(Feature::ChannelSettings) {
         "display_name, welcome_text and menu are available after the upgrade is finalized".to_owned()
     } else if display_name.chars().count() > DISPLAY_NAME_CHARS_MAX || display_name.contains(char::is_control) {
         format!("display_name must be one line of at most {DISPLAY_NAME_CHARS_MAX} characters")

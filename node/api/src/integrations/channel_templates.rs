@@ -3,7 +3,7 @@
 
 use actix_web::web::{Data, Json, Path};
 use actix_web::{HttpRequest, HttpResponse};
-use channels::templates::{TEMPLATES_SINCE, Template};
+use channels::templates::Template;
 use channels::{Failure, Sender, inbound};
 use chat::text::is_same;
 use cluster::shard::now_ms;
@@ -19,6 +19,7 @@ use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -158,7 +159,7 @@ async fn approved(app: &Data<App>, account: &LiveAccount, name: &str) -> Result<
 async fn senders(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
     catch_up(app).await;
     let mut all = accounts::of_site(app, site);
-    all.retain(|one| one.settings.on && !one.get("waba_id").is_empty() && app.cluster.version() >= TEMPLATES_SINCE);
+    all.retain(|one| one.settings.on && !one.get("waba_id").is_empty() && app.cluster.has(Feature::Templates));
     all
 }
 

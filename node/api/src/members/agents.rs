@@ -15,6 +15,7 @@ use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::ops::Bound;
 use utoipa::ToSchema;
@@ -106,7 +107,7 @@ pub async fn create_agent(
     };
     let command = match known.unwrap_or((site, None)) {
         // Unlike `AddAgent`, this also revokes the agent's password link.
-        (_, Some((agent, _))) if app.cluster.version() >= 2 => {
+        (_, Some((agent, _))) if app.cluster.has(Feature::Accounts) => {
             MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change: AccountChange::Password(password) }
         }
         (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },

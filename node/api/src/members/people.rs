@@ -20,6 +20,7 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::AgentId;
 use proto::log::command::{AccountChange, AgentRole, MetaCommand};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -123,7 +124,7 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAg
         )));
     }
     read_meta(&app, |state| state.check_site_limit(caller.site))?.map_err(Problem::refused)?;
-    if app.cluster.version() >= 2 {
+    if app.cluster.has(Feature::Accounts) {
         return accounts::add(&app, &caller, name, password, role).await;
     }
     // Before version 2, agents can only be added in this way.
@@ -159,7 +160,7 @@ pub async fn set_role(
     if before.max(AgentRole::from(role)) > caller.role() {
         return Err(higher_role_error());
     }
-    if app.cluster.version() >= 2 {
+    if app.cluster.has(Feature::Accounts) {
         let by = accounts::changed_by(&caller);
         accounts::change(&app, agent, by, AccountChange::Role(role.into())).await?;
     } else {

@@ -3,14 +3,14 @@
 use actix_web::http::header;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_helpdesk::names::Named;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::appearance::{Appearance, EXTENDED_SINCE, ITEM, check_unchanged, of_site};
+use node_services::appearance::{Appearance, ITEM, check_unchanged, of_site};
 use node_services::resources;
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 
 pub fn respond(appearance: &Appearance) -> HttpResponse {
     HttpResponse::Ok().insert_header((header::ETAG, appearance.tag())).json(appearance)
@@ -28,8 +28,8 @@ pub async fn set(
     Named(body): Named<Appearance>,
 ) -> Result<HttpResponse, Problem> {
     let appearance = Appearance { logo: None, ..body }.checked()?;
-    if appearance.is_extended() && app.cluster.version() < EXTENDED_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    if appearance.is_extended() {
+        app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
     }
     let before = of_site(&app, site).await?;
     check_unchanged(&request, &before.tag(), "the appearance")?;

@@ -4,7 +4,6 @@
 //! Invariant: a page contains every field that its hashes are computed from.
 
 use actix_web::web::{Data, Json, Query};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::paging;
 use node_base::http::problem::Problem;
 use node_helpdesk::routing::desk::site_id_by_name;
@@ -16,9 +15,10 @@ use node_sockets::calls::meta::{propose, unexpected};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SiteId;
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::audit::{AUDIT_PRUNING_SINCE, AuditPage, ChainPosition, OPERATORS, chain_name, has_customer_data};
+use proto::model::audit::{AuditPage, ChainPosition, OPERATORS, chain_name, has_customer_data};
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -105,9 +105,7 @@ pub struct PrunedAudit {
 pub async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAudit> {
     let AuditPruning { site, dry_run } = body.into_inner();
     let site = site.map_or(Ok(OPERATORS), |name| site_id_by_name(&app, &name))?;
-    if app.cluster.version() < AUDIT_PRUNING_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::AuditPruning).map_err(Problem::refused)?;
     let AuditView { cut, head, .. } = page(&app, site, AuditQuery { after: None, limit: Some(1) }).await?.into_inner();
     let (mut after, mut upto) = (cut.seq, cut.seq);
     while after < head.seq {

@@ -3,7 +3,6 @@
 use crate::members::password_links::addresses::AddressBook;
 use actix_web::web::{self, Bytes, Data, Json, ReqData};
 use chat::limits::FEED_ENTRIES_RETAINED;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use futures_util::future::{try_join, try_join_all};
 use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Rejected};
 use history::store::{Destination, Mailbox};
@@ -23,9 +22,9 @@ use node_sockets::site::storage_quota;
 use proto::ids::{SiteId, WebhookId};
 use proto::log::command::AgentRole::Admin;
 use proto::model::automation::RULES_CURSOR;
-use proto::model::import::IMPORT_SINCE;
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -79,7 +78,7 @@ pub struct ImportedBatch {
 
 async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
     let mut imports: Vec<ImportRun> = Vec::new();
-    if app.cluster.version() >= IMPORT_SINCE {
+    if app.cluster.has(Feature::Import) {
         imports.extend(
             resources::all::<ImportRun>(&app, site, ItemKind::ImportRun).await?.into_iter().map(|(_, run)| run),
         );
@@ -91,9 +90,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
 async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<ImportedBatch> {
     let batch: Batch = serde_json::from_slice(&body)
         .map_err(|_| Problem::refused("the body is not a batch: use `everdesk import` of the same release"))?;
-    if app.cluster.version() < IMPORT_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Import).map_err(Problem::refused)?;
     let (site, host) = (caller.site, NodeHost(app.clone()));
     // Live conversations come first. The command waits and tries again.
     shedding::admit(Work::Reports)?;

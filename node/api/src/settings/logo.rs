@@ -5,10 +5,9 @@ use crate::picture_number;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use base64ct::{Base64, Encoding};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::appearance::{Appearance, EXTENDED_SINCE, LOGO_ITEM};
+use node_services::appearance::{Appearance, LOGO_ITEM};
 use node_services::attachments::{Sender, logo, read_picture};
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
@@ -16,6 +15,7 @@ use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use proto::ids::AgentId;
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -31,9 +31,7 @@ pub struct LogoView {
 
 /// Stores the body as the site's logo. An empty body removes the logo.
 pub async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, body: Payload) -> Answer<LogoView> {
-    if app.cluster.version() < EXTENDED_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
     let site = caller.site;
     let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;
     let upload = read_picture(&request, body).await?;

@@ -15,9 +15,9 @@ use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::identity::tokens;
 use proto::ids::SiteId;
 use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
-use proto::model::attachment::LARGE_FILES_SINCE;
-use proto::model::expiry::{EXPIRY_SINCE, ExpiryKind};
+use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
@@ -142,7 +142,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> 
 pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     let config = state.site_configs.get(&site).copied().unwrap_or_default();
     let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
-    let expires = |kind| (state.version() >= EXPIRY_SINCE).then(|| state.expiry_since_ms(site, kind).is_some());
+    let expires = |kind| Feature::Expiry.is_in(state.version()).then(|| state.expiry_since_ms(site, kind).is_some());
     SettingsView {
         retention_days: config.retention_days,
         expire_conversation_attributes: expires(ExpiryKind::ConversationAttributes),
@@ -151,7 +151,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
         expire_empty_sessions: expires(ExpiryKind::EmptySession),
         archive_after_days: config.archive_days,
         archive_files_after_hours: config.archive_files_hours,
-        file_mib_max: (state.version() >= LARGE_FILES_SINCE).then(|| state.file_mib_max(site)),
+        file_mib_max: Feature::LargeFiles.is_in(state.version()).then(|| state.file_mib_max(site)),
         login_idle_days: state.login_rules(site).idle_days,
         login_max_days: state.login_rules(site).age_days,
         keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
@@ -165,7 +165,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
 /// The name is not valid, or the meta group is unavailable.
 pub async fn create(app: &App, name: String) -> Result<SiteId, Problem> {
     let MetaReply::Site { site } = propose(app, MetaCommand::AddSite { name }).await? else { return Err(unexpected()) };
-    if app.archive.is_configured() && app.cluster.version() >= LARGE_FILES_SINCE {
+    if app.archive.is_configured() && app.cluster.has(Feature::LargeFiles) {
         propose(app, MetaCommand::ConfigureSite { site, change: SiteChange::ArchiveFiles { hours: Some(0) } }).await?;
     }
     Ok(site)
@@ -242,8 +242,8 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let identity = identity.map(|identity| SiteChange::Identity { mode: identity.into() });
     let archive = archive_after_days.map(|days| SiteChange::Archive { days });
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
-    if file_mib_max.is_some() && app.cluster.version() < LARGE_FILES_SINCE {
-        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
+    if file_mib_max.is_some() {
+        app.cluster.require(Feature::LargeFiles).map_err(Problem::conflict)?;
     }
     let file_size = file_mib_max.map(|mib| SiteChange::FileSize { mib });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
@@ -266,7 +266,7 @@ fn expiry_changes(
     caller: &Caller,
     wanted: &[(ExpiryKind, Option<bool>)],
 ) -> Result<Vec<SiteChange>, Problem> {
-    let (is_available, mut changes) = (app.cluster.version() >= EXPIRY_SINCE, Vec::new());
+    let (is_available, mut changes) = (app.cluster.has(Feature::Expiry), Vec::new());
     for (kind, on) in wanted.iter().filter_map(|(kind, on)| Some((*kind, (*on)?))) {
         if on && read_meta(app, |state| state.expiry_since_ms(caller.site, kind))?.is_none() {
             check_can_erase(caller, "turning on expiry")?;

@@ -12,7 +12,7 @@ use cluster::meta::AgentRow;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse_with, refuse_with_ticket};
-use node_base::sign_in::{Login, PROOF_SINCE};
+use node_base::sign_in::Login;
 use node_base::util::client_address;
 use node_base::util::secrets::{self, Proof};
 use node_services::app::App;
@@ -25,6 +25,7 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Command, Target};
 use proto::model::agent::AgentChange;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use signin::signer::Signed;
 
@@ -102,7 +103,7 @@ pub async fn admit_after_password_change(app: &App, request: &HttpRequest, login
 /// The proof for a token that replaces `login`, whose holder has just repeated a first step.
 pub(super) fn renewed_proof(app: &App, login: Login, first_step: Proof) -> Result<Proof, Problem> {
     let account = sign_in_store::account(app, login.agent)?;
-    let has_passed = login.has_passed_factor(&account) || app.cluster.version() < PROOF_SINCE;
+    let has_passed = login.has_passed_factor(&account) || !app.cluster.has(Feature::SignInProof);
     Ok(if account.factors.any() && has_passed { Proof::Factor } else { first_step })
 }
 
@@ -121,7 +122,7 @@ pub async fn admit_with_link(
         NewMethod::Identity { has_second_factor, .. } => provider_proof(has_second_factor),
     };
     // An older node would ignore the link in a ticket.
-    if app.cluster.version() >= PROOF_SINCE && needs_second_step(app, site, agent, proof)? {
+    if app.cluster.has(Feature::SignInProof) && needs_second_step(app, site, agent, proof)? {
         let generation = read_meta(app, |state| state.generation(agent))?;
         return Err(second_step(app, Ticket { agent: agent.0, generation, link: Some(link) }).await?);
     }
@@ -165,10 +166,10 @@ pub(super) async fn admit(
     tracing::info!(%site, %agent, %address, proof = proof.name(), "logged in");
     let version = app.cluster.version();
     #[allow(clippy::disallowed_methods, reason = "this is the function that issues agents' tokens")]
-    let minted = secrets::mint_agent_token(agent, generation, (version >= PROOF_SINCE).then_some(proof));
+    let minted = secrets::mint_agent_token(agent, generation, Feature::SignInProof.is_in(version).then_some(proof));
     let secret = minted.map_err(|_| internal_error())?;
     let token = secret.hash();
-    let command = if version >= 2 {
+    let command = if Feature::Accounts.is_in(version) {
         Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token, device: device_of(request) }) }
     } else {
         Command::AgentLogin { agent, site, name, token }

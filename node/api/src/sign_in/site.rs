@@ -4,9 +4,7 @@
 use super::provider;
 use super::sso::find_site_by_name;
 use actix_web::web::{Data, Json, Path};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
-use node_base::sign_in::PROOF_SINCE;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::sign_in_store::{self, FIELD_BYTES_MAX, Policy, SsoSettings};
@@ -14,6 +12,7 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{AgentId, SiteId};
 use proto::model::sign_in::SignInOwner;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -95,8 +94,8 @@ pub struct SignInSettingsBody {
 pub async fn set(app: Data<App>, Tenant(site): Tenant, body: Json<SignInSettingsBody>) -> Answer<SignInSettings> {
     let SignInSettingsBody { require_second_factor, sso, trust_provider_second_factor, client_secret } =
         body.into_inner();
-    if trust_provider_second_factor && app.cluster.version() < PROOF_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    if trust_provider_second_factor {
+        app.cluster.require(Feature::SignInProof).map_err(Problem::refused)?;
     }
     let sso = sso.map(SsoSettings::normalize).transpose()?;
     let policy = Policy { require_second_factor, sso, trust_provider_second_factor };

@@ -13,8 +13,9 @@ use cluster::node::ClusterNode;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::Command;
-use proto::model::archive::{ArchiveChange, CONFIRM_USED_SINCE, FileObject};
+use proto::model::archive::{ArchiveChange, FileObject};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
@@ -241,7 +242,7 @@ impl Archive {
     /// Asks the shard's leader whether the object is still used, and deletes it if not. Retries until both have worked.
     pub(super) async fn delete_if_unused(&self, node: &ClusterNode, shard: ShardId, name: &str) {
         let session = name.split('/').nth(2).and_then(|id| id.parse::<SessionId>().ok());
-        let Some(session) = session.filter(|_| node.version() >= CONFIRM_USED_SINCE) else {
+        let Some(session) = session.filter(|_| node.has(Feature::ConfirmUsed)) else {
             tracing::warn!(
                 object = name,
                 "a rewrite was interrupted: if this session was just erased, delete the object"

@@ -5,7 +5,7 @@
 use super::audit_tail::AuditTail;
 use super::chunk::{self, Chunk};
 use super::copy_archive::Copied;
-use super::manifest::{self, ChunkRef, FORMAT, FORMAT_ARCHIVE, FORMAT_ARCHIVE_SINCE, Group, Manifest};
+use super::manifest::{self, ChunkRef, FORMAT, FORMAT_ARCHIVE, Group, Manifest};
 use super::work::{Job, JobKind, Progress, keep_marked, mark, remove_marker};
 use super::{BackupError, BackupLocation};
 use crate::archive::Archive;
@@ -19,7 +19,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
-use proto::model::audit::AUDIT_QUEUE_SINCE;
+use proto::version::Feature;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -92,10 +92,10 @@ async fn run(
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
         options: BackupOptions {
-            without_archive: options.without_archive || cluster_version < FORMAT_ARCHIVE_SINCE,
+            without_archive: options.without_archive || !Feature::BackupsWithArchive.is_in(cluster_version),
             ..options
         },
-        audit_tail: (cluster_version >= AUDIT_QUEUE_SINCE).then(AuditTail::default),
+        audit_tail: Feature::AuditQueue.is_in(cluster_version).then(AuditTail::default),
         started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };

@@ -6,6 +6,7 @@ use super::objects::ArchiveCopy;
 use super::{BackupError, BackupLocation};
 use at_rest::{Key, KeyId, MasterKeys};
 use proto::ids::{ClusterId, NodeId, ShardId};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -15,8 +16,6 @@ pub const FORMAT: u16 = 1;
 const FORMAT_ENCRYPTED: u16 = 2;
 /// The format of a backup with archive objects or a manifest in parts, and the newest that this build can read.
 pub const FORMAT_ARCHIVE: u16 = 3;
-/// The first cluster version that writes `FORMAT_ARCHIVE`. Before it, the previous release must read every backup.
-pub const FORMAT_ARCHIVE_SINCE: u16 = 5;
 
 /// One backup of a whole cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,7 +140,8 @@ impl Manifest {
     /// # Errors
     /// `Location`.
     pub async fn write(&self, place: &BackupLocation) -> Result<(), BackupError> {
-        let part_bytes = if self.cluster_version >= FORMAT_ARCHIVE_SINCE { PART_BYTES } else { RELEASED_BYTES_MAX };
+        let part_bytes =
+            if Feature::BackupsWithArchive.is_in(self.cluster_version) { PART_BYTES } else { RELEASED_BYTES_MAX };
         Box::pin(manifest_file::write(place, &self.id, self.sealed(), part_bytes)).await
     }
 

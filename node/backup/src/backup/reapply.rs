@@ -12,8 +12,8 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Target;
 use proto::model::audit::OPERATORS;
 use proto::model::resources::{Item, ItemKind};
-use proto::model::restore_record::RESTORE_RECORDS_SINCE;
 use proto::model::sign_in::SignInOwner;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The changes that are still to be repeated in the data shards, and the report so far.
@@ -48,7 +48,7 @@ impl Revocations {
         fresh: &NewClusterParams,
     ) -> Result<Revocations, BackupError> {
         let mut found = Revocations::find(state, since, backup, fresh.at_ms);
-        if state.version() < RESTORE_RECORDS_SINCE {
+        if !Feature::RestoreRecords.is_in(state.version()) {
             found.lines.push(BEFORE_UPGRADE.to_owned());
         }
         for site in &found.erased_sites {

@@ -11,8 +11,9 @@ use node_base::{isolation, unrecorded};
 use parking_lot::Mutex;
 use proto::ids::SessionId;
 use proto::log::command::MetaCommand;
-use proto::model::restore_record::{RESTORE_RECORDS_SINCE, RestoreRecord};
+use proto::model::restore_record::RestoreRecord;
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -132,7 +133,7 @@ async fn update(node: &ClusterNode, new: Option<&str>, age_max: Duration) {
             attempt(node, location, *is_own).await;
         }
     }
-    if !local.is_empty() && node.version() >= RESTORE_RECORDS_SINCE {
+    if !local.is_empty() && node.has(Feature::RestoreRecords) {
         share(node, local).await;
     }
 }

@@ -15,11 +15,10 @@ use at_rest::{KEYS_FILE, KeyError, Keyring, MasterKeys, StoredFile};
 use cluster::shard::now_ms;
 use node_base::util::secrets::Secret;
 use parking_lot::Mutex;
+use proto::version::Feature;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
-/// The format version that introduced encrypted files.
-const VERSION: u16 = 4;
 /// In a join token, this prefix precedes the fingerprint of the cluster's master key.
 const TOKEN_KEY_PREFIX: &str = "+key-";
 
@@ -78,10 +77,12 @@ pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secr
     let mut masters = settings.source.load()?;
     let is_encrypted = unlock(dir, &masters)?.is_some();
     match cluster::node::read_version_marker(dir) {
-        Ok(Some(version)) if version < VERSION && !is_encrypted && !masters.0.is_empty() => {
+        Ok(Some(version)) if !Feature::EncryptedFiles.is_in(version) && !is_encrypted && !masters.0.is_empty() => {
             let advice = "start without the key, run `everdesk admin upgrade finalize`, and then add the key";
-            let text =
-                format!("encryption requires format version {VERSION}, but the cluster uses {version}: {advice}");
+            let text = format!(
+                "encryption requires format version {}, but the cluster uses {version}: {advice}",
+                Feature::EncryptedFiles.since()
+            );
             return Err(KeyError(text).into());
         }
         Ok(None) => {

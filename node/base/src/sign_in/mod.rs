@@ -10,17 +10,15 @@ use proto::ids::AgentId;
 use proto::log::command::TokenHash;
 use proto::model::agent::login_name;
 use proto::model::sign_in::SignInOwner;
+use proto::version::Feature;
 use records::{Account, Policy, is_linked, parse};
-
-/// From this format version on, tokens record their proof. Older nodes cannot read such tokens.
-pub const PROOF_SINCE: u16 = 5;
 
 /// What an agent's token claims. Only the agent's shard knows whether the token was issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Login {
     pub agent: AgentId,
     pub generation: u32,
-    /// `None` for a token from before [`PROOF_SINCE`].
+    /// `None` for a token from before `Feature::SignInProof`.
     pub proof: Option<Proof>,
     pub token: TokenHash,
 }
@@ -57,7 +55,7 @@ pub fn standing_of(
     name: u64,
 ) -> Standing {
     let Some(row) = state.logged_in(agent, generation) else { return Standing::Ended };
-    if proof == Some(Proof::Factor) || state.version() < PROOF_SINCE {
+    if proof == Some(Proof::Factor) || !Feature::SignInProof.is_in(state.version()) {
         return Standing::Valid;
     }
     let account = parse::<Account>(state, SignInOwner::Agent(agent));
@@ -119,8 +117,8 @@ mod tests {
             (&none, &trusting, [MustEnroll, MustEnroll, MustEnroll, MustEnroll, Valid]),
             (&json!("damaged"), &none, [Ended, Ended, Ended, Ended, Valid]),
         ] {
-            assert_eq!(standings(PROOF_SINCE, account, policy), expected, "{account} {policy}");
-            assert_eq!(standings(PROOF_SINCE - 1, account, policy), [Valid; 5], "{account} {policy}");
+            assert_eq!(standings(Feature::SignInProof.since(), account, policy), expected, "{account} {policy}");
+            assert_eq!(standings(Feature::SignInProof.since() - 1, account, policy), [Valid; 5], "{account} {policy}");
         }
     }
 }

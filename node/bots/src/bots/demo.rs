@@ -6,10 +6,10 @@ use knowledge::Entry;
 use node_sockets::calls::meta::META_TIMEOUT;
 use node_sockets::site::routing::ConditionView;
 use proto::log::command::{Command, MetaCommand, Target};
-use proto::model::bot::BOTS_SINCE;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use proto::peer::{MetaReply, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,10 +28,10 @@ pub async fn seed(bots: Arc<Bots>) {
 }
 
 async fn try_seed(bots: &Bots) -> Option<()> {
-    let node = bots.node().filter(|node| node.version() >= BOTS_SINCE)?;
+    let node = bots.node().filter(|node| node.has(Feature::Bots))?;
     let site = node.with_meta(|state| Some(state.site_by_name(SITE)?.0))??;
     let item = |(name, entry)| (name, serde_json::to_string(&Entry { bots: vec![BOT.to_owned()], ..entry }).ok());
-    let has_flows = node.version() >= knowledge::NEW_FIELDS_SINCE;
+    let has_flows = node.has(Feature::EntryFields);
     let flows = knowledge::demo_flows().into_iter().filter(|_| has_flows);
     let items = knowledge::demo_entries().into_iter().chain(flows).map(item).collect();
     let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };

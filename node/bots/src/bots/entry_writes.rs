@@ -12,6 +12,7 @@ use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::model::resources::ItemKind;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A command ends after this many bytes, or this many entries, so that it does not delay messages.
@@ -27,12 +28,12 @@ pub fn to_items<'a>(
 ) -> Result<Vec<(String, Option<String>)>, Problem> {
     let (mut items, mut count, mut bytes) = (Vec::new(), base.entries.len(), base.bytes);
     for (name, entry) in entries {
-        if version < knowledge::NEW_FIELDS_SINCE
+        if !Feature::EntryFields.is_in(version)
             && let Some(field) = entry.new_field()
         {
             return Err(Problem::refused(format!("{name}: {field}: {UPGRADE_PENDING_TEXT}")));
         }
-        if version < knowledge::AGENTS_ONLY_SINCE && entry.agents_only {
+        if !Feature::AgentsOnly.is_in(version) && entry.agents_only {
             return Err(Problem::refused(format!("{name}: agents_only: {UPGRADE_PENDING_TEXT}")));
         }
         let (text, old) = (json(entry), base.entries.get(name).map(json));

@@ -1,7 +1,7 @@
 //! Calls a site's LLM within its limits: concurrency, the daily token budget, timeouts and the circuit breaker.
 //! Invariant: every call that was sent counts toward the budget, even if it fails or is cancelled.
 
-use super::settings::{BotSettings, LLM_EXTRA_SINCE, LlmSettings};
+use super::settings::{BotSettings, LlmSettings};
 use super::{Bots, Site};
 use host::{FetchError, Request};
 use llm::{Call, Endpoint, Reply};
@@ -12,6 +12,7 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -239,7 +240,7 @@ impl Bots {
     }
 
     fn store_last_error(self: &Arc<Self>, site: SiteId, connector: &str, error: &LlmError) {
-        if self.node().is_none_or(|node| node.version() < LLM_EXTRA_SINCE) {
+        if self.node().is_none_or(|node| !node.has(Feature::LlmExtra)) {
             return;
         }
         let last = LastError { at_ms: cluster::shard::now_ms(), detail: error.to_string() };

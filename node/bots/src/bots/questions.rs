@@ -18,8 +18,9 @@ use proto::ids::{BotId, SessionId};
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
-use proto::model::dialog::{DIALOG_SINCE, DialogRecord};
+use proto::model::dialog::DialogRecord;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
@@ -241,7 +242,7 @@ fn cache_key_text(text: &str) -> String {
 impl Run<'_> {
     /// Until the upgrade is finalized, the dialog has only what a `BotRecord` shows.
     fn stores_dialog(&self) -> bool {
-        self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| state.version()) >= DIALOG_SINCE)
+        self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| Feature::Dialog.is_in(state.version())))
     }
 
     async fn answer(&self, base: &KnowledgeBase) -> Option<Response> {

@@ -17,8 +17,6 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The conditions of all of a site's bots go into the log with each conversation's first message.
 const CONDITIONS_BYTES_MAX: usize = 2 << 10;
-/// The format version from which LLM connectors have extra request fields and a last error.
-pub const LLM_EXTRA_SINCE: u16 = 5;
 const PATTERNS_MAX: usize = 16;
 const TEXTS_MAX: usize = 100;
 const PHRASES_MAX: usize = 100;

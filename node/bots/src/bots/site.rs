@@ -9,10 +9,11 @@ use bots::KnowledgeBase;
 use parking_lot::Mutex;
 use proto::ids::SiteId;
 use proto::log::command::Target;
-use proto::model::bot::{BOTS_SINCE, BotDesk};
+use proto::model::bot::BotDesk;
 use proto::model::connector::ConnectorKind;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -112,7 +113,7 @@ impl Bots {
     /// Returns the current knowledge base, and starts training if it has changed. `None`: the site's desk has no
     /// leader.
     pub async fn refresh(self: &Arc<Self>, site: &Arc<Site>) -> Option<Arc<KnowledgeBase>> {
-        if self.node()?.version() < BOTS_SINCE {
+        if !self.node()?.has(Feature::Bots) {
             return Some(Arc::default());
         }
         let reply = self.call(Target::Desk(site.id), ShardCall::BotDesk { site: site.id }).await;

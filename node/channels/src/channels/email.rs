@@ -38,6 +38,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
 use proto::peer::ShardReply;
+use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -84,7 +85,7 @@ pub async fn receive(
     match at.filter(|_| !email.has_reply_address) {
         Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
         // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
-        None if email.is_malformed() && app.cluster.version() >= proto::model::thread::THREADS_SINCE => {
+        None if email.is_malformed() && app.cluster.has(Feature::Threads) => {
             Box::pin(store(app, &accounts[0], email)).await.map(|_| None)
         }
         None => Ok(None),

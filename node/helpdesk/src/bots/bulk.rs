@@ -12,6 +12,7 @@ use node_bots::bots::Bots;
 use node_bots::bots::entry_writes::to_items;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -87,7 +88,7 @@ pub async fn change(
     };
     let (base, mut items, result) =
         background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
-    if !delete && version >= knowledge::NEW_FIELDS_SINCE {
+    if !delete && Feature::EntryFields.is_in(version) {
         // Writing an outdated copy could undo an edit, or publish an entry that was just made private.
         let all = std::mem::take(&mut items);
         run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, all).await) })

@@ -6,12 +6,11 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use chat::text::is_same;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use llm::{Call, Endpoint, Question, Source, Turn};
 use node_base::http::problem::Problem;
 use node_bots::bots::Bots;
 use node_bots::bots::llm_calls::{LastError, Llm, Purpose};
-use node_bots::bots::settings::{LLM_EXTRA_SINCE, LlmSettings};
+use node_bots::bots::settings::LlmSettings;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, write_many};
@@ -20,6 +19,7 @@ use proto::ids::SiteId;
 use proto::log::command::{MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::{Item, ItemKind};
+use proto::version::Feature;
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::time::Instant;
@@ -95,7 +95,7 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Option<Llm> {
 pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ConnectorList> {
     catch_up(&app).await;
     current_base(&app, &bots, site).await?;
-    let errors = if app.cluster.version() < LLM_EXTRA_SINCE {
+    let errors = if !app.cluster.has(Feature::LlmExtra) {
         Vec::new()
     } else {
         run(&app, &bots, site, |bots, site| async move { bots.resources(site.id, LastError::KIND).await }).await?
@@ -127,8 +127,8 @@ pub async fn set(
     }
     let read_only = ["name", "kind", "has_key", "tokens_today", "last_error"];
     let mut settings: LlmSettings = merged(&old.settings, fields, &read_only)?;
-    if !settings.extra.is_empty() && app.cluster.version() < LLM_EXTRA_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    if !settings.extra.is_empty() {
+        app.cluster.require(Feature::LlmExtra).map_err(Problem::refused)?;
     }
     (settings.url, settings.model) = (settings.url.trim().to_owned(), settings.model.trim().to_owned());
     let url = Url::parse(&settings.url)

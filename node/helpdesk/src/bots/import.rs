@@ -14,6 +14,7 @@ use node_bots::bots::{Bots, document_parser};
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use url::Url;
@@ -91,7 +92,7 @@ pub async fn import(
         document_parser::parse(&options, &bytes).await?;
     let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
     let is_merged = mode == Some(ImportMode::Merge) && content != Content::Export;
-    let (stored, has_origin) = (base.clone(), version >= knowledge::NEW_FIELDS_SINCE);
+    let (stored, has_origin) = (base.clone(), Feature::EntryFields.is_in(version));
     let prepare = move || {
         if let Some(bot) = bot {
             entries.iter_mut().for_each(|(_, entry)| entry.bots = vec![bot.clone()]);

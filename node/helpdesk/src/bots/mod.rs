@@ -17,7 +17,6 @@ use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Payload};
 use bots::KnowledgeBase;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_bots::bots::{BatchPermit, Bots, Site};
 use node_services::app::App;
@@ -26,7 +25,7 @@ use node_services::http::json_errors;
 use node_sockets::calls::meta::{catch_up, propose};
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
-use proto::model::bot::BOTS_SINCE;
+use proto::version::Feature;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -65,9 +64,7 @@ pub async fn cached_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<A
 
 /// Changes a connector, and waits until this node has the change.
 pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Problem> {
-    if app.cluster.version() < BOTS_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Bots).map_err(Problem::refused)?;
     propose(app, command).await?;
     catch_up(app).await;
     Ok(())

@@ -17,9 +17,9 @@ use node_services::transcript::lines;
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Party;
-use proto::model::bot::BOTS_SINCE;
 use proto::model::resources::ItemKind;
 use proto::peer::{Page, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -83,7 +83,7 @@ async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQ
 }
 
 pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {
-    if app.cluster.version() < BOTS_SINCE {
+    if !app.cluster.has(Feature::Bots) {
         return Ok(Json(ReviewQueue { groups: Vec::new() }));
     }
     let newest =

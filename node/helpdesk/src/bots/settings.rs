@@ -20,8 +20,8 @@ use proto::log::command::MetaCommand;
 use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
-use proto::model::dialog::DIALOG_SINCE;
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::sync::Arc;
@@ -31,8 +31,6 @@ use utoipa::ToSchema;
 /// How long a response waits for training. A small knowledge base is ready by then.
 const TRAINING_WAIT: Duration = Duration::from_millis(500);
 const TEST_WAIT: Duration = Duration::from_secs(10);
-/// Nodes of earlier format versions cannot read a bot that replaces this text.
-const UNCHANGED_TEXT_SINCE: u16 = 6;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct BotView {
@@ -76,11 +74,11 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot
 }
 
 async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: StoredBot) -> Answer<BotView> {
-    if stored.settings.uses_dialog() && app.cluster.version() < DIALOG_SINCE {
+    if stored.settings.uses_dialog() && !app.cluster.has(Feature::Dialog) {
         return Err(Problem::refused("feedback, menu, texts and phrases are available after the upgrade is finalized"));
     }
     let has_new_text = stored.settings.texts.iter().any(|text| text.name == bots::TextName::Unchanged);
-    if has_new_text && app.cluster.version() < UNCHANGED_TEXT_SINCE {
+    if has_new_text && !app.cluster.has(Feature::UnchangedText) {
         return Err(Problem::refused("the text `unchanged` can be replaced after the upgrade is finalized"));
     }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;

@@ -21,6 +21,7 @@ use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::time::Duration;
@@ -140,7 +141,7 @@ pub async fn set(
     allowed.check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
     let since = match settings.visibility {
         Visibility::Bots => ConnectorKind::Source.version(),
-        Visibility::Agents | Visibility::Public => knowledge::AGENTS_ONLY_SINCE,
+        Visibility::Agents | Visibility::Public => Feature::AgentsOnly.since(),
     };
     if app.cluster.version() < since {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));

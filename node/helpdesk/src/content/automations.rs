@@ -8,7 +8,6 @@ use actix_web::HttpResponse;
 use actix_web::web::{self, Data, Json, Path};
 use chat::limits::RULES_MAX;
 use chat::text::is_same;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -20,8 +19,8 @@ use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole::Supervisor;
-use proto::model::automation::AUTOMATION_SINCE;
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -86,7 +85,7 @@ pub struct AutomationPath {
 
 async fn stored(app: &App, site: SiteId) -> Result<Vec<(String, StoredAutomation)>, Problem> {
     // Nodes of an earlier release cannot decode the kind.
-    if app.cluster.version() < AUTOMATION_SINCE {
+    if !app.cluster.has(Feature::Automation) {
         return Ok(Vec::new());
     }
     resources::all(app, site, ItemKind::Rule).await
@@ -130,9 +129,7 @@ async fn preview(
     Named(settings): Named<AutomationSettings>,
 ) -> Answer<AutomationPreview> {
     settings.validate()?;
-    if app.cluster.version() < AUTOMATION_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Automation).map_err(Problem::refused)?;
     let request = RulePreviewRequest { site, settings };
     let parts: Vec<PartialPreview> = ask_leaders(&app, &request).await?;
     let mut matches: Vec<(u64, SessionId)> = parts.iter().flat_map(|part| part.matches.iter().copied()).collect();

@@ -18,10 +18,10 @@ use node_sockets::connection::event_body;
 use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Command, Event, Party};
 use proto::model::action::Act;
-use proto::model::end_to_end::END_TO_END_SINCE;
 use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
 use proto::text::Text;
+use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -123,7 +123,7 @@ impl<'a> EventWriter<'a> {
                 };
                 Command::SendEmail { session, site: self.caller.site, email: Box::new(email) }
             }
-            WriteKind::Encrypted(_) if self.app.cluster.version() < END_TO_END_SINCE => {
+            WriteKind::Encrypted(_) if !self.app.cluster.has(Feature::EndToEnd) => {
                 return Err(Problem::refused(UPGRADE_PENDING_TEXT));
             }
             WriteKind::Encrypted(content) => {

@@ -20,6 +20,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::Party;
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{RefOr, Schema};
@@ -231,7 +232,7 @@ impl Filters {
             // A shard can filter by only one state. Several states are filtered after the shards reply.
             standing: match states(self.state.as_deref())?[..] {
                 // Nodes of earlier versions cannot read this state.
-                [SessionState::Bot] if app.cluster.version() < proto::model::bot::BOTS_SINCE => None,
+                [SessionState::Bot] if !app.cluster.has(Feature::Bots) => None,
                 [one] => Some(one.into()),
                 _ => None,
             },

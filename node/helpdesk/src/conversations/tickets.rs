@@ -6,7 +6,6 @@ use super::writes::SessionWriter;
 use crate::tenant::Tenant;
 use actix_web::HttpRequest;
 use actix_web::web::{self, Data, Json, Path, Query, ReqData};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
@@ -19,8 +18,9 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::tickets::{PartialTickets, TicketPriority, TicketView, TicketsRequest};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
-use proto::model::ticket::{TICKETS_SINCE, TicketChange};
+use proto::model::ticket::TicketChange;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -139,9 +139,7 @@ async fn mark(
         (None, None, None, Some(on)) => TicketChange::Unread(on),
         _ => return Err(Problem::refused("set exactly one of priority, waiting, spam and unread")),
     };
-    if app.cluster.version() < TICKETS_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
     let (session, open) = (writer.view.session, writer.view.conversation);
     let needs_assignee = open.is_some() && body.priority.is_none();
     let by = closed_by(caller.party(), writer.view.agent, needs_assignee && caller.role() >= AgentRole::Supervisor);

@@ -24,6 +24,7 @@ use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
@@ -31,9 +32,6 @@ use utoipa::ToSchema;
 /// How long a response waits for a new assignment to become visible.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The version that lets agents open a visitor's first conversation.
-const AGENT_OPENS_FIRST_SINCE: u16 = 3;
 
 /// Performs a caller's writes in one session with one idempotency key. Each write (a `part`) is applied once, however
 /// often the request is retried.
@@ -212,9 +210,7 @@ pub async fn send(
     if matches!(kind, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::refused("choices: only API keys can send choices"));
     }
-    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 }))
-        && app.cluster.version() < AGENT_OPENS_FIRST_SINCE
-    {
+    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 })) && !app.cluster.has(Feature::AgentOpensFirst) {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let events = EventWriter::new(&app, &caller, &request)?;

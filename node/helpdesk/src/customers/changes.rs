@@ -9,7 +9,6 @@ use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use chat::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use chat::session_of;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use futures_util::future::join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -25,14 +24,13 @@ use proto::log::command::{AgentRole, Command, Target};
 use proto::model::action::Whose;
 use proto::model::customer::CustomerChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// The first version in which customers can be changed.
-const CUSTOMERS_SINCE: u16 = 4;
 /// Maximum number of customers per import request, and how many are stored concurrently.
 const IMPORT_MAX: usize = 500;
 const IMPORT_IN_FLIGHT: usize = 128;
@@ -114,9 +112,7 @@ async fn propose(
     session: SessionId,
     change: CustomerChange,
 ) -> Result<ShardReply, Problem> {
-    if app.cluster.version() < CUSTOMERS_SINCE {
-        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::CustomerChanges).map_err(Problem::conflict)?;
     let command = Command::Customer { session, site: caller.site, change: Box::new(change) };
     Ok(call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await)
 }

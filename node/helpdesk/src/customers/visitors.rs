@@ -11,7 +11,6 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email::erased_thread_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -30,11 +29,10 @@ use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
 use proto::model::audit::AuditAction;
-use proto::model::channel::RATINGS_SINCE;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
-use proto::model::thread::THREADS_SINCE;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -212,7 +210,7 @@ pub(super) async fn export_sessions(
         emails.extend(Box::pin(emails_among(app, site, session, &found, false)).await?);
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
-    let next = views.get(number).map(|view| match app.cluster.version() >= THREADS_SINCE {
+    let next = views.get(number).map(|view| match app.cluster.has(Feature::Threads) {
         true => format!("{number}-{after}-{}", view.shown.session),
         false => format!("{number}-{after}"),
     });
@@ -228,9 +226,7 @@ pub async fn end_logins(
     path: Path<VisitorPath>,
 ) -> Result<HttpResponse, Problem> {
     let view = view_of(&app, site, &path.visitor).await?;
-    if app.cluster.version() < 2 {
-        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::VisitorLogins).map_err(Problem::conflict)?;
     let sessions: Vec<SessionId> =
         earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session).collect();
     for &session in &sessions {
@@ -337,7 +333,7 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
 
 /// The IDs under which the erasure list names the session's emails, if it is an email thread.
 async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
-    let Some(link) = view.link.as_ref().filter(|_| app.cluster.version() >= THREADS_SINCE) else {
+    let Some(link) = view.link.as_ref().filter(|_| app.cluster.has(Feature::Threads)) else {
         return Ok(Vec::new());
     };
     let request = InboundRequest { session: view.session, cid: String::new() };
@@ -385,7 +381,7 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
             ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, read_session(app, session).await?);
-                let close = if view.link.is_some() && app.cluster.version() >= RATINGS_SINCE {
+                let close = if view.link.is_some() && app.cluster.has(Feature::ChannelRatings) {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
                 } else {
                     Command::Close { session, by }

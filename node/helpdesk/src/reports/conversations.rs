@@ -21,6 +21,7 @@ use proto::client::InboxLine;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::report::ConversationTimes;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -147,7 +148,7 @@ impl Export {
         let mut is_complete = !view.partial;
         let mut times = BTreeMap::new();
         // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
-        if app.cluster.version() >= proto::model::sla::SLA_SINCE {
+        if app.cluster.has(Feature::Sla) {
             let sessions: Vec<SessionId> = view.lines.iter().map(|line| line.session).collect();
             let request = ConversationTimesRequest { site, sessions: sessions.clone() };
             let found = ask_all(app, &request);

@@ -6,7 +6,6 @@ use crate::conversations::inbox::{ask_leaders, is_partial, merge};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use chat::text::is_same;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use futures_util::future::try_join_all;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
@@ -22,8 +21,9 @@ use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
 use proto::ids::{BotId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
-use proto::peer::drilldown::{DRILLDOWN_SINCE, DrilldownFilter, DrilldownMetric};
+use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
@@ -102,9 +102,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQu
     if !(1..=LINES_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    if app.cluster.version() < DRILLDOWN_SINCE {
-        return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Drilldown).map_err(Problem::bad_request)?;
     let query = ReportQuery { team, agent, label, channel, ..ReportQuery::for_period(from, to, zone) };
     let plan = match variant {
         Some(variant) => variant_plan(&app, site, query, &variant).await?,

@@ -16,7 +16,6 @@ use crate::tenant::Tenant;
 use actix_web::http::header;
 use actix_web::web::{Data, Query};
 use actix_web::{HttpRequest, HttpResponse};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
@@ -29,9 +28,9 @@ use node_sockets::site::business_hours;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{AgentId, ShardId, SiteId, TeamId};
 use proto::model::desk::Channel;
-use proto::model::sla::SLA_SINCE;
 use proto::peer::report::{Metrics, ReportKind, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 pub use query::ReportQuery;
 use query::{CheckedQuery, Format, Granularity};
 use rows::{ReportView, RowView};
@@ -40,8 +39,6 @@ use time::{Unit, date_of, starts};
 
 /// Maximum number of rows in a report.
 const ROWS_MAX: usize = 10_000;
-/// The first version that keeps figures per quarter hour.
-const QUARTERS_SINCE: u16 = 3;
 
 pub async fn summary(
     app: Data<App>,
@@ -75,8 +72,8 @@ impl Plan {
     pub async fn new(app: &Data<App>, site: SiteId, query: ReportQuery) -> Result<Plan, Problem> {
         let query = query.with_ids(app, site).await?;
         let (mut checked, now_ms) = (query.read()?, cluster::shard::now_ms());
-        if checked.kind == ReportKind::Channel && app.cluster.version() < SLA_SINCE {
-            return Err(Problem::bad_request(UPGRADE_PENDING_TEXT));
+        if checked.kind == ReportKind::Channel {
+            app.cluster.require(Feature::Sla).map_err(Problem::bad_request)?;
         }
         if let Some(label) = checked.label.take() {
             checked.label = Some(labels::canonical_label(app, site, label).await);
@@ -84,7 +81,7 @@ impl Plan {
         let has_days = checked.by == Granularity::Day || query.has_dates();
         let zone = query.zone.clone().or_else(|| (!has_days).then(|| "UTC".to_owned()));
         let (zone, tz) = time_zone(app, site, zone).await?;
-        if has_days && app.cluster.version() >= QUARTERS_SINCE {
+        if has_days && app.cluster.has(Feature::QuarterHours) {
             checked.unit = Unit::for_days(&tz, query.times(now_ms, &tz));
         }
         let (first, end) = query.range(&checked, now_ms, &tz)?;
@@ -106,7 +103,7 @@ impl Plan {
 
     pub async fn run(&self, app: &Data<App>) -> Result<ReportView, Problem> {
         let sla = async {
-            match self.checked.kind.sla().filter(|_| app.cluster.version() >= SLA_SINCE) {
+            match self.checked.kind.sla().filter(|_| app.cluster.has(Feature::Sla)) {
                 Some(kind) => self.gather(app, kind).await,
                 None => Ok(Default::default()),
             }
@@ -232,7 +229,7 @@ pub async fn totals(
     query: ReportQuery,
 ) -> Result<(BTreeMap<u128, Metrics>, bool), Problem> {
     let plan = Plan::new(app, site, query).await?;
-    if app.cluster.version() < proto::model::bot::BOTS_SINCE {
+    if !app.cluster.has(Feature::Bots) {
         return Ok(Default::default());
     }
     let (sums, missing) = plan.gather(app, kind).await?;

@@ -19,6 +19,7 @@ use node_sockets::site::routing::{ConditionView, RouteView, Rules};
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -107,7 +108,7 @@ pub async fn set_rules(
         }
         let before = rules_hash(&current.clone().rules()?);
         let rules = body.clone().apply_to(if is_site_caller { current } else { Rules::unset() }).rules()?;
-        if app.cluster.version() < 2 {
+        if !app.cluster.has(Feature::ConditionalRules) {
             let fault = invalid_site_field(&rules);
             set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
             return Ok(to_response(&Rules::of(rules)));

@@ -3,7 +3,6 @@
 use super::desk::desk_of;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -13,7 +12,7 @@ use node_sockets::sla::publisher::publish;
 use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
 use proto::ids::SiteId;
 use proto::model::resources::ItemKind;
-use proto::model::ticket::TICKETS_SINCE;
+use proto::version::Feature;
 
 async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
     // Nodes of earlier versions do not support this resource kind.
@@ -39,8 +38,8 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(mut settings): Json<
     }
     // Nodes of earlier versions cannot read settings that have this field.
     settings.channels.take_if(|channels| channels.is_empty());
-    if settings.channels.is_some() && app.cluster.version() < TICKETS_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    if settings.channels.is_some() {
+        app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
     }
     let desk = desk_of(&app, site).await?;
     settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;

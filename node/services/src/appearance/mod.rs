@@ -19,6 +19,7 @@ use proto::ids::{SiteId, TeamId};
 use proto::log::command::Target;
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -29,11 +30,6 @@ use utoipa::ToSchema;
 pub const ITEM: &str = "site";
 /// The logo's URL is stored separately, so that an upload and an edit cannot overwrite each other.
 pub const LOGO_ITEM: &str = "logo";
-/// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance
-/// with them, even its origins.
-pub const EXTENDED_SINCE: u16 = 4;
-/// The version that added the help center.
-pub const HELP_CENTER_SINCE: u16 = 5;
 /// The maximum length of the name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
 /// The maximum number of languages per text.
@@ -197,13 +193,13 @@ impl Appearance {
     /// The cluster's format `version` has no help center.
     pub fn replacing(self, stored: &Appearance, version: u16) -> Result<Appearance, Problem> {
         let help_center = self.help_center.or(stored.help_center).filter(|is_on| *is_on);
-        if help_center.is_some() && version < HELP_CENTER_SINCE {
+        if help_center.is_some() && !Feature::HelpCenter.is_in(version) {
             return Err(Problem::refused(format!("help_center: {UPGRADE_PENDING_TEXT}")));
         }
         Ok(Appearance { help_center, ..self })
     }
 
-    /// Whether it has settings that were added in `EXTENDED_SINCE`.
+    /// Whether it has settings that were added in `Feature::ExtendedAppearance`.
     pub fn is_extended(&self) -> bool {
         let has_offset = self.offset_x.is_some() || self.offset_y.is_some();
         let hides = self.hide_branding || self.hide_agents;

@@ -17,8 +17,9 @@ use node_media::streamed;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::SiteId;
 use proto::log::command::Party;
-use proto::model::attachment::{CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX, LARGE_FILES_SINCE};
+use proto::model::attachment::{CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX};
 use proto::model::end_to_end::FILE_MAGIC;
+use proto::version::Feature;
 
 /// The maximum size of an image or a form. Both are buffered and processed as a whole.
 const BUFFERED_BYTES_MAX: u64 = 32 << 20;
@@ -28,7 +29,7 @@ pub fn file_bytes_max(app: &App, site: SiteId, by: Party) -> u64 {
     let large = app.cluster.with_meta(|state| {
         let bytes_max =
             if by == Party::Visitor { u64::from(state.file_mib_max(site)) << 20 } else { LARGE_FILE_BYTES_MAX };
-        (state.version() >= LARGE_FILES_SINCE).then_some(bytes_max)
+        Feature::LargeFiles.is_in(state.version()).then_some(bytes_max)
     });
     large.flatten().unwrap_or(ATTACHMENT_BYTES_MAX as u64)
 }

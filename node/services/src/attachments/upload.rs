@@ -26,7 +26,8 @@ use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
-use proto::model::attachment::{AttachmentState, LARGE_FILES_SINCE};
+use proto::model::attachment::AttachmentState;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
@@ -261,9 +262,9 @@ async fn receive(mut upload: Upload<'_>, known: Option<AttachmentState>, mut bod
     let app = upload.app;
     let mut permit = app.uploads.begin(upload.site, upload.sender)?;
     let head = body.chunk(&mut permit).await?;
-    // Streaming requires `LARGE_FILES_SINCE`: in earlier versions, an erasure does not stop an upload that the shard
+    // Streaming requires `Feature::LargeFiles`: in earlier versions, an erasure does not stop an upload that the shard
     // has begun to store.
-    let (source, state) = if body.classify(&head)? && app.cluster.version() >= LARGE_FILES_SINCE {
+    let (source, state) = if body.classify(&head)? && app.cluster.has(Feature::LargeFiles) {
         Box::pin(upload.stream(&mut permit, known, head, &mut body)).await?
     } else {
         let bytes = body.whole(head, &mut permit).await?;

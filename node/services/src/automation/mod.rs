@@ -14,7 +14,7 @@ pub use catalog::{RuleDigestsRequest, local_digests};
 use catalog::Catalog;
 use node_base::leader_tasks::LeaderTasks;
 use node_sockets::push::Hub;
-use proto::model::automation::AUTOMATION_SINCE;
+use proto::version::Feature;
 use runner::Runner;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub async fn watch(weak_hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = weak_hub.upgrade() else { return };
-        let Some(node) = hub.node().filter(|node| node.version() >= AUTOMATION_SINCE) else { continue };
+        let Some(node) = hub.node().filter(|node| node.has(Feature::Automation)) else { continue };
         // An isolated copy must not queue messages that are sent when its isolation ends.
         if node_base::isolation::is_active() {
             continue;

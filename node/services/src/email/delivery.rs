@@ -24,6 +24,7 @@ use proto::model::email::{
     EmailStage, EmailStep,
 };
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -47,8 +48,6 @@ const DUE_MAX: usize = 4;
 const PRESENT_RETRY_MS: u64 = 30_000;
 /// Pause for a site that has reached its limit per hour.
 const RATE_LIMIT_RETRY_MS: u64 = 60_000;
-/// The first version in which recipients are asked to confirm an address.
-const CONFIRMATION_SINCE: u16 = 2;
 /// How long a recipient has to confirm. Missed messages are collected until then, and the request is not repeated.
 const CONFIRMATION_TIMEOUT_MS: u64 = 7 * 86_400_000;
 /// Pause after the server refused the account instead of the email. Other emails are tried first.
@@ -373,8 +372,9 @@ impl EmailWorker {
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of a reply.
-        let replies_to =
-            mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
+        let replies_to = mailer
+            .replies_to(name)
+            .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
         let Ok(mut facts) = self.facts(email, &view, preferences.key) else {
             return record(failed(email, "the conversation cannot be read now".to_owned()));
         };
@@ -382,7 +382,7 @@ impl EmailWorker {
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         // Builds of version 1 do not know the outcome `ConfirmationRequested`.
-        let may_confirm = is_missed && self.node.version() >= CONFIRMATION_SINCE;
+        let may_confirm = is_missed && self.node.has(Feature::AddressConfirmation);
         let confirmation = if may_confirm { compose::ask(mailer.from(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {

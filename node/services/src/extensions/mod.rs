@@ -19,9 +19,9 @@ use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
-use proto::model::channel::{ChannelChange, HELD_SINCE, InboundState};
-use proto::model::notice::NOTICES_SINCE;
+use proto::model::channel::{ChannelChange, InboundState};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use tokio::sync::Semaphore;
 
 /// Limits how many parsers a node runs at the same time. Parsing an email takes up to three times its size in memory.
@@ -34,12 +34,12 @@ impl Host for NodeHost {
     async fn call(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
         let app = &self.0;
         // A leader of an earlier release could not decode the command.
-        if matches!(call, ShardCall::Propose(Command::Notice { .. })) && app.cluster.version() < NOTICES_SINCE {
+        if matches!(call, ShardCall::Propose(Command::Notice { .. })) && !app.cluster.has(Feature::Notices) {
             return Err(Error::new(422, UPGRADE_PENDING_TEXT));
         }
         if let ShardCall::Propose(Command::Channel { change, .. }) = &call
             && matches!(&**change, ChannelChange::QueueDownload(entry) if entry.is_held())
-            && app.cluster.version() < HELD_SINCE
+            && !app.cluster.has(Feature::HeldMessages)
         {
             return Err(Error::new(422, UPGRADE_PENDING_TEXT));
         }

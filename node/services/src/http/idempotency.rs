@@ -22,6 +22,7 @@ use node_sockets::reads::customers::CustomerRequest;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
 use proto::peer::MetaReply;
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// Responses that describe a visitor. Only their session ID is stored.
@@ -187,7 +188,8 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let site = request.extensions().get::<Caller>().map_or(SiteId(0), |caller| caller.site);
     let key = hash(&[bearer, text.as_bytes()]);
     // A write that began before version 2 is stored under the plain hash of its key.
-    let has_share = |state: &MetaState| state.version() >= 2 && !state.has_idempotency_key(&key);
+    let has_share =
+        |state: &MetaState| Feature::SiteIdempotencyKeys.is_in(state.version()) && !state.has_idempotency_key(&key);
     let key = if app.cluster.with_meta(has_share) == Some(true) { with_site_prefix(site, key) } else { key };
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
     let target = request.uri().path_and_query().map_or("", |path| path.as_str());

@@ -6,6 +6,7 @@ use crate::auth::login_limit::Queue;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_sockets::calls::meta::read_meta;
+use proto::version::Feature;
 
 /// The minimum length of a new password, in characters.
 const CHARS_MIN: usize = 8;
@@ -19,8 +20,6 @@ const EXTRA_COMMON_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 const AFFIX_CHARS_MAX: usize = 6;
 /// The name of the site or the account is still easy to guess with up to this many symbols in and around it.
 const NAME_SYMBOLS_MAX: usize = 6;
-/// The first version in which passwords are normalized before hashing. Earlier releases check them only as typed.
-const NORMALIZED_SINCE: u16 = 5;
 
 /// Returns the hash to store for a new password of the account `name`. If `queue` belongs to a site, the password must
 /// not be that site's name either.
@@ -63,7 +62,7 @@ pub fn busy() -> Problem {
 fn text_to_hash(password: &str, names: [&str; 2], version: u16) -> Result<String, &'static str> {
     let normalized = secrets::normalize_password(password);
     check(&normalized, names)?;
-    Ok(if version >= NORMALIZED_SINCE { normalized.into_owned() } else { password.to_owned() })
+    Ok(if Feature::NormalizedPasswords.is_in(version) { normalized.into_owned() } else { password.to_owned() })
 }
 
 fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {

@@ -13,8 +13,9 @@ use plugins::{Action, Hook, Input};
 use proto::ids::SessionId;
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
-use proto::model::notice::{NOTICES_SINCE, Notice, SystemNote};
+use proto::model::notice::{Notice, SystemNote};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// The prefix of the device name under which a plug-in writes.
@@ -113,7 +114,7 @@ impl Writer<'_> {
     /// Writes the note first. A retry gets the same seq, and is refused if the conversation has moved since then.
     async fn transfer(&self, to: Recipient, note: SystemNote) -> ShardReply {
         let mut reply = self.propose(note.detailed()).await;
-        if matches!(reply, ShardReply::Refused(Refused::PlainText)) && self.node.version() >= NOTICES_SINCE {
+        if matches!(reply, ShardReply::Refused(Refused::PlainText)) && self.node.has(Feature::Notices) {
             reply = self.propose(note.fixed()).await;
         }
         let ShardReply::Sent { seq, .. } = reply else { return reply };

@@ -7,8 +7,9 @@ use cluster::shard::Shard;
 use node_base::http::problem::Problem;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
-use proto::model::resources::{ItemKind, LARGE_TEAMS_SINCE};
+use proto::model::resources::ItemKind;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// Sends a call to the leader of a shard, wherever that is.
@@ -20,7 +21,7 @@ pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall)
 /// The call that reads a site's shared resources of one kind and those of `agent`. The reply can also have other
 /// agents' resources.
 pub fn resources_call(node: &ClusterNode, site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> ShardCall {
-    if kind.personal().is_some() && node.version() >= LARGE_TEAMS_SINCE {
+    if kind.personal().is_some() && node.has(Feature::LargeTeams) {
         ShardCall::ResourcesFor { site, kind, agent }
     } else {
         ShardCall::Resources { site, kind }

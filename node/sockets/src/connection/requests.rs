@@ -27,10 +27,11 @@ use proto::client::{
 };
 use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
-use proto::model::bot::{BOTS_SINCE, HandoffReason};
-use proto::model::end_to_end::{END_TO_END_SINCE, EncryptedContent};
+use proto::model::bot::HandoffReason;
+use proto::model::end_to_end::EncryptedContent;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
+use proto::version::Feature;
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -158,7 +159,7 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
         return socket.error(Some(id), forbidden());
     }
     // Before the upgrade is finalized, no bot has a conversation.
-    if socket.hub.node().is_some_and(|node| node.version() < BOTS_SINCE) {
+    if socket.hub.node().is_some_and(|node| !node.has(Feature::Bots)) {
         return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
     }
     seen::propose(socket, who, id, session, move |seen| Command::Handoff {
@@ -215,7 +216,7 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
         }
-        Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| node.version() < END_TO_END_SINCE) => {
+        Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| !node.has(Feature::EndToEnd)) => {
             Command::RejectSend { session, from, device, n, cid }
         }
         Content::Encrypted { envelope, attachments } => {

@@ -15,8 +15,9 @@ use node_base::util::secrets::Proof;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target, TokenHash};
 use proto::model::agent::login_name;
-use proto::model::resources::{Item, ItemKind, LARGE_TEAMS_SINCE};
+use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 
 /// The resource name of the site's key pair. The names of browsers start with an agent ID, so they cannot collide.
@@ -121,7 +122,7 @@ pub async fn read(node: &ClusterNode, site: SiteId, agent: Option<AgentId>) -> O
 /// Finds the subscriptions with the same endpoint among those that are stored per agent, except the agent's own.
 async fn of_other_agents(node: &ClusterNode, site: SiteId, browser: &Browser) -> Option<Vec<Browser>> {
     let (shard, kind) = (node.router.shard_of(Target::Desk(site)), ItemKind::PersonalPushSubscription);
-    let (mut found, mut next) = (Vec::new(), (node.version() >= LARGE_TEAMS_SINCE).then_some(0));
+    let (mut found, mut next) = (Vec::new(), node.has(Feature::LargeTeams).then_some(0));
     while let Some(from) = next {
         let reply = node.router.call(shard, ShardCall::ResourcePage { site, kind, from }).await;
         let ShardReply::ResourcePage(page) = reply else { return None };
@@ -267,7 +268,7 @@ mod tests {
         let (mut state, admin_token, admin_password) = (MetaState::default(), [1; 32], String::new());
         state.apply(1, MetaCommand::Bootstrap { cluster: 1, shards: 1, address, admin_token, admin_password });
         state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() });
-        state.cluster.as_mut().unwrap().version = node_base::sign_in::PROOF_SINCE;
+        state.cluster.as_mut().unwrap().version = Feature::SignInProof.since();
         let browsers = [None, Some(Proof::Password), Some(Proof::Factor)]
             .map(|proof| Browser { proof: proof.map(|proof| proof.name().to_owned()), ..browser(1, 1, "url") });
         assert!(browsers.iter().all(|browser| browser.is_allowed_in(&state)));

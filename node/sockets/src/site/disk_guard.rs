@@ -11,7 +11,7 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::is_disk_almost_full;
 use proto::ids::{NodeId, SessionId, ShardId};
 use proto::log::command::Target;
-use proto::model::attachment::LARGE_FILES_SINCE;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Weak;
 use std::time::Duration;
@@ -24,7 +24,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// 507: a disk is almost full.
 pub fn check(hub: &Hub, node: &ClusterNode, session: SessionId) -> Result<(), Problem> {
     // Before that version, the limit on each site's files protects the other nodes' disks.
-    if node.version() < LARGE_FILES_SINCE {
+    if !node.has(Feature::LargeFiles) {
         return check_disk(hub);
     }
     let mut full = hub.storage_quotas.full_peers.lock().clone();

@@ -9,7 +9,7 @@ pub mod settings;
 
 use node_base::leader_tasks::LeaderTasks;
 use node_base::node_handle::NodeHandle;
-use proto::model::sla::SLA_SINCE;
+use proto::version::Feature;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub async fn watch(handle: Weak<NodeHandle>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(strong) = handle.upgrade() else { return };
-        if strong.node().is_some_and(|node| node.version() >= SLA_SINCE) {
+        if strong.node().is_some_and(|node| node.has(Feature::Sla)) {
             publishers.update(&strong, |shard, _| publisher::run(handle.clone(), shard));
             watchers.update(&strong, |shard, _| departures::run(handle.clone(), shard));
         }

@@ -13,7 +13,6 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
-use node_base::sign_in::PROOF_SINCE;
 use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
@@ -26,6 +25,7 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, TokenHash};
 use proto::model::resources::ItemKind;
 use proto::model::sign_in::SignInOwner;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -125,7 +125,7 @@ pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem>
 /// The meta group or the shard of the site's desk has no leader.
 pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
     let Some(stored) = AddressBook::read(app, site).await?.addresses.remove(&agent) else { return Ok(()) };
-    if app.cluster.version() >= PROOF_SINCE {
+    if app.cluster.has(Feature::SignInProof) {
         let kept = sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |account| {
             account.identity.get_or_insert(hash(site, &stored.email));
             Ok(())

@@ -15,8 +15,9 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, inspect};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Command;
-use proto::model::thread::{EmailState, Filtered, THREADS_SINCE, ThreadChange};
+use proto::model::thread::{EmailState, Filtered, ThreadChange};
 use proto::peer::ShardCall;
+use proto::version::Feature;
 
 /// For how many days a filtered email is kept.
 const FILTERED_DAYS: u64 = 30;
@@ -99,7 +100,7 @@ pub async fn change_thread(app: &App, site: SiteId, session: SessionId, change: 
 
 /// Applies the limits on age and size to a shard that this node leads.
 pub(in crate::channels) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(), Problem> {
-    if app.cluster.version() < THREADS_SINCE {
+    if !app.cluster.has(Feature::Threads) {
         return Ok(());
     }
     let sites: Vec<SiteId> = app.cluster.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();

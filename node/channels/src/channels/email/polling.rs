@@ -16,6 +16,7 @@ use host::{Error, Host};
 use node_services::app::App;
 use node_services::email::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use node_services::extensions::NodeHost;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -27,8 +28,6 @@ const RETRY_INTERVAL_MS: u64 = 600_000;
 /// An email whose content the server does not return is retried until it is this old, in milliseconds.
 const EMPTY_AGE_MS_MAX: u64 = 3_600_000;
 const EMPTY_TEXT: &str = "the mail server lists it, but does not return its content";
-/// From this format version on, every node keeps a cursor's `backlog`.
-const BACKLOG_SINCE: u16 = 5;
 
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -160,7 +159,7 @@ impl Poll<'_> {
             if let Err(error) = Box::pin(self.read(uid, email, due.contains(&uid))).await {
                 if error.is_temporary() {
                     report(self.app, self.account, &format!("an email will be fetched again: {}", error.detail));
-                    let is_full = cursor.retries.len() >= RETRIES_MAX && self.app.cluster.version() < BACKLOG_SINCE;
+                    let is_full = cursor.retries.len() >= RETRIES_MAX && !self.app.cluster.has(Feature::ImapBacklog);
                     // Without a leader, the emails keep their order and wait.
                     if error.is_outage() || is_full {
                         return Err(error);

@@ -15,8 +15,9 @@ use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, THREADS_SINCE};
+use proto::model::thread::{EmailAddress, EmailState, HeadersEvent};
 use proto::peer::{Page, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -122,7 +123,7 @@ pub async fn list(
     };
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
-    let account = account.filter(|_| app.cluster.version() >= THREADS_SINCE);
+    let account = account.filter(|_| app.cluster.has(Feature::Threads));
     let signature = account.map(|account| signature(&app, &account, caller.party()));
     Ok(Json(ConversationEmails {
         emails: emails_among(&app, site, session, &events, has_original).await?,

@@ -6,7 +6,6 @@ use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email::{address, subject_line};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_channels::channels::accounts;
 use node_channels::channels::email::filtered::email_state;
@@ -17,7 +16,8 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use proto::ids::AttachmentId;
-use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, THREADS_SINCE};
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders};
+use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -60,9 +60,7 @@ pub async fn send(
     Json(body): Json<SendEmailBody>,
 ) -> Answer<SentView> {
     let session = read_site_session(&app, caller.site, &path.session).await?.session;
-    if app.cluster.version() < THREADS_SINCE {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
     // The recipients would see the customer's address and subject, and could receive later replies.
     if !caller.can_read_conversations() && (body.to.is_some() || body.cc.is_some() || !body.bcc.is_empty()) {
         let text = "to choose an email's recipients, a key needs conversations:read";

@@ -13,7 +13,8 @@ use node_services::http::redaction::customer_for;
 use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use proto::ids::SessionId;
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange};
+use proto::model::directory::DirectoryChange;
+use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -57,7 +58,7 @@ pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionP
 
 async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Customer> {
     let session = find(app, caller.site, parse_session_id(session)?).await?.session;
-    if app.cluster.version() >= DIRECTORY_SINCE {
+    if app.cluster.has(Feature::Directory) {
         change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
     }
     // The directory also blocks the members through shard mail, but that may take a moment, and a restore would not

@@ -9,7 +9,8 @@ use node_services::app::App;
 use node_sockets::reads::customers::Customer;
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::IdentifierKind::{self, Email, Phone};
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryQuery, Identifier, Source, Tree};
+use proto::model::directory::{DirectoryQuery, Identifier, Source, Tree};
+use proto::version::Feature;
 use std::time::Duration;
 
 /// How long a write waits for the directory to receive its identifiers, and the first pause between checks.
@@ -74,7 +75,7 @@ pub async fn wait_for_reports(app: &App, site: SiteId, stored: Vec<(SessionId, V
     let mut pending: Vec<(SessionId, Vec<u128>)> =
         stored.into_iter().map(|(session, values)| (session, hashes_of(&values))).collect();
     pending.retain(|(_, hashes)| !hashes.is_empty());
-    if pending.is_empty() || app.cluster.version() < DIRECTORY_SINCE {
+    if pending.is_empty() || !app.cluster.has(Feature::Directory) {
         return;
     }
     let wait = async {

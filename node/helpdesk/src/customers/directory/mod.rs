@@ -11,17 +11,15 @@ pub mod timeline;
 pub(super) mod view;
 
 use chat::limits::DIRECTORY_PAGE_MAX;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::directory::{
-    DIRECTORY_SINCE, DirectoryAnswer, DirectoryChange, DirectoryQuery, Identifiers, Member, Tree,
-};
+use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Identifiers, Member, Tree};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::time::Duration;
 
 /// How long a read waits for the desk's shard.
@@ -40,7 +38,7 @@ async fn query(app: &App, site: SiteId, query: DirectoryQuery) -> Result<Directo
 
 /// Runs a query whose answer is a list of sessions.
 async fn sessions(app: &App, site: SiteId, asked: DirectoryQuery) -> Result<Vec<SessionId>, Problem> {
-    if app.cluster.version() < DIRECTORY_SINCE {
+    if !app.cluster.has(Feature::Directory) {
         return Ok(Vec::new());
     }
     match query(app, site, asked).await? {
@@ -51,7 +49,7 @@ async fn sessions(app: &App, site: SiteId, asked: DirectoryQuery) -> Result<Vec<
 
 /// The customer of each session.
 async fn trees(app: &App, site: SiteId, sessions: &[SessionId]) -> Result<Vec<Tree>, Problem> {
-    if app.cluster.version() < DIRECTORY_SINCE {
+    if !app.cluster.has(Feature::Directory) {
         let alone = |session: &SessionId| {
             let identifiers = Identifiers::default();
             let member = Member { session: *session, parent: None, identifiers, last_thread: None, threads: 0 };
@@ -74,9 +72,7 @@ async fn tree(app: &App, site: SiteId, session: SessionId) -> Result<Tree, Probl
 }
 
 async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
-    if app.cluster.version() < DIRECTORY_SINCE {
-        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
-    }
+    app.cluster.require(Feature::Directory).map_err(Problem::conflict)?;
     let invalid = match change {
         DirectoryChange::Unlink { .. } => "an email thread or a merged session cannot be unlinked",
         _ => "customers with different user IDs cannot be linked",

@@ -22,8 +22,9 @@ use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Command;
 use proto::model::customer::CustomerChange;
-use proto::model::directory::{DIRECTORY_SINCE, DirectoryChange, DirectoryQuery, IdentifierKind, LinkKind, Tree};
+use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, LinkKind, Tree};
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -173,7 +174,7 @@ pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPat
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
     wait_for_links(&app).await?;
     let root = view::root(&app, site, parse_session_id(&path.session)?).await?.1.root();
-    if app.cluster.version() < DIRECTORY_SINCE {
+    if !app.cluster.has(Feature::Directory) {
         return Ok(Json(Erased {
             erased: erase_member(&app, root, None).await?.into_iter().collect(),
             unknown: Vec::new(),

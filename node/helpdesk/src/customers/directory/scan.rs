@@ -8,7 +8,7 @@ use node_sockets::calls::ask::ask_responsive;
 use node_sockets::reads::customers::DirectoryScanRequest;
 use proto::ids::{Epoch, ShardId};
 use proto::log::command::Command;
-use proto::model::directory::DIRECTORY_SINCE;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -27,7 +27,7 @@ type PendingMail = Vec<(ShardId, u64, u64)>;
 /// # Errors
 /// A scan is still running, or a shard has no leader.
 pub(crate) async fn wait_for_links(app: &App) -> Result<(), Problem> {
-    if app.cluster.version() < DIRECTORY_SINCE {
+    if !app.cluster.has(Feature::Directory) {
         return Ok(());
     }
     let deadline = Instant::now() + WAIT_TIMEOUT;
@@ -61,7 +61,7 @@ pub(super) async fn scan_sessions(app: &App) {
     loop {
         let mut pause = IDLE_PAUSE;
         for (shard, epoch) in serving_shards(app) {
-            if complete.get(&shard.id) == Some(&epoch) || shard.version() < DIRECTORY_SINCE {
+            if complete.get(&shard.id) == Some(&epoch) || !Feature::Directory.is_in(shard.version()) {
                 continue;
             }
             match read(&shard, |state, rows| Ok((state.next_identifier_report(rows)?, state.outbox_targets()))).await {
