@@ -24,6 +24,7 @@ mod without_websocket;
 
 mod catch_up;
 mod storage;
+mod task_panics;
 
 mod backups;
 

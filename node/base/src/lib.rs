@@ -13,6 +13,7 @@ pub mod settings;
 pub mod setup_link;
 pub mod shedding;
 pub mod sign_in;
+pub mod supervisor;
 pub mod telemetry;
 pub mod unrecorded;
 pub mod util;

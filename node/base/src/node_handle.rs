@@ -1,6 +1,7 @@
 //! Gives sockets and background tasks access to the cluster node and its runtime.
 //! Invariant: the handle does not keep the node alive.
 
+use crate::supervisor;
 use cluster::node::ClusterNode;
 use cluster::router::Router;
 use parking_lot::RwLock;
@@ -34,8 +35,18 @@ impl NodeHandle {
         self.node().map(|node| node.router.clone())
     }
 
-    /// Runs a task on the cluster's runtime.
+    /// Runs a short task on the cluster's runtime. A panic is reported under the name of the caller's file.
+    #[track_caller]
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.tasks.spawn_on(task, &self.runtime);
+        self.tasks.spawn_on(supervisor::catch(std::panic::Location::caller().file(), task), &self.runtime);
+    }
+
+    /// Runs a task on the cluster's runtime, and restarts it after a panic. See [`supervisor::supervise`].
+    pub fn supervise<S, F>(&self, name: &'static str, state: S, task: impl Fn(S) -> F + Send + 'static)
+    where
+        S: Clone + Send + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        self.spawn(supervisor::supervise(name, state, task));
     }
 }

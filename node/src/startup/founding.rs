@@ -8,6 +8,7 @@ use actix_web::web::Data;
 use anyhow::{Context, bail};
 use cluster::node::{ClusterNode, Identity};
 use node_base::setup_link::{self, SetupLink};
+use node_base::supervisor::next_turn;
 use node_base::util::secrets::{self, Secret};
 use node_services::app::App;
 use proto::log::command::NodeAddress;
@@ -105,9 +106,7 @@ fn save_link(dir: &Path, link: &str) -> anyhow::Result<String> {
 /// Prints a text after the startup log lines, so that people see it.
 async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
     let until = Instant::now() + READY_TIMEOUT;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = node.upgrade() else { return };
+    while let Some(node) = next_turn(&node, POLL_INTERVAL).await {
         let status = node.upgrade_status();
         // Each shard logs a line when it activates the newest version. Wait for those, so that the text comes last.
         let all_shards_upgraded = status.shards.iter().all(|(_, version)| *version == status.version);

@@ -16,6 +16,7 @@ use config::Config;
 use data_dir::DataDir;
 use node_backup::archive::retention::RetentionConfig;
 use node_base::settings::{DRAIN_DURATION, DRAIN_RETRY, number};
+use node_base::supervisor::supervise;
 use node_base::telemetry::metric_recorder::Recorder;
 use node_base::util::background::half_core_count;
 use node_base::util::egress::Allowed;
@@ -291,7 +292,7 @@ fn serve(
         let server = clients::start(&app, &bots, requests, clients, threads)?;
         let admin = admin_server(app.clone(), admin, config.allow_drills)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
-        let state_watcher = actix_web::rt::spawn(watch_desired_state(app.clone()));
+        let state_watcher = actix_web::rt::spawn(supervise("drain", app.clone(), watch_desired_state));
         tasks::start_on_main_thread(&app, data_dir, config.load_shedding.clone());
         let stopping = async {
             tokio::select! {

@@ -5,6 +5,7 @@
 use super::founding;
 use crate::peer_requests;
 use crate::startup::setup_link_watch::revoke_after_first_owner;
+use actix_web::rt::spawn;
 use actix_web::web::Data;
 use cluster::hooks::Hooks;
 use cluster::node::ClusterNode;
@@ -13,12 +14,13 @@ use node_actors::hooks::{HookDependencies, NodeHooks};
 use node_admin::api;
 use node_backup::archive;
 use node_backup::archive::retention::{self, RetentionConfig};
-use node_backup::backup;
+use node_backup::{backup, encryption};
+use node_base::supervisor::{self, supervise};
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
 use node_bots::bots::Bots;
 use node_search::Indexes;
-use node_services::activity::RecentActivity;
+use node_services::activity::{RecentActivity, leader_history, recent_metrics};
 use node_services::app::App;
 use node_services::email::{self, Mailer};
 use node_services::{automation, health, webhooks};
@@ -67,15 +69,16 @@ pub fn start_with_hooks(
         let hooks = NodeHooks::new(node, parts, move |local, request| {
             Box::pin(async move { peer_requests::answer(&local, allow_drills, &request).await })
         });
-        let (weak_hub, handle) = (|| Arc::downgrade(&hub), || Arc::downgrade(&hub.handle));
+        let weak_hub = || Arc::downgrade(&hub);
+        let handle = || Arc::downgrade(&hub.handle);
         hub.watch_positions();
         hub.watch_inboxes();
-        hub.spawn(agent::follow_accounts(handle()));
-        hub.spawn(push::watch_accounts(weak_hub()));
-        hub.spawn(site::business_hours::watch(handle()));
-        hub.spawn(site::site_lists::watch(weak_hub()));
-        hub.spawn(sla::watch(handle()));
-        hub.spawn(triggers::watch(weak_hub()));
+        hub.supervise("seat-access", handle(), agent::follow_accounts);
+        hub.supervise("socket-access", weak_hub(), push::watch_accounts);
+        hub.supervise("business-hours", handle(), site::business_hours::watch);
+        hub.supervise("site-lists", weak_hub(), site::site_lists::watch);
+        hub.supervise("sla", handle(), sla::watch);
+        hub.supervise("triggers", weak_hub(), triggers::watch);
         let subscribers = hooks.subscribers();
         let activity = retention::Activity {
             is_connected: Arc::new(move |session| !subscribers.of_session(session).is_empty()),
@@ -83,15 +86,19 @@ pub fn start_with_hooks(
                 Box::pin(customer_activity::find(node, site, session, since_ms))
             },
         };
-        hub.spawn(retention::watch(handle(), day, activity));
-        hub.spawn(archive::watch(handle(), archive.clone(), day));
-        hub.spawn(archive::watch_files(handle(), archive, day));
-        hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins, deliveries));
-        hub.spawn(automation::watch(weak_hub()));
-        hub.spawn(notices::poll_recipients(weak_hub()));
-        hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
-        hub.spawn(email::watch(weak_hub(), mailer));
-        hub.spawn(node_search::watch(handle(), indexes, day));
+        hub.supervise("retention", handle(), move |handle| retention::watch(handle, day, activity.clone()));
+        let archiving = (handle(), archive);
+        hub.supervise("archive", archiving.clone(), move |(handle, archive)| archive::watch(handle, archive, day));
+        hub.supervise("archive-files", archiving, move |(handle, archive)| archive::watch_files(handle, archive, day));
+        hub.supervise("webhooks", (weak_hub(), allowed.clone()), move |(hub, allowed)| {
+            webhooks::watch(hub, allowed, plugins.clone(), deliveries.clone())
+        });
+        hub.supervise("rule-catalog", weak_hub(), automation::watch);
+        hub.supervise("notification-recipients", weak_hub(), notices::poll_recipients);
+        let contact = contact(mailer.as_deref());
+        hub.supervise("notifications", weak_hub(), move |hub| notices::watch(hub, allowed.clone(), contact.clone()));
+        hub.supervise("email", weak_hub(), move |hub| email::watch(hub, mailer.clone()));
+        hub.supervise("search", handle(), move |handle| node_search::watch(handle, indexes.clone(), day));
         hooks
     }
 }
@@ -99,39 +106,44 @@ pub fn start_with_hooks(
 /// Starts the tasks that need a running cluster, on its runtime.
 pub(super) fn start_watchers(app: &Data<App>, day: Duration) {
     node_channels::channels::start(app, day);
-    app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(node_backup::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
-    app.runtime.spawn(node_backup::encryption::member_keys::watch(Arc::downgrade(&app.cluster), app.archive.clone()));
-    app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(site::disk_guard::watch(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(site::storage_quota::watch(Arc::downgrade(&app.hub)));
-    app.runtime
-        .spawn(node_services::activity::leader_history::watch_meta(Arc::downgrade(&app.cluster), app.activity.clone()));
+    let hub = &app.hub;
+    let node = || Arc::downgrade(&app.cluster);
+    hub.supervise("erasure-lists", node(), backup::watch);
+    let with_archive = (node(), app.archive.clone());
+    hub.supervise("encryption", with_archive.clone(), |(node, archive)| encryption::maintain(node, archive));
+    hub.supervise("member-keys", with_archive, |(node, archive)| encryption::member_keys::watch(node, archive));
+    hub.supervise("peer-health", node(), health::peer_watch::watch);
+    hub.supervise("disk-health", node(), health::disk_watch::watch);
+    hub.supervise("rate-limits", Arc::downgrade(hub), rate_limits::follow_settings);
+    hub.supervise("disk-guard", Arc::downgrade(hub), site::disk_guard::watch);
+    hub.supervise("storage-quotas", Arc::downgrade(hub), site::storage_quota::watch);
+    let activity = app.activity.clone();
+    hub.supervise("leader-history", node(), move |node| leader_history::watch_meta(node, activity.clone()));
 }
 
 /// Starts the tasks of the main thread. Call it inside the actix system.
 pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shedding: String) {
-    actix_web::rt::spawn(node_services::health::load_watch::watch(app.clone(), load_shedding));
-    actix_web::rt::spawn(node_admin::alerts::watch(app.clone()));
-    actix_web::rt::spawn(node_api::members::leftovers::watch(app.clone()));
-    actix_web::rt::spawn(node_helpdesk::customers::directory::tasks::watch(app.clone()));
-    actix_web::rt::spawn(api::settings::watch_log_filter(app.clone()));
-    actix_web::rt::spawn(revoke_after_first_owner(app.clone(), data_dir.clone()));
-    actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
-    actix_web::rt::spawn(util::geo::watch(Arc::downgrade(&app.geo)));
+    spawn(supervise("load", app.clone(), move |app| health::load_watch::watch(app, load_shedding.clone())));
+    spawn(supervise("alerts", app.clone(), node_admin::alerts::watch));
+    spawn(supervise("removed-agents", app.clone(), node_api::members::leftovers::watch));
+    spawn(supervise("directory", app.clone(), node_helpdesk::customers::directory::tasks::watch));
+    spawn(supervise("log-filter", app.clone(), api::settings::watch_log_filter));
+    let with_dir = (app.clone(), data_dir);
+    spawn(supervise("setup-link", with_dir.clone(), |(app, dir)| revoke_after_first_owner(app, dir)));
+    spawn(supervise("local-credential", with_dir, |(app, dir)| founding::watch_credential(app, dir)));
+    spawn(supervise("geoip", Arc::downgrade(&app.geo), util::geo::watch));
     // Not on the cluster's runtime: each check makes hundreds of system calls, which would delay messages.
-    actix_web::rt::spawn(health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
-    actix_web::rt::spawn(report_repeated_lines());
-    actix_web::rt::spawn(node_services::activity::recent_metrics::follow(app.clone()));
+    spawn(supervise("tcp-health", Arc::downgrade(&app.cluster), health::tcp_watch::watch));
+    spawn(supervise("telemetry", (), |()| update_telemetry()));
+    spawn(supervise("recent-metrics", app.clone(), recent_metrics::follow));
 }
 
-/// Reports log lines that were suppressed as repeats.
-async fn report_repeated_lines() {
+/// Reports log lines that were suppressed as repeats, and ends the warning about old panics.
+async fn update_telemetry() {
     loop {
         actix_web::rt::time::sleep(Duration::from_secs(5)).await;
         telemetry::repeated_lines::report();
+        supervisor::update_warning();
     }
 }
 

@@ -179,6 +179,28 @@ pub fn arm_from_environment() -> Result<(), String> {
     Ok(())
 }
 
+/// An environment variable for nodes that are built with the feature. It names a file. Once that file exists, each
+/// supervised task panics once, when it next runs.
+pub const PANIC_TASKS: &str = "EVERDESK_PANIC_TASKS";
+
+#[cfg(not(feature = "failpoints"))]
+#[inline(always)]
+pub const fn pass_task(_name: &'static str) {}
+
+/// # Panics
+/// See [`PANIC_TASKS`].
+#[cfg(feature = "failpoints")]
+pub fn pass_task(name: &'static str) {
+    use std::collections::BTreeSet;
+    use std::path::PathBuf;
+    use std::sync::{LazyLock, Mutex};
+    static FILE: LazyLock<Option<PathBuf>> = LazyLock::new(|| std::env::var_os(PANIC_TASKS).map(PathBuf::from));
+    static PANICKED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    if FILE.as_ref().is_some_and(|file| file.exists()) && PANICKED.lock().is_ok_and(|mut all| all.insert(name)) {
+        panic!("{PANIC_TASKS} makes the task {name} panic");
+    }
+}
+
 /// Runs `action` whenever a task passes the fail point, within that task; `None` removes the action.
 #[cfg(feature = "failpoints")]
 pub fn put(point: FailPoint, action: Option<Box<dyn Fn() + Send + Sync>>) {

@@ -93,6 +93,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.do_not_stop', { nodes: joinWithOr(t, cause.nodes) })
     case 'webhooks_behind':
       return t('warning.webhooks_behind', { names: joinWithAnd(t, cause.names) })
+    case 'task_panics':
+      return t('warning.task_panics', { node, names: joinWithAnd(t, cause.names) })
     case 'zone_majority':
       return t('warning.zone', { zone: cause.zone, shards: joinWithAnd(t, cause.shards) })
   }

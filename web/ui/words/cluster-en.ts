@@ -48,6 +48,8 @@ export const clusterEn = {
   'warning.unresponsive_clients': "{n} clients aren't responding to {node}. Check the network between them.",
   'warning.email':
     "{node} can't send email because the SMTP server rejected its credentials or sender address ({why}). Check --smtp-url, the password, and --mail-from. Emails are queued until this is fixed.",
+  'warning.task_panics':
+    'Background tasks have failed on {node}, so their work may be late: {names}. Report the panics in its log as a bug.',
   'warning.webhooks_behind':
     'These webhooks or plug-ins are more than 500,000 events behind: {names}. At 1,000,000, events are skipped. Fix or disable them.',
   'warning.founder_token':

@@ -34,6 +34,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.unresponsive_clients': '{node} 上有 {n} 个客户端无响应，请检查客户端与节点之间的网络',
   'warning.email':
     '{node} 无法发送邮件：SMTP 服务器拒绝了账号或发件人地址（{why}）。请检查 --smtp-url、密码和 --mail-from，邮件将在恢复后补发',
+  'warning.task_panics': '{node} 的后台任务出错，相关工作可能延迟：{names}。请将该节点日志中的 panic 作为缺陷报告。',
   'warning.webhooks_behind':
     '以下 Webhook 或插件已积压超过 50 万个事件：{names}。积压达到 100 万个后将跳过事件，请修复或停用',
   'warning.founder_token':

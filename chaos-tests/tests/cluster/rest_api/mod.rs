@@ -37,7 +37,7 @@ mod guides;
 /// The commands that export and import a site's history.
 mod history;
 /// A mock IMAP server.
-mod imap;
+pub mod imap;
 /// Shared setup for tests that receive email.
 pub mod inbound_mail;
 /// Lists of conversations.

@@ -14,6 +14,7 @@ use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use node_base::settings::{SESSION_IDLE, number};
+use node_base::supervisor::{next_turn, supervise};
 use node_base::util::actors::{Active, Actors, Kind};
 use node_bots::bots::Bots;
 use node_sockets::push::Subscribers;
@@ -56,7 +57,7 @@ impl Sessions {
         let actors = Actors::start(kind, runtime);
         let permits = Arc::new(Semaphore::new(CALLS_MAX));
         let sessions = Arc::new(Sessions { actors, permits, subscribers, bots, node });
-        runtime.spawn(sweep(Arc::downgrade(&sessions)));
+        runtime.spawn(supervise("idle-sessions", Arc::downgrade(&sessions), sweep));
         sessions
     }
 
@@ -138,9 +139,7 @@ impl Sessions {
 
 /// Passivates idle actors until the node ends.
 async fn sweep(sessions: Weak<Sessions>) {
-    loop {
-        tokio::time::sleep(SWEEP_INTERVAL).await;
-        let Some(sessions) = sessions.upgrade() else { return };
+    while let Some(sessions) = next_turn(&sessions, SWEEP_INTERVAL).await {
         sessions.sweep();
     }
 }

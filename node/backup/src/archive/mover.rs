@@ -17,6 +17,7 @@ use cluster::shard::{Shard, now_ms};
 use futures_util::StreamExt;
 use node_base::isolation;
 use node_base::node_handle::NodeHandle;
+use node_base::supervisor::next_turn;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event};
 use proto::model::archive::{ArchiveChange, ArchivedRange};
@@ -71,9 +72,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
     let mut rounds: HashMap<ShardId, ShardProgress> = HashMap::new();
     let mut inherited = InheritedObjects::default();
     let mut marker_checked_at = Instant::now();
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(handle) = handle.upgrade() else { return };
+    while let Some(handle) = next_turn(&handle, CHECK_INTERVAL).await {
         let Some(node) = handle.node().filter(|_| !isolation::is_active()) else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();

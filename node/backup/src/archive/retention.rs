@@ -66,9 +66,10 @@ type FindActivity = fn(Arc<ClusterNode>, SiteId, SessionId, u64) -> BoxFuture<'s
 
 /// Erases expired data in the shards that this node leads, until the node stops. `day` is the length of a day.
 pub async fn watch(weak: Weak<NodeHandle>, day: Duration, activity: Activity) {
-    let mut tasks = LeaderTasks::default();
+    let mut tasks = LeaderTasks::new("retention-scan");
+    let state = (weak.clone(), day, activity);
     while let Some(handle) = weak.upgrade() {
-        tasks.update(&handle, |shard, _| Scanner { shard, day, activity: activity.clone() }.run(weak.clone()));
+        tasks.update(&handle, &state, |(handle, day, activity), shard, _| Scanner { shard, day, activity }.run(handle));
         drop(handle);
         tokio::time::sleep(CHECK_INTERVAL).await;
     }

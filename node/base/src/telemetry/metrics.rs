@@ -122,6 +122,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
         Unit::Seconds,
         "Clock offset from the other nodes; negative when this clock is behind",
     ),
+    (Counter, "chat_task_panics_total", Unit::Count, "Panics of background tasks, by task"),
     (Gauge, "chat_email_account_refused", Unit::Count, "1 while the SMTP server rejects this node's account"),
     (Gauge, "chat_email_waiting", Unit::Count, "Queued emails in shards led by this node"),
     (Gauge, "chat_email_dead", Unit::Count, "Undeliverable emails in shards led by this node"),

@@ -154,6 +154,12 @@ pub enum Warning {
         #[schema(value_type = Vec<String>, example = json!(["n2"]))]
         nodes: Vec<NodeId>,
     },
+    /// These background tasks have panicked in the last ten minutes.
+    TaskPanics {
+        names: Vec<String>,
+        /// The number of their panics.
+        count: u64,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -225,6 +231,11 @@ impl fmt::Display for Warning {
             Warning::ReplicaCopy { shard, copy } => write!(out, "copying {shard}: {copy}"),
             Warning::ReplicasBehind { shards } => write!(out, "catching up on {}", names(shards)),
             Warning::WebhooksBehind { names } => write!(out, "{WEBHOOKS_BEHIND}: {}", names.join(", ")),
+            Warning::TaskPanics { names, count } => write!(
+                out,
+                "background tasks have panicked ({}; {count} in all), so their work may be late: report the panics in the log as a bug",
+                names.join(", ")
+            ),
             Warning::NodesRequired { nodes } => write!(out, "Do not stop {}", names(nodes).replace(", ", " or ")),
             Warning::ZoneMajority { zone, shards } => {
                 write!(out, "Zone {zone:?} holds most of the voters of {} and must not fail", names(shards))

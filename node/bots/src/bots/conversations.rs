@@ -4,6 +4,7 @@
 use super::Bots;
 use chat::Effect;
 use cluster::shard::Shard;
+use node_base::supervisor::{next_turn, supervise};
 use proto::ids::{BotId, Epoch, SessionId, ShardId};
 use proto::model::bot::{BotRecord, HandoffReason};
 use proto::model::connector::ConnectorKind;
@@ -49,7 +50,7 @@ impl Bots {
         self.typing_until.lock().remove(&session);
         let (bots, shard) = (self.clone(), shard.clone());
         self.spawn(async move {
-            token.run_until_cancelled(Box::pin(bots.handle_question(&shard, session))).await;
+            token.run_until_cancelled(supervise("bot-answer", (), |()| bots.handle_question(&shard, session))).await;
             let mut running = bots.running.lock();
             if running.get(&session).is_some_and(|(_, current)| Arc::ptr_eq(current, &token)) {
                 running.remove(&session);
@@ -74,9 +75,7 @@ fn count(record: &BotRecord) {
 /// off or deleted.
 pub(super) async fn watch(bots: Weak<Bots>) {
     let (mut resumed, mut were_on) = (BTreeSet::<(ShardId, Epoch)>::new(), BTreeSet::new());
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(bots) = bots.upgrade() else { return };
+    while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
         let sites: Option<BTreeSet<_>> = node.with_meta(|state| {
             state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()

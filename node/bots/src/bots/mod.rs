@@ -37,6 +37,7 @@ use cluster::node::ClusterNode;
 use futures_util::StreamExt;
 use lru::LruCache;
 use node_base::node_handle::NodeHandle;
+use node_base::supervisor::next_turn;
 use node_base::util::background;
 use node_base::util::egress::Allowed;
 use node_services::extensions::Outbound;
@@ -128,15 +129,16 @@ impl Bots {
     /// Starts the background tasks, which run until the node stops.
     pub fn start(self: &Arc<Self>, handle: Arc<NodeHandle>, subscribers: Arc<Subscribers>) {
         let (handle, _) = self.started.get_or_init(|| (handle, subscribers));
-        handle.spawn(watch_sites(Arc::downgrade(self)));
-        handle.spawn(sources::watch(Arc::downgrade(self)));
-        handle.spawn(conversations::watch(Arc::downgrade(self)));
+        handle.supervise("knowledge", Arc::downgrade(self), watch_sites);
+        handle.supervise("sources", Arc::downgrade(self), sources::watch);
+        handle.supervise("bots", Arc::downgrade(self), conversations::watch);
     }
 
     fn node(&self) -> Option<Arc<ClusterNode>> {
         self.started.get()?.0.node()
     }
 
+    #[track_caller]
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         if let Some((handle, _)) = self.started.get() {
             handle.spawn(task);
@@ -175,9 +177,7 @@ impl Bots {
 
 /// Keeps the encoder, and the knowledge bases and models of the sites in use, up to date.
 async fn watch_sites(bots: Weak<Bots>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(bots) = bots.upgrade() else { return };
+    while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
         bots.reload_encoder().await;
         let with_bots: Option<BTreeSet<SiteId>> = node.with_meta(|state| {

@@ -17,6 +17,7 @@ use cluster::shard::{Shard, now_ms};
 use host::Host;
 use node_base::isolation;
 use node_base::leader_tasks::LeaderTasks;
+use node_base::supervisor::supervise;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_sockets::calls::meta::catch_up;
@@ -38,10 +39,10 @@ const GIVE_UP_MS: u64 = 86_400_000;
 
 /// Runs a task for each shard that this node leads.
 pub async fn watch(weak: Weak<App>) {
-    let mut tasks = LeaderTasks::default();
+    let mut tasks = LeaderTasks::new("channel-queue");
     while let Some(app) = weak.upgrade() {
         if !isolation::is_active() {
-            tasks.update(&app.hub.handle, |shard, epoch| run_shard(weak.clone(), shard, epoch));
+            tasks.update(&app.hub.handle, &weak, run_shard);
         }
         drop(app);
         tokio::time::sleep(IDLE_INTERVAL / 2).await;
@@ -65,7 +66,9 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
                     transfers: Transfers::start(),
                     sent_quote: Mutex::default(),
                 };
-                AbortOnDropHandle::new(app.runtime.spawn(worker.run(task, is_inherited)))
+                let work =
+                    supervise("channel-delivery", Arc::new(worker), move |worker| worker.run(task, is_inherited));
+                AbortOnDropHandle::new(app.runtime.spawn(work))
             });
         }
         is_inherited = false;
@@ -93,7 +96,7 @@ struct Worker {
 
 impl Worker {
     /// Runs until the session has no such work, or this node no longer leads its shard.
-    async fn run(self, task: ChannelTask, is_inherited: bool) {
+    async fn run(self: Arc<Self>, task: ChannelTask, is_inherited: bool) {
         if task == ChannelTask::Send
             && let Ok(Some(work)) = self.shard.peek(|state, rows| state.channel_work(rows, self.session))
             // A node that has just restarted lists its tasks only after the first `Tick`.

@@ -26,7 +26,7 @@ use std::time::Duration;
 pub fn start(app: &Data<App>, day: Duration) {
     email::provide_tokens(app);
     let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
-    app.runtime.spawn(delivery::watch(weak.clone()));
-    app.runtime.spawn(expiry::watch(weak.clone(), day));
-    app.runtime.spawn(polling::watch(weak));
+    app.hub.supervise("channels", weak.clone(), delivery::watch);
+    app.hub.supervise("channel-expiry", weak.clone(), move |app| expiry::watch(app, day));
+    app.hub.supervise("channel-polling", weak, polling::watch);
 }

@@ -7,6 +7,7 @@ use super::status::{self, Statuses};
 use super::{email, receive, welcome};
 use actix_web::web::Data;
 use host::Error;
+use node_base::supervisor::{next_turn, supervise};
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use proto::log::command::Target;
@@ -27,9 +28,7 @@ const PAGES_MAX: usize = 1_000;
 /// Keeps one task for each account that this node must poll.
 pub async fn watch(weak: Weak<App>) {
     let mut tasks: BTreeMap<(ConnectorKey, u64), AbortOnDropHandle<()>> = BTreeMap::new();
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(app) = weak.upgrade() else { return };
+    while let Some(app) = next_turn(&weak, CHECK_INTERVAL).await {
         if node_base::isolation::is_active() {
             continue;
         }
@@ -43,7 +42,8 @@ pub async fn watch(weak: Weak<App>) {
                 continue;
             };
             let key = (key, account.revision);
-            let start = || AbortOnDropHandle::new(app.runtime.spawn(poll_regularly(weak.clone(), account, interval)));
+            let poll = supervise("intake", weak.clone(), move |app| poll_regularly(app, account.clone(), interval));
+            let start = || AbortOnDropHandle::new(app.runtime.spawn(poll));
             let task = before.remove(&key).unwrap_or_else(start);
             tasks.insert(key, task);
         }

@@ -61,7 +61,7 @@ impl Drop for Attempt {
             refused.count += 1;
             refused.at_ms = now_ms;
             if !std::mem::replace(&mut refused.is_saving, true) {
-                self.app.runtime.spawn(save(Arc::downgrade(&self.app.clone().into_inner()), account.clone()));
+                self.app.hub.spawn(save(Arc::downgrade(&self.app.clone().into_inner()), account.clone()));
             }
         }
     }

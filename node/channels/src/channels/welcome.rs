@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// A welcome is tried once, because platforms accept it only for seconds.
 pub fn send_all(app: &Data<App>, account: &Arc<LiveAccount>, welcomes: impl IntoIterator<Item = Welcome>) {
     for welcome in welcomes.into_iter().filter(|welcome| welcome.is_due(now_ms())) {
-        app.runtime.spawn(send(app.clone(), account.clone(), welcome));
+        app.hub.spawn(send(app.clone(), account.clone(), welcome));
     }
 }
 

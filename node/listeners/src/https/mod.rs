@@ -26,6 +26,7 @@ use actix_server::ServerBuilder;
 use family::Family;
 use files::Files;
 use node_base::http::scheme::set_origin;
+use node_base::supervisor::supervise;
 use node_services::http::listener::bind;
 use rustls::server::ClientHello;
 use std::io;
@@ -91,12 +92,12 @@ impl Https {
     /// Adds the listeners to the server, and starts watching the certificate's source. Call it inside the actix system.
     pub(crate) fn start(self, mut builder: ServerBuilder, routes: Listener) -> io::Result<ServerBuilder> {
         for files in self.files {
-            actix_web::rt::spawn(files.watch());
+            actix_web::rt::spawn(supervise("https-files", files, Files::watch));
         }
         if let Some(acme) = self.acme {
             acme.start(&routes.app);
         }
-        actix_web::rt::spawn(status::watch());
+        actix_web::rt::spawn(supervise("https-status", (), |()| status::watch()));
         let address = self.listener.local_addr()?;
         println!("HTTPS on {address}");
         if let Some(listener) = self.redirect {

@@ -5,6 +5,7 @@
 use crate::activity::RecentActivity;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
+use node_base::supervisor::next_turn;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, META_SHARD, NodeId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -114,9 +115,7 @@ impl LeaderHistory {
 
 /// Tracks the meta group's leader until the node stops. The cluster's hooks report only the other shards.
 pub async fn watch_meta(node: Weak<ClusterNode>, activity: Arc<RecentActivity>) {
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = node.upgrade() else { return };
+    while let Some(node) = next_turn(&node, POLL_INTERVAL).await {
         let me = node.me;
         let meta = node.running().into_iter().find(|running| running.shard.is_none());
         drop(node);

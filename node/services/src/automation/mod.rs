@@ -13,6 +13,7 @@ pub use catalog::{RuleDigestsRequest, local_digests};
 
 use catalog::Catalog;
 use node_base::leader_tasks::LeaderTasks;
+use node_base::supervisor::next_turn;
 use node_sockets::push::Hub;
 use proto::version::Feature;
 use runner::Runner;
@@ -24,17 +25,17 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Keeps the rules of all sites current, and runs them for each shard that this node leads, until the node stops.
 pub async fn watch(weak_hub: Weak<Hub>) {
-    let (catalog, mut tasks) = (Arc::new(Catalog::default()), LeaderTasks::default());
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = weak_hub.upgrade() else { return };
+    let catalog = Arc::new(Catalog::default());
+    let state = (weak_hub.clone(), catalog.clone());
+    let mut tasks = LeaderTasks::new("rules");
+    while let Some(hub) = next_turn(&weak_hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node().filter(|node| node.has(Feature::Automation)) else { continue };
         // An isolated copy must not queue messages that are sent when its isolation ends.
         if node_base::isolation::is_active() {
             continue;
         }
         catalog.refresh(&node).await;
-        tasks.update(&hub, |shard, _| run(Runner { shard, hub: weak_hub.clone(), catalog: catalog.clone() }));
+        tasks.update(&hub, &state, |(hub, catalog), shard, _| run(Runner { shard, hub, catalog }));
     }
 }
 

@@ -6,6 +6,7 @@
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use futures_util::future::{Either, select};
+use node_base::supervisor::catch;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::Command;
@@ -41,8 +42,9 @@ impl InFlight {
         email: Email,
         sending: impl Future<Output = EmailOutcome> + Send + 'static,
     ) -> impl Future<Output = ()> + Send + 'static {
-        self.keys.lock().insert(key_of(&email));
-        async move {
+        let key = key_of(&email);
+        self.keys.lock().insert(key);
+        let work = async move {
             let command = |result| Command::Email { change: EmailChange::Results(vec![result]) };
             let mut sending = Box::pin(sending);
             // A renewal is never interrupted, because it must not reach the log after the outcome.
@@ -57,7 +59,11 @@ impl InFlight {
             if propose_until_answered(&node, shard, command(result_of(&email, outcome))).await && is_dead {
                 metrics::counter!("chat_email_given_up_total").increment(1);
             }
-            self.keys.lock().remove(&key_of(&email));
+        };
+        async move {
+            // After a panic, the email is due again when its lease ends.
+            catch("email-send", Box::pin(work)).await;
+            self.keys.lock().remove(&key);
             self.ended.notify_one();
         }
     }

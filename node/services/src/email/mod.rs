@@ -46,6 +46,7 @@ use cluster::shard::Shard;
 use in_flight::InFlight;
 use node_base::http::problem::Problem;
 use node_base::leader_tasks::LeaderTasks;
+use node_base::supervisor::next_turn;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::push::Hub;
 use parking_lot::Mutex;
@@ -65,17 +66,16 @@ const LIST_MAX: usize = 1_000;
 /// node sends nothing.
 pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     let Some(mailer) = mailer else { return };
-    let mut tasks = LeaderTasks::default();
+    let mut tasks = LeaderTasks::new("email-delivery");
     // An email in flight outlives the epoch in which it started.
-    let in_flight: Mutex<BTreeMap<ShardId, Arc<InFlight>>> = Mutex::default();
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
+    let in_flight: Arc<Mutex<BTreeMap<ShardId, Arc<InFlight>>>> = Arc::default();
+    let state = (hub.clone(), mailer, in_flight);
+    while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         if !node_base::isolation::is_active() {
-            tasks.update(&hub, |shard, epoch| {
+            tasks.update(&hub, &state, |(hub, mailer, in_flight), shard, epoch| {
                 let in_flight = in_flight.lock().entry(shard.id).or_default().clone();
-                delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone(), in_flight)
+                delivery::run(shard, epoch, hub, mailer, in_flight)
             });
         }
         let (mut waiting, mut dead) = (0, 0);

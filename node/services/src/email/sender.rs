@@ -9,6 +9,7 @@ use channels::email::reply_address::{self, ReplyAddressConfig};
 use cluster::shard::now_ms;
 use futures_util::future::BoxFuture;
 use lettre::{Address, Message};
+use node_base::supervisor::catch;
 use node_base::telemetry::warnings::{self, Warning};
 use node_base::util::circuit_breaker::{Breaker, State};
 use node_base::util::saved_text::{password_hint, read_secret_file};
@@ -230,9 +231,9 @@ impl Mailer {
         is_trial: bool,
     ) -> Result<Vec<String>, SendError> {
         let mailer = self.clone();
-        let sending = self.runtime.spawn(async move { mailer.deliver(message, origin, is_trial).await });
-        let ended = || Err(SendError { reason: "this node is shutting down".to_owned(), fault: Fault::Transient });
-        sending.await.unwrap_or_else(|_| ended())
+        let sending = self.runtime.spawn(catch("smtp", async move { mailer.deliver(message, origin, is_trial).await }));
+        let ended = || Err(SendError { reason: "sending was interrupted".to_owned(), fault: Fault::Transient });
+        sending.await.ok().flatten().unwrap_or_else(ended)
     }
 
     async fn deliver(&self, message: Message, origin: Origin, is_trial: bool) -> Result<Vec<String>, SendError> {

@@ -2,6 +2,7 @@
 //! each connection.
 
 use cluster::node::ClusterNode;
+use node_base::supervisor::next_turn;
 use node_base::telemetry::warnings::{self, Debounce, Warning};
 use node_base::util::tcp_connection::{Connection, Kernel, SocketAddrPair};
 use node_sockets::connection::Socket;
@@ -115,9 +116,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
     let mut links = Links::default();
     let (mut loss, mut silence) = (Debounce::after_one_failure(), Debounce::after_one_failure());
     let mut is_cut = false;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = node.upgrade() else { return };
+    while let Some(node) = next_turn(&node, POLL_INTERVAL).await {
         let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
         let now = peers.filter_map(|peer| Some((peer.node, kernel.connection(peer.ends()?)?))).collect();
         let lossy = loss.measured(links.warning(now), Instant::now());

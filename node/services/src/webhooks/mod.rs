@@ -17,6 +17,7 @@ use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use cluster::shard::Shard;
 use node_base::leader_tasks::LeaderTasks;
+use node_base::supervisor::next_turn;
 use node_base::util::circuit_breaker::Breaker;
 use node_base::util::egress::{Allowed, Egress, EgressClients, Redirects};
 use node_sockets::push::Hub;
@@ -88,9 +89,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     // A delivery carries a signature, but not the secret.
     let mut senders = EgressClients::new(Redirects::AnyOrigin);
     let (mut cleaned_up, mut lag_checked) = (None, Instant::now());
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
+    while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         let Some(known) = subscribers(&node, &plugins) else { continue };
         deliveries.keep(|id| known.contains_key(id));
@@ -110,14 +109,14 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
                 let (node, log) = (Arc::downgrade(&node), deliveries.clone());
                 let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
-                targets.insert(id, (Arc::new(target), LeaderTasks::default()));
+                targets.insert(id, (Arc::new(target), LeaderTasks::new("webhook-delivery")));
             }
         }
         if node_base::isolation::is_active() {
             continue;
         }
         for (target, tasks) in targets.values_mut() {
-            tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, target.clone()));
+            tasks.update(&hub, target, |target, shard, epoch| delivery::run(shard, epoch, target));
         }
         if lag_checked.elapsed() >= lag::CHECK_INTERVAL {
             lag::check(&node, targets.values().map(|(target, _)| &**target));

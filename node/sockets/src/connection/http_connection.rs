@@ -6,6 +6,7 @@
 use super::socket::Socket;
 use crate::connection::requests;
 use cluster::node::ClusterNode;
+use node_base::supervisor::next_turn;
 use parking_lot::Mutex;
 use proto::client::limits::{FRAME_BYTES_MAX, HELLO_TIMEOUT, MISSED_PINGS_MAX, PING_INTERVAL};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo};
@@ -217,9 +218,7 @@ async fn supervise(name: String, connection: Weak<HttpConnection>) {
         tokio::time::sleep(LAST_POLL_TIMEOUT).await;
         return connection.socket.hub.http_connections.close(&name);
     }
-    loop {
-        tokio::time::sleep(PING_INTERVAL).await;
-        let Some(connection) = connection.upgrade() else { return };
+    while let Some(connection) = next_turn(&connection, PING_INTERVAL).await {
         // A client that reads its stream is connected. One that does not read loses its TCP connection, and the stream
         // ends with it.
         let is_silent = connection.last_seen.lock().elapsed() > PING_INTERVAL * MISSED_PINGS_MAX;

@@ -63,8 +63,9 @@ struct Sender {
 
 /// Notifies agents about activity in the shards that this node leads, until the node stops.
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
-    let taken = hub.upgrade().and_then(|hub| hub.notices.queue.lock().take());
-    let Some(mut queue) = taken else { return };
+    let Some(queue) = hub.upgrade().map(|hub| hub.notices.queue.clone()) else { return };
+    // A panic releases the queue for the restarted task.
+    let mut queue = queue.lock().await;
     let permits = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let (clients, notified_at) = (Mutex::default(), Mutex::default());
     let sender = Arc::new(Sender {

@@ -21,6 +21,7 @@ use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use events::Activity;
 use node_base::peer_request::PeerRequest;
+use node_base::supervisor::next_turn;
 use parking_lot::{Mutex, RwLock};
 use proto::ids::AgentId;
 use proto::model::resources::ItemKind;
@@ -49,7 +50,7 @@ pub struct Notices {
     /// When each agent last did something on this node.
     acted: Mutex<HashMap<AgentId, Instant>>,
     activity_sender: mpsc::Sender<Activity>,
-    queue: Mutex<Option<mpsc::Receiver<Activity>>>,
+    queue: Arc<tokio::sync::Mutex<mpsc::Receiver<Activity>>>,
 }
 
 impl Default for Notices {
@@ -60,7 +61,7 @@ impl Default for Notices {
             wanted: RwLock::default(),
             acted: Mutex::default(),
             activity_sender,
-            queue: Mutex::new(Some(queue)),
+            queue: Arc::new(queue.into()),
         }
     }
 }
@@ -134,9 +135,7 @@ async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
 
 /// Polls the desk leaders for the agents who have notifications enabled, until the node stops.
 pub async fn poll_recipients(hub: Weak<Hub>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
+    while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         if node.version() < ItemKind::PushSubscription.version() {
             continue;

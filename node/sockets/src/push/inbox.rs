@@ -7,6 +7,7 @@ use super::inbox_filter::{LastPushed, ListFilter};
 use crate::calls::ask::{members, request_from_node};
 use crate::connection::{Socket, Who};
 use crate::reads::inbox::{ChangesRequest, LINES_MAX};
+use node_base::supervisor::next_turn;
 use parking_lot::Mutex;
 use proto::client::{Encoded, Format, Inbox, Reply, ServerFrame};
 use proto::ids::{NodeId, ShardId, SiteId};
@@ -90,12 +91,9 @@ fn is_open_for_agent(socket: &Socket) -> bool {
 impl Hub {
     /// Starts the task that checks for changes until the hub is dropped.
     pub fn watch_inboxes(self: &Arc<Self>) {
-        let hub = Arc::downgrade(self);
-        self.spawn(async move {
+        self.supervise("live-inbox", Arc::downgrade(self), |hub| async move {
             let mut pushed: BTreeMap<SiteId, LastPushed> = BTreeMap::new();
-            loop {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-                let Some(hub) = hub.upgrade() else { return };
+            while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
                 let sites = hub.inboxes.sites();
                 hub.inboxes.seen.lock().retain(|site, _| sites.contains(site));
                 pushed.retain(|site, _| sites.contains(site));

@@ -66,8 +66,7 @@ impl Hub {
 
     /// Starts the task that checks the positions until the hub is dropped.
     pub fn watch_positions(self: &Arc<Self>) {
-        let hub = Arc::downgrade(self);
-        self.spawn(async move {
+        self.supervise("queue-positions", Arc::downgrade(self), |hub| async move {
             loop {
                 let is_shed = shedding::is_shed(Work::LiveUpdates);
                 tokio::time::sleep(if is_shed { shedding::UPDATE_INTERVAL } else { CHECK_INTERVAL }).await;

@@ -8,6 +8,7 @@ use jiff::civil::{Date, Time};
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use jiff::{Timestamp, ToSpan};
 use node_base::node_handle::NodeHandle;
+use node_base::supervisor::next_turn;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::model::desk::{Hours, TimeRange};
@@ -97,9 +98,7 @@ fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = TimeRange> {
 
 /// Keeps the open or closed state up to date at the desks that this node leads, until the node stops.
 pub async fn watch(handle: Weak<NodeHandle>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(handle) = handle.upgrade() else { return };
+    while let Some(handle) = next_turn(&handle, CHECK_INTERVAL).await {
         let Some(node) = handle.node() else { continue };
         let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
         for site in sites {

@@ -6,6 +6,7 @@ use crate::calls::ask::ask_node_within;
 use crate::push::Hub;
 use crate::reads::lists::{ListDigestRequest, ListKind, RESPONSE_TIMEOUT};
 use cluster::node::ClusterNode;
+use node_base::supervisor::next_turn;
 use parking_lot::RwLock;
 use proto::ids::SiteId;
 use proto::log::command::Target;
@@ -142,9 +143,7 @@ async fn fetch(node: &ClusterNode, site: SiteId, list: ListKind) -> Option<Vec<I
 
 /// Refreshes the cached lists every few seconds, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
+    while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         hub.blocklists.refresh(&node).await;
         hub.labels.refresh(&node).await;

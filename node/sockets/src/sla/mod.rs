@@ -9,6 +9,7 @@ pub mod settings;
 
 use node_base::leader_tasks::LeaderTasks;
 use node_base::node_handle::NodeHandle;
+use node_base::supervisor::next_turn;
 use proto::version::Feature;
 use std::sync::Weak;
 use std::time::Duration;
@@ -18,13 +19,12 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Runs both tasks for each shard that this node leads, until the node stops.
 pub async fn watch(handle: Weak<NodeHandle>) {
-    let (mut publishers, mut watchers) = (LeaderTasks::default(), LeaderTasks::default());
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(strong) = handle.upgrade() else { return };
+    let mut publishers = LeaderTasks::new("sla-publisher");
+    let mut watchers = LeaderTasks::new("departures");
+    while let Some(strong) = next_turn(&handle, CHECK_INTERVAL).await {
         if strong.node().is_some_and(|node| node.has(Feature::Sla)) {
-            publishers.update(&strong, |shard, _| publisher::run(handle.clone(), shard));
-            watchers.update(&strong, |shard, _| departures::run(handle.clone(), shard));
+            publishers.update(&strong, &handle, |handle, shard, _| publisher::run(handle, shard));
+            watchers.update(&strong, &handle, |handle, shard, _| departures::run(handle, shard));
         }
     }
 }

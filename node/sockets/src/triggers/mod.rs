@@ -15,6 +15,7 @@ use crate::calls::ask::ask_leader;
 use crate::push::Hub;
 use crate::site::desk::{DeskRequest, DeskView, State};
 use cluster::node::ClusterNode;
+use node_base::supervisor::next_turn;
 use parking_lot::RwLock;
 use proto::ids::SiteId;
 use proto::log::command::Target;
@@ -118,9 +119,7 @@ async fn load_availability(node: &Arc<ClusterNode>, site: SiteId) -> Option<Avai
 
 /// Refreshes the triggers of recently used sites, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
+    while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         for site in hub.triggers.used() {
             if let Some(site_triggers) = fetch(&node, site).await {

@@ -12,6 +12,7 @@ use super::Bots;
 use cluster::shard::now_ms;
 use knowledge::Visibility;
 use node_base::isolation;
+use node_base::supervisor::{next_turn, supervise};
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::Target;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
@@ -142,9 +143,7 @@ impl Bots {
 /// Runs one task for each source whose desk this node leads. A change of the source or the leader cancels it.
 pub(super) async fn watch(bots: Weak<Bots>) {
     let mut running = BTreeMap::<(ConnectorKey, String, Epoch), DropGuard>::new();
-    loop {
-        tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(bots) = bots.upgrade() else { return };
+    while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
         let sources: Option<Vec<(ConnectorKey, String)>> = node.with_meta(|state| {
             let all = state.connectors.iter();
@@ -163,7 +162,10 @@ pub(super) async fn watch(bots: Weak<Bots>) {
                 let token = CancellationToken::new();
                 let guard = token.clone().drop_guard();
                 if let Some(source) = serde_json::from_str::<Source>(json).ok().filter(|source| source.settings.on) {
-                    let work = Box::pin(follow(Arc::downgrade(&bots), key.clone(), source));
+                    let key = key.clone();
+                    let work = supervise("crawl", Arc::downgrade(&bots), move |bots| {
+                        follow(bots, key.clone(), source.clone())
+                    });
                     bots.spawn(async move { _ = token.run_until_cancelled(work).await });
                 }
                 guard

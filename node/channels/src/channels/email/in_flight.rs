@@ -7,6 +7,7 @@ use actix_web::web::Data;
 use channels::{Account, Failure};
 use cluster::shard::now_ms;
 use futures_util::future::{Either, select};
+use node_base::supervisor::catch;
 use node_services::app::App;
 use node_services::email::propose_until_answered;
 use parking_lot::Mutex;
@@ -63,7 +64,7 @@ pub(super) async fn deliver(
         return Err(Failure::retry("an earlier email is still being sent"));
     }
     let (sending, task_app) = (Sending(session), app.clone());
-    let task = app.runtime.spawn(async move {
+    let task = app.runtime.spawn(catch("mailbox-send", async move {
         let (_sending, node, item) = (sending, task_app.cluster.clone(), lease_item(session));
         let mut work = Box::pin(async {
             let sent = delivery.await?;
@@ -89,8 +90,8 @@ pub(super) async fn deliver(
             let _ = status::put(&task_app, &account, &item, None::<&u64>).await;
         }
         result
-    });
-    task.await.unwrap_or_else(|_| Err(Failure::retry("this node is shutting down")))
+    }));
+    task.await.ok().flatten().unwrap_or_else(|| Err(Failure::retry("sending was interrupted")))
 }
 
 fn lease_item(session: SessionId) -> String {

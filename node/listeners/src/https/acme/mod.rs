@@ -12,6 +12,7 @@ use super::{HttpsSettings, served};
 use client::CaClient;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
+use node_base::supervisor::supervise;
 use node_base::telemetry::warnings::{self, Warning};
 use node_services::app::App;
 use proto::ids::META_SHARD;
@@ -49,11 +50,12 @@ impl Acme {
     /// Starts the tasks. They end when the node stops.
     pub fn start(self, app: &App) {
         let _entered = app.runtime.enter();
-        app.cluster.spawn(serve_issued(app.cluster.clone()));
-        app.cluster.spawn(Box::pin(self.run(app.cluster.clone())));
+        app.cluster.spawn(supervise("acme-certificate", app.cluster.clone(), serve_issued));
+        let acme = Arc::new(self);
+        app.cluster.spawn(supervise("acme-orders", app.cluster.clone(), move |node| acme.clone().run(node)));
     }
 
-    async fn run(self, node: Arc<ClusterNode>) {
+    async fn run(self: Arc<Self>, node: Arc<ClusterNode>) {
         while let Err(error) = self.announce(&node).await {
             tracing::warn!("cannot store --domain in the cluster yet: {error:#}");
             tokio::time::sleep(META_RETRY).await;
