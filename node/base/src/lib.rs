@@ -2,6 +2,7 @@
 //! Invariant: nothing here knows about routes, sockets or actors.
 
 pub mod bare_node;
+pub mod clock;
 pub mod http;
 pub mod isolation;
 pub mod leader_tasks;

@@ -9,9 +9,10 @@ use super::{Bots, ModelState, Site};
 use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction, Origin};
 use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use chat::{HistoryRange, SessionView};
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
 use llm::{Call, Format, Task, Turn};
 use matcher::Ranking;
+use node_base::clock::Clock;
 use node_base::telemetry::cpu_time;
 use node_services::transcript::{Line, lines};
 use proto::ids::{BotId, SessionId};
@@ -21,6 +22,7 @@ use proto::model::bot::{BotAnswer, HandoffReason, Step};
 use proto::model::dialog::DialogRecord;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
@@ -40,6 +42,7 @@ const VISITOR: &str = "visitor";
 /// One run of a bot's pipeline.
 struct Run<'a> {
     bots: &'a Arc<Bots>,
+    clock: Clock,
     site: &'a Arc<Site>,
     bot: &'a Bot,
     model: ModelState,
@@ -85,67 +88,79 @@ impl Bots {
     /// Answers the session's pending question, or hands the conversation off if its bot is off. Retries until the
     /// question's deadline.
     pub(super) async fn handle_question(self: &Arc<Self>, shard: &Arc<Shard>, session: SessionId) {
-        let (mut started, epoch) = (Instant::now(), shard.serving());
-        while epoch.is_some() && shard.serving() == epoch {
-            let Some((view, events)) = read(shard, session) else { return };
-            let Some(state) = &view.bot else { return };
-            let site = self.site(view.site);
-            let Some(bot) = self.enabled_bot(&site, state.bot).await else {
-                let handoff = Command::Handoff { session, seen: view.head, reason: HandoffReason::Disabled };
-                return drop(self.call(Target::Session(session), ShardCall::Propose(handoff)).await);
-            };
-            if state.asked_seq == state.answered_seq {
-                return;
-            }
-            let Some(base) = self.base_of(&site).await else {
-                tokio::time::sleep(RETRY_AFTER).await;
-                continue;
-            };
-            let lines = visible(&events);
-            let pending = lines.iter().filter(|line| line.from == VISITOR && line.seq > state.answered_seq);
-            let messages = pending
-                .filter_map(|line| Some(Message::new(line.seq, line.text.as_deref()?)))
-                .take(MESSAGES_MAX)
-                .collect();
-            let run = Run {
-                bots: self,
-                site: &site,
-                bot: &bot,
-                action: OnceLock::new(),
-                model: self.model_of(&site, Some(&bot.name)).await,
-                llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
-                question: question(messages, &events, &view),
-                history: lines.into_iter().filter_map(turn).collect(),
-                conversation: Some((shard, session, &view)),
-            };
-            let mut recalled = Response::default();
-            recalled.answer.record.question_seq = state.asked_seq;
-            let response =
-                if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
-            let Some(Response { answer, dialog, can_wait, .. }) = response else { return };
-            let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
-            if can_wait && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
-                let held = Instant::now();
-                self.hold_miss(session, Duration::from_millis(state.due_ms.saturating_sub(now_ms()))).await;
-                // The metric measures the bot's work, not its wait for the visitor.
-                started += held.elapsed();
-            }
-            let step = answer.record.step.or(answer.record.steps.last().copied()).unwrap_or(Step::Fallback);
-            let command = if dialog == DialogRecord::default() || !run.stores_dialog() {
-                Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) }
-            } else {
-                Command::BotTurn { session, bot: bot.id, answer: Box::new(answer), dialog: Box::new(dialog) }
-            };
-            match self.call(Target::Session(session), ShardCall::Propose(command)).await {
-                ShardReply::Done => {
-                    return metrics::histogram!("chat_bot_answer_seconds", "step" => step.name())
-                        .record(started.elapsed());
-                }
-                ShardReply::Refused(_) => return metrics::counter!("chat_bot_rejected_total").increment(1),
-                _ if now_ms() >= state.due_ms => return,
-                _ => tokio::time::sleep(RETRY_AFTER).await,
-            }
+        let mut started = Instant::now();
+        let Some(epoch) = shard.serving() else { return };
+        while shard.serving() == Some(epoch)
+            && self.step(shard, session, Clock::SYSTEM, &mut started).await.is_continue()
+        {
+            tokio::time::sleep(RETRY_AFTER).await;
         }
+    }
+
+    /// Makes one attempt to answer. `started` is the time from which the bot's work is measured.
+    async fn step(
+        self: &Arc<Self>,
+        shard: &Arc<Shard>,
+        session: SessionId,
+        clock: Clock,
+        started: &mut Instant,
+    ) -> ControlFlow<()> {
+        let Some((view, events)) = read(shard, session) else { return Break(()) };
+        let Some(state) = &view.bot else { return Break(()) };
+        let site = self.site(view.site);
+        let Some(bot) = self.enabled_bot(&site, state.bot).await else {
+            let handoff = Command::Handoff { session, seen: view.head, reason: HandoffReason::Disabled };
+            self.call(Target::Session(session), ShardCall::Propose(handoff)).await;
+            return Break(());
+        };
+        if state.asked_seq == state.answered_seq {
+            return Break(());
+        }
+        let Some(base) = self.base_of(&site).await else {
+            return Continue(());
+        };
+        let lines = visible(&events);
+        let pending = lines.iter().filter(|line| line.from == VISITOR && line.seq > state.answered_seq);
+        let messages =
+            pending.filter_map(|line| Some(Message::new(line.seq, line.text.as_deref()?))).take(MESSAGES_MAX).collect();
+        let run = Run {
+            bots: self,
+            clock,
+            site: &site,
+            bot: &bot,
+            action: OnceLock::new(),
+            model: self.model_of(&site, Some(&bot.name)).await,
+            llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
+            question: question(messages, &events, &view),
+            history: lines.into_iter().filter_map(turn).collect(),
+            conversation: Some((shard, session, &view)),
+        };
+        let mut recalled = Response::default();
+        recalled.answer.record.question_seq = state.asked_seq;
+        let response = if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
+        let Some(Response { answer, dialog, can_wait, .. }) = response else { return Break(()) };
+        let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
+        if can_wait && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
+            let held = Instant::now();
+            self.hold_miss(session, Duration::from_millis(state.due_ms.saturating_sub(clock.now_ms()))).await;
+            // The metric measures the bot's work, not its wait for the visitor.
+            *started += held.elapsed();
+        }
+        let step = answer.record.step.or(answer.record.steps.last().copied()).unwrap_or(Step::Fallback);
+        let command = if dialog == DialogRecord::default() || !run.stores_dialog() {
+            Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) }
+        } else {
+            Command::BotTurn { session, bot: bot.id, answer: Box::new(answer), dialog: Box::new(dialog) }
+        };
+        match self.call(Target::Session(session), ShardCall::Propose(command)).await {
+            ShardReply::Done => {
+                metrics::histogram!("chat_bot_answer_seconds", "step" => step.name()).record(started.elapsed())
+            }
+            ShardReply::Refused(_) => metrics::counter!("chat_bot_rejected_total").increment(1),
+            _ if clock.now_ms() < state.due_ms => return Continue(()),
+            _ => {}
+        }
+        Break(())
     }
 
     async fn enabled_bot(&self, site: &Site, id: BotId) -> Option<Arc<Bot>> {
@@ -172,6 +187,7 @@ impl Bots {
         dialog.note_language(&text);
         let run = Run {
             bots: self,
+            clock: Clock::SYSTEM,
             site,
             bot,
             action: OnceLock::new(),
@@ -333,7 +349,7 @@ impl Services for Run<'_> {
         // The call must fail before the question is due, or it is cancelled and its failure is not recorded.
         let timeout = answer_timeout(settings.answer_s);
         let due_ms = self.conversation.and_then(|(_, _, view)| view.bot.as_ref()).map(|state| state.due_ms);
-        let left = due_ms.map_or(timeout, |due_ms| Duration::from_millis(due_ms.saturating_sub(now_ms())));
+        let left = due_ms.map_or(timeout, |due_ms| Duration::from_millis(due_ms.saturating_sub(self.clock.now_ms())));
         let purpose = Purpose::Answer(left.saturating_sub(2 * DEBOUNCE_DELAY).clamp(timeout / 2, timeout));
         let typing = Typing::default();
         let call = self.bots.call_llm(

@@ -13,8 +13,9 @@ use channels::outbound::{Piece, Step, add_quote, next_step, quoted_seq};
 use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
 use chat::{ChannelTask, ChannelWork};
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
 use host::Host;
+use node_base::clock::Clock;
 use node_base::isolation;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::supervisor::supervise;
@@ -34,6 +35,8 @@ use tokio_util::task::AbortOnDropHandle;
 /// How often a shard is checked for new work, and how often if the cluster has no channels.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a batch that is still open is checked.
+const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a message or file is retried, in milliseconds.
 const GIVE_UP_MS: u64 = 86_400_000;
 
@@ -62,6 +65,7 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
                     app: app.clone().into(),
                     shard: shard.clone(),
                     epoch,
+                    clock: Clock::SYSTEM,
                     session,
                     transfers: Transfers::start(),
                     sent_quote: Mutex::default(),
@@ -84,10 +88,19 @@ fn skipped(work: &ChannelWork) -> ChannelChange {
     ChannelChange::Sent { queued_send, completes: 1, platform_id: None, choices }
 }
 
+/// What a worker does after a step.
+enum Next {
+    Continue,
+    Wait(Duration),
+    Retry(Arc<LiveAccount>, Failure),
+    Stop,
+}
+
 struct Worker {
     app: Data<App>,
     shard: Arc<Shard>,
     epoch: Epoch,
+    clock: Clock,
     session: SessionId,
     transfers: Transfers,
     /// The part whose quote was last sent on its own, so that a retry of the part does not repeat the quote.
@@ -108,33 +121,47 @@ impl Worker {
         }
         let mut pause_ms = PAUSE_MS_MIN;
         while self.shard.serving() == Some(self.epoch) {
-            if task == ChannelTask::Send && email::is_sending(self.session) {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-                continue;
+            match self.step(task).await {
+                Next::Continue => pause_ms = PAUSE_MS_MIN,
+                Next::Wait(pause) => tokio::time::sleep(pause).await,
+                Next::Retry(account, failure) => {
+                    let retry_after = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
+                    let pause = retry_after.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
+                    self.wait(&account, pause).await;
+                    pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
+                }
+                Next::Stop => return,
             }
-            let work = match self.shard.peek(|state, rows| state.channel_work(rows, self.session)) {
-                Ok(Some(work)) if task == ChannelTask::Send && !work.messages.is_empty() => work,
-                Ok(Some(work)) if task == ChannelTask::Download && !work.link.downloads.is_empty() => work,
-                Ok(_) => return,
-                Err(error) => return self.shard.unreadable(&error),
-            };
-            // Held messages come first, because a file can fail for a day.
-            let held = work.link.downloads.iter().find(|entry| task == ChannelTask::Download && entry.is_held());
-            let account = self.account(&work, held.is_some()).await;
-            let result = match (task, account.as_deref().zip(held)) {
-                (_, Some((account, entry))) => Box::pin(self.release(account, &work, entry)).await,
-                (ChannelTask::Send, None) => Box::pin(self.send(account.as_deref(), &work)).await,
-                (ChannelTask::Download, None) => Box::pin(self.download(account.as_deref(), &work)).await,
-            };
-            let (Err(failure), Some(account)) = (result, account) else {
-                pause_ms = PAUSE_MS_MIN;
-                continue;
-            };
-            status::report_error(&self.app, &account, &failure.to_string());
-            let retry_after = if let Failure::Retry(after, _) = failure { after } else { Duration::ZERO };
-            let pause = retry_after.clamp(Duration::from_millis(pause_ms), Duration::from_millis(PAUSE_MS_MAX));
-            self.wait(&account, pause).await;
-            pause_ms = (pause_ms * 2).min(PAUSE_MS_MAX);
+        }
+    }
+
+    /// Sends one part, or stores one file or held message.
+    async fn step(&self, task: ChannelTask) -> Next {
+        if task == ChannelTask::Send && email::is_sending(self.session) {
+            return Next::Wait(CHECK_INTERVAL);
+        }
+        let work = self.shard.peek(|state, rows| state.channel_work(rows, self.session));
+        let work = match work.inspect_err(|error| self.shard.unreadable(error)) {
+            Ok(Some(work)) if task == ChannelTask::Send && !work.messages.is_empty() => work,
+            Ok(Some(work)) if task == ChannelTask::Download && !work.link.downloads.is_empty() => work,
+            _ => return Next::Stop,
+        };
+        // Held messages come first, because a file can fail for a day.
+        let held = work.link.downloads.iter().find(|entry| task == ChannelTask::Download && entry.is_held());
+        let account = self.account(&work, held.is_some()).await;
+        let result = match (task, account.as_deref().zip(held)) {
+            (_, Some((account, entry))) => Box::pin(self.release(account, &work, entry)).await.map(|()| Next::Continue),
+            (ChannelTask::Send, None) => Box::pin(self.send(account.as_deref(), &work)).await,
+            (ChannelTask::Download, None) => {
+                Box::pin(self.download(account.as_deref(), &work)).await.map(|()| Next::Continue)
+            }
+        };
+        match (result, account) {
+            (Err(failure), Some(account)) => {
+                status::report_error(&self.app, &account, &failure.to_string());
+                Next::Retry(account, failure)
+            }
+            (result, _) => result.unwrap_or(Next::Continue),
         }
     }
 
@@ -152,7 +179,7 @@ impl Worker {
     /// Whether the retry period is over. In a restored cluster, the time before its promotion does not count.
     fn has_expired(&self, since_ms: u64) -> bool {
         let promoted_ms = self.app.cluster.with_meta(|state| state.promoted_ms()).flatten();
-        now_ms() > since_ms.max(promoted_ms.unwrap_or(0)) + GIVE_UP_MS
+        self.clock.now_ms() > since_ms.max(promoted_ms.unwrap_or(0)) + GIVE_UP_MS
     }
 
     /// Ends early when an admin changes the account, which may have fixed it.
@@ -172,24 +199,26 @@ impl Worker {
     /// Handles the next part of the first message.
     /// # Errors
     /// The message must be tried again.
-    async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<(), Failure> {
+    async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<Next, Failure> {
         let queued_send = work.messages[0].0;
         let result = match account {
-            _ if channels::rating::must_skip(account.map(|live| &**live), work, now_ms()) => Ok(Some(skipped(work))),
+            _ if channels::rating::must_skip(account.map(|live| &**live), work, self.clock.now_ms()) => {
+                Ok(Some(skipped(work)))
+            }
             _ if channels::rating::next_request(work).is_some() && self.is_spam(work) => Ok(Some(skipped(work))),
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
-                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work)).await
+                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work, self.clock.now_ms())).await
             }
             Some(account) => self.send_part(account, work).await.map(Some),
         };
         let retried_since_ms =
             || queued_send.since_ms.max(account.map_or(0, |account| email::retries_since_ms(&self.app, account)));
         let (reason, detail) = match result {
-            Ok(None) => return Ok(()),
+            Ok(None) => return Ok(Next::Wait(BATCH_CHECK_INTERVAL)),
             Ok(Some(sent)) => {
                 self.log(work, sent).await;
-                return Ok(());
+                return Ok(Next::Continue);
             }
             Err(Failure::Refused(reason, detail)) => (reason, detail),
             Err(failure) if self.has_expired(retried_since_ms()) => (FailureReason::Expired, failure.to_string()),
@@ -210,12 +239,12 @@ impl Worker {
             count(&account, "out", "failed");
             status::add_failure(&self.app, &account, self.session, queued_send.seq, detail).await;
         }
-        Ok(())
+        Ok(Next::Continue)
     }
 
     async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
         let queued_send = work.messages[0].0;
-        let (mut piece, completes, choices) = match next_step(account, work, now_ms()) {
+        let (mut piece, completes, choices) = match next_step(account, work, self.clock.now_ms()) {
             Step::Send { piece, completes, numbered } => (piece, completes, numbered),
             Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
             Step::Skip => return Ok(skipped(work)),

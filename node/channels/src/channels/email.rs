@@ -23,7 +23,7 @@ use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, add
 use channels::inbound::Outcome;
 use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
 use chat::ChannelWork;
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
 use host::{Error, Host};
 use lettre::{Address, Message};
 use node_base::util::circuit_breaker::State;
@@ -42,8 +42,6 @@ use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a batch that is still open is checked.
-const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum length of the text that lists refused recipients, in bytes.
 const REFUSED_BYTES_MAX: usize = 14 << 10;
 /// The pause after a mailbox has reached its provider's sending limit.
@@ -158,9 +156,9 @@ pub async fn send(
     account: &LiveAccount,
     (shard, session): (&Arc<Shard>, SessionId),
     work: &ChannelWork,
+    now_ms: u64,
 ) -> Result<Option<ChannelChange>, Failure> {
-    let Some(mut batch) = Batch::next(account, work, now_ms())? else {
-        tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
+    let Some(mut batch) = Batch::next(account, work, now_ms)? else {
         return Ok(None);
     };
     let (queued_send, completes) = (batch.queued_send, batch.completes);
@@ -170,7 +168,6 @@ pub async fn send(
         let start = Command::Channel { session, site, account: account.name.clone(), change };
         // An undo came first, or this node no longer leads.
         if !matches!(shard.propose_and_wait(&start).await, ShardReply::Done) {
-            tokio::time::sleep(BATCH_CHECK_INTERVAL).await;
             return Ok(None);
         }
     }

@@ -7,6 +7,7 @@ use super::status::{self, Statuses};
 use super::{email, receive, welcome};
 use actix_web::web::Data;
 use host::Error;
+use node_base::clock::Clock;
 use node_base::supervisor::{next_turn, supervise};
 use node_services::app::App;
 use node_services::extensions::NodeHost;
@@ -55,7 +56,7 @@ async fn poll_regularly(app: Weak<App>, account: Arc<LiveAccount>, interval: Dur
     while let Some(app) = app.upgrade() {
         // Errors are already shown on the account's page, and the next poll retries.
         let polled = match account.platform.spec().name {
-            "email" => Box::pin(email::poll(&app.into(), &account, &mut inbox)).await,
+            "email" => Box::pin(email::poll(&app.into(), &account, &mut inbox, Clock::SYSTEM)).await,
             _ => Box::pin(poll(app.into(), account.clone(), String::new())).await,
         };
         let pause = if polled.is_ok() { interval } else { retry };

@@ -5,7 +5,7 @@ use super::CHECK_INTERVAL;
 use super::catalog::SiteRules;
 use super::runner::{Runner, TryAgain};
 use chat::ApplyError;
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
 use futures_util::future::join_all;
 use proto::ids::{SessionId, SiteId};
 use std::collections::BTreeMap;
@@ -32,16 +32,21 @@ pub(super) async fn scan_forever(runner: &Runner) {
     let mut scans: BTreeMap<SiteId, Scan> = BTreeMap::new();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(sites) = runner.catalog.sites() else { continue };
-        scans.retain(|site, scan| sites.get(site).is_some_and(|rules| rules.digest == scan.digest));
-        for (site, rules) in sites.iter() {
-            if rules.on_time.is_empty() || scans.get(site).is_some_and(|scan| now_ms() < scan.next_scan_ms) {
-                continue;
-            }
-            let before = scans.remove(site).unwrap_or_default();
-            if let Ok(scan) = scan_site(runner, *site, rules, before).await {
-                scans.insert(*site, scan);
-            }
+        step(runner, &mut scans).await;
+    }
+}
+
+/// Scans the sites that are due.
+async fn step(runner: &Runner, scans: &mut BTreeMap<SiteId, Scan>) {
+    let Some(sites) = runner.catalog.sites() else { return };
+    scans.retain(|site, scan| sites.get(site).is_some_and(|rules| rules.digest == scan.digest));
+    for (site, rules) in sites.iter() {
+        if rules.on_time.is_empty() || scans.get(site).is_some_and(|scan| runner.clock.now_ms() < scan.next_scan_ms) {
+            continue;
+        }
+        let before = scans.remove(site).unwrap_or_default();
+        if let Ok(scan) = scan_site(runner, *site, rules, before).await {
+            scans.insert(*site, scan);
         }
     }
 }
@@ -50,7 +55,9 @@ async fn scan_site(runner: &Runner, site: SiteId, rules: &SiteRules, before: Sca
     let shard = runner.shard.clone();
     let open = cluster::blocking(move || open_sessions(&shard, site)).await.map_err(|_| TryAgain)?;
     let open = open.map_err(|error| runner.report(&error))?;
-    let (started_ms, mut sessions, mut pending) = (now_ms(), BTreeMap::new(), Vec::new());
+    let started_ms = runner.clock.now_ms();
+    let mut sessions = BTreeMap::new();
+    let mut pending = Vec::new();
     for (session, last_ms) in open {
         match before.sessions.get(&session) {
             Some(known) if known.0 == last_ms && started_ms < known.1 => _ = sessions.insert(session, *known),
@@ -70,7 +77,11 @@ async fn scan_site(runner: &Runner, site: SiteId, rules: &SiteRules, before: Sca
         tokio::task::yield_now().await;
     }
     let periods = rules.on_time.iter().map(|rule| rule.after_ms).filter(|after_ms| *after_ms > 0);
-    Ok(Scan { digest: rules.digest, next_scan_ms: now_ms() + periods.fold(SCAN_INTERVAL_MS, u64::min), sessions })
+    Ok(Scan {
+        digest: rules.digest,
+        next_scan_ms: runner.clock.now_ms() + periods.fold(SCAN_INTERVAL_MS, u64::min),
+        sessions,
+    })
 }
 
 /// The site's open conversations in a shard, each with the time of its last change. It may wait for the disk.

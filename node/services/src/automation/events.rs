@@ -5,7 +5,6 @@ use super::CHECK_INTERVAL;
 use super::catalog::{SiteRules, Sites};
 use super::rule::Rule;
 use super::runner::{Runner, TryAgain};
-use cluster::shard::now_ms;
 use futures_util::future::join_all;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
@@ -42,7 +41,7 @@ pub(super) async fn follow(runner: &Runner) {
         let pause = match runner.catalog.sites() {
             Some(sites) if sites.values().any(|rules| !rules.on_events.is_empty()) => {
                 may_have_cursor = true;
-                round(runner, &sites, &mut progress).await.unwrap_or(CHECK_INTERVAL)
+                step(runner, &sites, &mut progress).await.unwrap_or(CHECK_INTERVAL)
             }
             Some(_) if may_have_cursor => {
                 may_have_cursor = remove_cursor(runner).await.is_err();
@@ -55,13 +54,13 @@ pub(super) async fn follow(runner: &Runner) {
 }
 
 /// Handles one page of the feed. Returns the pause before the next one.
-async fn round(runner: &Runner, sites: &Arc<Sites>, progress: &mut Progress) -> Result<Duration, TryAgain> {
+async fn step(runner: &Runner, sites: &Arc<Sites>, progress: &mut Progress) -> Result<Duration, TryAgain> {
     let (Some(saved), head) = runner.read(|state, rows| state.webhook(rows, RULES_CURSOR))? else {
         return log(runner, WebhookChange::Begin).await.map(|()| POLL_INTERVAL);
     };
     progress.after = progress.after.max(saved.after);
     if !Arc::ptr_eq(sites, &progress.caught_up) {
-        catch_up(runner, &new_rules(sites, &progress.caught_up), progress.after).await?;
+        catch_up(runner, &new_rules(sites, &progress.caught_up, runner.clock.now_ms()), progress.after).await?;
         progress.caught_up = Arc::clone(sites);
     }
     if progress.after < head {
@@ -77,8 +76,9 @@ async fn round(runner: &Runner, sites: &Arc<Sites>, progress: &mut Progress) -> 
 }
 
 /// Returns the event-triggered rules that were saved recently and are not in `known`.
-fn new_rules(sites: &Sites, known: &Sites) -> Sites {
-    let (mut found, oldest_ms) = (Sites::new(), now_ms().saturating_sub(NEW_RULE_MS));
+fn new_rules(sites: &Sites, known: &Sites, now_ms: u64) -> Sites {
+    let mut found = Sites::new();
+    let oldest_ms = now_ms.saturating_sub(NEW_RULE_MS);
     for (site, rules) in sites {
         let before: &[Rule] = known.get(site).map(|rules| rules.on_events.as_slice()).unwrap_or_default();
         let is_known = |rule: &Rule| before.iter().any(|old| old.name == rule.name && old.since_ms == rule.since_ms);

@@ -12,6 +12,7 @@ pub mod settings;
 pub use catalog::{RuleDigestsRequest, local_digests};
 
 use catalog::Catalog;
+use node_base::clock::Clock;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::supervisor::next_turn;
 use node_sockets::push::Hub;
@@ -35,7 +36,8 @@ pub async fn watch(weak_hub: Weak<Hub>) {
             continue;
         }
         catalog.refresh(&node).await;
-        tasks.update(&hub, &state, |(hub, catalog), shard, _| run(Runner { shard, hub, catalog }));
+        tasks
+            .update(&hub, &state, |(hub, catalog), shard, _| run(Runner { shard, hub, catalog, clock: Clock::SYSTEM }));
     }
 }
 

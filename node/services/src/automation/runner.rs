@@ -4,7 +4,8 @@
 use super::catalog::Catalog;
 use super::rule::Rule;
 use chat::{ApplyError, Rows};
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
+use node_base::clock::Clock;
 use node_sockets::calls::agents::SeatRequest;
 use node_sockets::calls::ask::ask_leader;
 use node_sockets::push::Hub;
@@ -28,6 +29,7 @@ pub(super) struct Runner {
     pub shard: Arc<Shard>,
     pub hub: Weak<Hub>,
     pub catalog: Arc<Catalog>,
+    pub clock: Clock,
 }
 
 impl Runner {
@@ -70,7 +72,7 @@ impl Runner {
         };
         for (at, rule) in rules.iter().enumerate() {
             let Some(due_ms) = rule.due_ms(&context) else { continue };
-            if due_ms > now_ms() {
+            if due_ms > self.clock.now_ms() {
                 *next_due_ms = due_ms.min(*next_due_ms);
                 continue;
             }

@@ -13,7 +13,8 @@ use crate::transcript::DisplayNames;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use cluster::shard::{Shard, now_ms};
+use cluster::shard::Shard;
+use node_base::clock::Clock;
 use node_base::util::circuit_breaker::State;
 use node_sockets::push::Hub;
 use node_sockets::site::site_clock::SiteClock;
@@ -79,6 +80,7 @@ struct EmailWorker {
     hub: Arc<Hub>,
     node: Arc<ClusterNode>,
     mailer: Arc<Mailer>,
+    clock: Clock,
     /// The sites that send emails.
     sites: BTreeMap<SiteId, SiteSettings>,
 }
@@ -112,18 +114,10 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Ma
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { return };
         let sites = sites(&node);
-        let worker = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
-        let found = worker.find(&mut read).await;
+        let worker =
+            EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), clock: Clock::SYSTEM, sites };
+        let has_more = worker.step(&mut read, &in_flight).await;
         missed.report(&shard);
-        // Emails are sent even if the feed cannot be read now.
-        let sent = worker.send_due(&in_flight).await;
-        let mut has_more = false;
-        for done in [found, sent] {
-            match done {
-                Ok(more) => has_more |= more,
-                Err(error) => shard.unreadable(&error),
-            }
-        }
         drop(worker);
         if !has_more {
             in_flight.wait(CHECK_INTERVAL).await;
@@ -147,6 +141,14 @@ fn site_settings(state: &MetaState, site: SiteId) -> Option<SiteSettings> {
 }
 
 impl EmailWorker {
+    /// Finds new emails, and starts sending those that are due. Returns true if there may be more.
+    async fn step(&self, read: &mut FeedProgress, in_flight: &Arc<InFlight>) -> bool {
+        let has_more = |done: Result<bool, _>| done.inspect_err(|error| self.shard.unreadable(error)).unwrap_or(false);
+        let has_found = has_more(self.find(read).await);
+        // Emails are sent even if the feed cannot be read now.
+        has_more(self.send_due(in_flight).await) || has_found
+    }
+
     /// Reads part of the feed. Returns true if there may be more.
     async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
         let EmailProgress { position, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
@@ -184,7 +186,7 @@ impl EmailWorker {
         let (missed, mut found) = (page.first.saturating_sub(after + 1), Vec::new());
         for item in page.events {
             let Some(event) = item.event else { continue };
-            if event.ts_ms + LOOKBACK_MS > now_ms() {
+            if event.ts_ms + LOOKBACK_MS > self.clock.now_ms() {
                 return Ok((item.number - 1, missed, found));
             }
             let Some((_, rules)) = self.sites.get(&item.site) else { continue };
@@ -245,7 +247,8 @@ impl EmailWorker {
             State::Trial => (true, 1),
             State::Closed => (false, DUE_MAX),
         };
-        let (now, held) = (now_ms(), in_flight.keys());
+        let now = self.clock.now_ms();
+        let held = in_flight.keys();
         let free_slots = limit.saturating_sub(held.len());
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, free_slots + held.len()))?;
         let due: Vec<Email> = due.into_iter().filter(|email| !held.contains(&key_of(email))).take(free_slots).collect();
@@ -257,24 +260,26 @@ impl EmailWorker {
                 Some(Next::Record(outcome)) => results.push(result_of(&email, outcome)),
                 Some(Next::Send(message)) => ready.push((email, message, EmailOutcome::Finished)),
                 Some(Next::Ask(message)) => {
-                    let request = EmailOutcome::ConfirmationRequested { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
+                    let request =
+                        EmailOutcome::ConfirmationRequested { due_ms: self.clock.now_ms() + CONFIRMATION_TIMEOUT_MS };
                     ready.push((email, message, request));
                 }
             }
         }
-        results.extend(ready.iter().map(|(email, ..)| lease(email)));
+        results.extend(ready.iter().map(|(email, ..)| lease(email, self.clock)));
         if results.is_empty() || !self.log_results(&results).await {
             return Ok(false);
         }
         for (email, message, on_success) in ready {
             let sending = self.mailer.clone().send(*message, origin_of(&email), is_trial);
             let attempt = email.clone();
+            let clock = self.clock;
             let outcome = async move {
                 let sent = sending.await;
-                if sent.is_ok() { on_success } else { outcome_of(&attempt, sent) }
+                if sent.is_ok() { on_success } else { outcome_of(&attempt, sent, clock.now_ms()) }
             };
             // A stopping node does not wait for a slow server.
-            Handle::current().spawn(in_flight.clone().begin((self.node.clone(), self.shard.id), email, outcome));
+            Handle::current().spawn(in_flight.clone().begin((self.node.clone(), self.shard.id), email, clock, outcome));
         }
         Ok(true)
     }
@@ -303,7 +308,7 @@ impl EmailWorker {
 
     /// Gives old emails a new due time while the account is refused, so that none expires because of that.
     async fn postpone(&self) -> Result<bool, chat::ApplyError> {
-        let now = now_ms();
+        let now = self.clock.now_ms();
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
         let is_old = |email: &&Email| email.stage != EmailStage::Dead && email.due_ms + POSTPONE_MS < now;
         let later = |email: &Email| result_of(email, EmailOutcome::Postponed { due_ms: now });
@@ -333,7 +338,7 @@ impl EmailWorker {
         let Some(settings) = self.load_site_settings(email.site).await? else { return record(EmailOutcome::Finished) };
         let (name, rules) = settings.as_ref();
         let promoted_ms = self.node.with_meta(MetaState::promoted_ms).flatten().unwrap_or(0);
-        let is_stale = email.tries == 0 && email.due_ms.max(promoted_ms) + STALE_MS < now_ms();
+        let is_stale = email.tries == 0 && email.due_ms.max(promoted_ms) + STALE_MS < self.clock.now_ms();
         if email.stage == EmailStage::Dead || is_stale {
             return record(EmailOutcome::Finished);
         }
@@ -354,7 +359,7 @@ impl EmailWorker {
                 return record(EmailOutcome::Finished);
             }
             if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
-                return record(EmailOutcome::Postponed { due_ms: now_ms() + PRESENT_RETRY_MS });
+                return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + PRESENT_RETRY_MS });
             }
         }
         // Sealing fixes the email's contents, and also gives the session a key. The key is missing if a transcript is
@@ -365,10 +370,10 @@ impl EmailWorker {
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
         if let Some(pause) = mailer.site_pause(origin_of(email)) {
-            return record(EmailOutcome::Postponed { due_ms: now_ms() + pause.as_millis() as u64 });
+            return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + pause.as_millis() as u64 });
         }
         if !mailer.has_room(email.site) {
-            return record(EmailOutcome::Postponed { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
+            return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + RATE_LIMIT_RETRY_MS });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of a reply.
@@ -376,7 +381,7 @@ impl EmailWorker {
             .replies_to(name)
             .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
         let Ok(mut facts) = self.facts(email, &view, preferences.key) else {
-            return record(failed(email, "the conversation cannot be read now".to_owned()));
+            return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, &view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
@@ -387,7 +392,7 @@ impl EmailWorker {
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
             None => return record(EmailOutcome::Finished),
-            Some(Err(reason)) => return record(dead(reason)),
+            Some(Err(reason)) => return record(dead(reason, self.clock.now_ms())),
             Some(Ok(message)) => message,
         };
         // Another task is already testing whether the server is back.
@@ -424,7 +429,17 @@ impl EmailWorker {
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
         let (cut, ids) = (first > email.first, self.node.outgoing_ids());
-        Ok(EmailContext { events, cut, read, attributes, facts, key, ids, now_ms: now_ms(), encrypted: None })
+        Ok(EmailContext {
+            events,
+            cut,
+            read,
+            attributes,
+            facts,
+            key,
+            ids,
+            now_ms: self.clock.now_ms(),
+            encrypted: None,
+        })
     }
 
     /// Logs a change. Returns false if it was refused or the result is unknown.
@@ -439,13 +454,13 @@ fn origin_of(email: &Email) -> Origin {
 }
 
 /// The result of an attempt to send an email.
-fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
+fn outcome_of(email: &Email, sent: Result<(), SendError>, now_ms: u64) -> EmailOutcome {
     match sent {
         Ok(()) => EmailOutcome::Finished,
-        Err(SendError { reason, fault: Fault::Email }) => dead(reason),
+        Err(SendError { reason, fault: Fault::Email }) => dead(reason, now_ms),
         // This does not count as a failure of the email.
-        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Postponed { due_ms: now_ms() + ACCOUNT_RETRY_MS },
-        Err(SendError { reason, fault: Fault::Transient }) => failed(email, reason),
+        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Postponed { due_ms: now_ms + ACCOUNT_RETRY_MS },
+        Err(SendError { reason, fault: Fault::Transient }) => failed(email, reason, now_ms),
     }
 }
 
@@ -458,16 +473,15 @@ fn has_no_recipient(view: &SessionView) -> bool {
     view.bot.is_none() && view.open.is_none_or(|open| open.agent.is_none())
 }
 
-fn dead(reason: String) -> EmailOutcome {
-    EmailOutcome::Dead { reason, due_ms: now_ms() + FAILED_RETENTION_MS }
+fn dead(reason: String, now_ms: u64) -> EmailOutcome {
+    EmailOutcome::Dead { reason, due_ms: now_ms + FAILED_RETENTION_MS }
 }
 
-fn failed(email: &Email, reason: String) -> EmailOutcome {
-    let now = now_ms();
-    if email.since_ms > 0 && now.saturating_sub(email.since_ms) >= GIVE_UP_MS {
-        return dead(reason);
+fn failed(email: &Email, reason: String, now_ms: u64) -> EmailOutcome {
+    if email.since_ms > 0 && now_ms.saturating_sub(email.since_ms) >= GIVE_UP_MS {
+        return dead(reason, now_ms);
     }
-    EmailOutcome::Failed { reason, due_ms: now + pause_ms(email) }
+    EmailOutcome::Failed { reason, due_ms: now_ms + pause_ms(email) }
 }
 
 /// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together

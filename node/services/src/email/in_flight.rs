@@ -4,8 +4,8 @@
 //! So no leader sends it again, unless this node stops or is cut off.
 
 use cluster::node::ClusterNode;
-use cluster::shard::now_ms;
 use futures_util::future::{Either, select};
+use node_base::clock::Clock;
 use node_base::supervisor::catch;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, ShardId};
@@ -40,6 +40,7 @@ impl InFlight {
         self: Arc<Self>,
         (node, shard): (Arc<ClusterNode>, ShardId),
         email: Email,
+        clock: Clock,
         sending: impl Future<Output = EmailOutcome> + Send + 'static,
     ) -> impl Future<Output = ()> + Send + 'static {
         let key = key_of(&email);
@@ -53,7 +54,7 @@ impl InFlight {
                 if let Either::Left((outcome, _)) = select(sending.as_mut(), pause).await {
                     break outcome;
                 }
-                propose(&node, shard, command(lease(&email))).await;
+                propose(&node, shard, command(lease(&email, clock))).await;
             };
             let is_dead = matches!(outcome, EmailOutcome::Dead { .. });
             if propose_until_answered(&node, shard, command(result_of(&email, outcome))).await && is_dead {
@@ -85,8 +86,8 @@ pub fn key_of(email: &Email) -> Key {
 }
 
 /// Returns a result that postpones the email by `LEASE_MS`, so that no leader sends it in the meantime.
-pub fn lease(email: &Email) -> EmailResult {
-    result_of(email, EmailOutcome::Postponed { due_ms: now_ms() + LEASE_MS })
+pub fn lease(email: &Email, clock: Clock) -> EmailResult {
+    result_of(email, EmailOutcome::Postponed { due_ms: clock.now_ms() + LEASE_MS })
 }
 
 pub fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {

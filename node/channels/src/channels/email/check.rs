@@ -9,6 +9,7 @@ use actix_web::web::Data;
 use channels::Failure;
 use channels::email::{MailServer, address, probe};
 use host::Error;
+use node_base::clock::Clock;
 use node_services::app::App;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -135,7 +136,7 @@ async fn wait_for_arrival(app: &Data<App>, account: &LiveAccount, mut inbox: Opt
         }
         // The regular connection may be pausing after earlier failures. A poll reports its own errors.
         if inbox.is_some() {
-            let _ = Box::pin(polling::poll(app, account, &mut inbox)).await;
+            let _ = Box::pin(polling::poll(app, account, &mut inbox, Clock::SYSTEM)).await;
         }
     }
 }

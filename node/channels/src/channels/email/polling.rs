@@ -11,8 +11,8 @@ use actix_web::web::Data;
 use channels::email::{Incoming, MailServer, Mailbox};
 use channels::inbound::Outcome;
 use channels::{LeftOut, Reason};
-use cluster::shard::now_ms;
 use host::{Error, Host};
+use node_base::clock::Clock;
 use node_services::app::App;
 use node_services::email::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use node_services::extensions::NodeHost;
@@ -70,7 +70,12 @@ impl Cursor {
 /// error.
 /// # Errors
 /// The server or a shard is not available.
-pub async fn poll(app: &Data<App>, account: &LiveAccount, connection: &mut Option<Inbox>) -> Result<(), Error> {
+pub async fn poll(
+    app: &Data<App>,
+    account: &LiveAccount,
+    connection: &mut Option<Inbox>,
+    clock: Clock,
+) -> Result<(), Error> {
     let Some(server) = MailServer::imap(account) else {
         // A refresh token expires if it is not used.
         let login = tokens::login(app, account).await;
@@ -88,7 +93,7 @@ pub async fn poll(app: &Data<App>, account: &LiveAccount, connection: &mut Optio
         Some(inbox) => inbox,
         None => Box::pin(open(app, account, &server)).await.map_err(|reason| report(app, account, &reason))?,
     };
-    let mut poll = Poll { app, account, inbox };
+    let mut poll = Poll { app, account, inbox, clock };
     let inbox = format!("{} {} {}", server.host, Mailbox::user(account), poll.inbox.validity);
     let cursor = match stored {
         Some(cursor) if cursor.inbox == inbox => cursor,
@@ -123,12 +128,13 @@ struct Poll<'a> {
     app: &'a Data<App>,
     account: &'a LiveAccount,
     inbox: Inbox,
+    clock: Clock,
 }
 
 impl Poll<'_> {
     /// Puts the cursor after the last old email. Sessions drop any later emails that they already have.
     async fn start(&mut self, inbox: String, old: Option<Cursor>) -> Result<Cursor, Error> {
-        let since_ms = self.account.settings.created_ms.max(now_ms().saturating_sub(FIRST_POLL_MS));
+        let since_ms = self.account.settings.created_ms.max(self.clock.now_ms().saturating_sub(FIRST_POLL_MS));
         let since_s = old.map_or((since_ms / 1_000) as i64, |old| old.since_s);
         let first = self.inbox.count.saturating_sub(LISTED_MAX as u32) + 1;
         let newest = self.inbox.list(&format!("FETCH {first}:*")).await.map_err(|error| self.failed(&error))?;
@@ -140,7 +146,7 @@ impl Poll<'_> {
     }
 
     async fn read_after(&mut self, mut cursor: Cursor) -> Result<(), Error> {
-        let is_due = now_ms() >= cursor.retry_at_ms;
+        let is_due = self.clock.now_ms() >= cursor.retry_at_ms;
         if is_due {
             cursor.refill();
         }
@@ -167,7 +173,7 @@ impl Poll<'_> {
                     cursor.defer(uid);
                     // Otherwise a steady flood would postpone the next retry forever.
                     if is_due {
-                        cursor.retry_at_ms = now_ms() + RETRY_INTERVAL_MS;
+                        cursor.retry_at_ms = self.clock.now_ms() + RETRY_INTERVAL_MS;
                     }
                 } else {
                     let id = format!("{} {uid}", cursor.inbox);
@@ -175,7 +181,7 @@ impl Poll<'_> {
                     Box::pin(record(self.app, self.account, left_out)).await?;
                 }
             }
-            let received_s = email.received_s.min((now_ms() / 1_000) as i64);
+            let received_s = email.received_s.min((self.clock.now_ms() / 1_000) as i64);
             (cursor.uid, cursor.since_s) = (cursor.uid.max(uid), cursor.since_s.max(received_s));
             self.save(&cursor).await?;
         }
@@ -194,7 +200,7 @@ impl Poll<'_> {
                 // Someone has deleted or moved it.
                 return Ok(());
             }
-            if !is_retry || now_ms().saturating_sub(received_ms) < EMPTY_AGE_MS_MAX {
+            if !is_retry || self.clock.now_ms().saturating_sub(received_ms) < EMPTY_AGE_MS_MAX {
                 return Err(Error::new(500, EMPTY_TEXT));
             }
         }
