@@ -1,5 +1,6 @@
 //! Decodes percent-encoded text in URLs and headers. Source: RFC 3986, section 2.1.
 
+use percent_encoding::{percent_decode_str, percent_encode_byte};
 use std::borrow::Cow;
 
 /// Decodes to readable text, for example `%E9%9E%8B` to `鞋`. Escapes that are not valid UTF-8 stay encoded. They occur
@@ -12,31 +13,14 @@ pub fn text(encoded: &str) -> Cow<'_, str> {
     let mut out = String::with_capacity(encoded.len());
     for piece in bytes.utf8_chunks() {
         out.push_str(piece.valid());
-        for byte in piece.invalid() {
-            out.push_str(&format!("%{byte:02X}"));
-        }
+        out.extend(piece.invalid().iter().copied().map(percent_encode_byte));
     }
     Cow::Owned(out)
 }
 
 /// Decodes to bytes. A percent sign that is not followed by two hexadecimal digits is kept as is.
 pub fn decoded(text: &str) -> Vec<u8> {
-    let bytes = text.as_bytes();
-    let digit = |at: usize| bytes.get(at).and_then(|byte| char::from(*byte).to_digit(16));
-    let (mut out, mut at) = (Vec::with_capacity(bytes.len()), 0);
-    while let Some(byte) = bytes.get(at) {
-        match (byte, digit(at + 1), digit(at + 2)) {
-            (b'%', Some(high), Some(low)) => {
-                out.push((high * 16 + low) as u8);
-                at += 3;
-            }
-            _ => {
-                out.push(*byte);
-                at += 1;
-            }
-        }
-    }
-    out
+    percent_decode_str(text).collect()
 }
 
 #[cfg(test)]

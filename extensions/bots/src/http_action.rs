@@ -1,6 +1,7 @@
 //! An HTTP action: its settings, the request that it builds, and the results that it reads.
 //! Invariant: a value changes neither the request's origin nor the structure of its URL or body.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use proto::variables;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -181,10 +182,8 @@ fn fill_json(json: &mut Value, value: &dyn Fn(&str) -> Option<String>) -> Result
 }
 
 fn percent_encode(text: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    text.bytes()
-        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
-        .collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }
 
 #[cfg(test)]

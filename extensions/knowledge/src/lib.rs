@@ -6,6 +6,7 @@ mod entry;
 mod flow;
 #[doc(hidden)]
 pub mod fuzzing;
+pub mod html;
 mod import;
 pub mod markdown;
 pub mod merge;

@@ -2,6 +2,7 @@
 //! Invariant: time is linear in the input, and both modes match `web/ui/markdown-parser.ts` on `markdown-cases.json`
 //! and on the generated texts of `markdown-hashes.txt`.
 
+use crate::html::escape_text;
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -34,7 +35,7 @@ pub fn to_html_with(markdown: &str, mode: Mode) -> String {
         for (at, line) in lines.into_iter().enumerate() {
             html.push_str(if at > 0 { separator } else { "" });
             match kind {
-                Kind::Code => escape(line, &mut html),
+                Kind::Code => escape_text(line, &mut html),
                 _ => write_html(&spans(line, true, mode), mode == Mode::Typed, &mut html),
             }
         }
@@ -276,12 +277,12 @@ fn write_html(spans: &[Span<'_>], finds_urls: bool, html: &mut String) {
             Span::BoldEnd => html.push_str("</strong>"),
             Span::Code(code) => {
                 html.push_str("<code>");
-                escape(code, html);
+                escape_text(code, html);
                 html.push_str("</code>");
             }
             Span::Link { label, url } => {
                 html.push_str("<a href=\"");
-                escape(&url.replace('"', "%22"), html);
+                escape_text(&url.replace('"', "%22"), html);
                 html.push_str("\">");
                 write_html(label, false, html);
                 html.push_str("</a>");
@@ -304,12 +305,12 @@ fn write_text(text: &str, finds_urls: bool, html: &mut String) {
         let is_closed = found.as_str()[body.len()..].starts_with(')') && body.rfind('(') > body.rfind(')');
         let url = &found.as_str()[..body.len() + usize::from(is_closed)];
         if is_safe_url(url) {
-            escape(&text[written..found.start()], html);
+            escape_text(&text[written..found.start()], html);
             write_html(&[Span::Link { label: vec![Span::Text(url)], url }], false, html);
             written = found.start() + url.len();
         }
     }
-    escape(&text[written..], html);
+    escape_text(&text[written..], html);
 }
 
 fn write_plain(spans: &[Span<'_>], text: &mut String) {
@@ -325,20 +326,6 @@ fn write_plain(spans: &[Span<'_>], text: &mut String) {
                     text.extend([" (", address, ")"]);
                 }
             }
-        }
-    }
-}
-
-/// Unlike the transcript's escaper, this keeps quotation marks: the only attribute is a URL, which has them as `%22`.
-fn escape(text: &str, html: &mut String) {
-    for c in text.chars() {
-        match c {
-            '&' => html.push_str("&amp;"),
-            '<' => html.push_str("&lt;"),
-            '>' => html.push_str("&gt;"),
-            // HTML does not allow control characters.
-            _ if c.is_control() && !matches!(c, '\n' | '\t') => html.push('\u{fffd}'),
-            _ => html.push(c),
         }
     }
 }

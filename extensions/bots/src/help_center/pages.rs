@@ -257,8 +257,7 @@ fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// For the text of elements, and for attributes in double quotes.
+/// Escapes a text that is shown on one line.
 fn escape(text: &str) -> String {
-    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;");
-    text.replace(char::is_control, " ")
+    knowledge::html::escape(&text.replace(char::is_control, " "))
 }

@@ -139,8 +139,9 @@ fn is_listed(list: &str, name: &str) -> bool {
     list.split(' ').any(|known| known == name)
 }
 
+/// Emails use carriage returns and form feeds as white space.
 pub(super) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    knowledge::html::escape(&text.replace("\r\n", "\n").replace(['\r', '\x0c'], "\n"))
 }
 
 #[cfg(test)]

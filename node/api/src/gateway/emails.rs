@@ -8,6 +8,7 @@ use channels::email::reply_address::epoch_day;
 use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;
+use knowledge::html::escape;
 use lettre::Address;
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -19,9 +20,7 @@ use node_services::email::{address, site_email_settings};
 use node_services::http::extractors::Answer;
 use node_services::http::registry::register_public;
 use node_services::http::route::{Open, Route};
-use node_services::transcript::{
-    Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
-};
+use node_services::transcript::{Format, Reader, answer, clock_and_names, conversation, fact, newest, visitor_name};
 use node_sockets::calls::sessions::{SessionView, read_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::compression::compressed;
@@ -307,7 +306,7 @@ fn localized_page(request: &HttpRequest, content: impl Fn(&Texts) -> String) -> 
 }
 
 fn button(label: &str) -> String {
-    format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escaped(label))
+    format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escape(label))
 }
 
 /// `GET /v1/unsubscribe/{session}`: a page with a button. A GET must change nothing, because scanners open the links in
@@ -364,7 +363,7 @@ async fn confirmed(
             Err(_) => return Err(invalid_link()),
         }
     }
-    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.confirmed))))
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escape(texts.confirmed))))
 }
 
 /// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email
@@ -384,5 +383,5 @@ async fn unsubscribed(
         Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
         Err(_) => return Err(invalid_link()),
     }
-    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed))))
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escape(texts.unsubscribed))))
 }

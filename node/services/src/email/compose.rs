@@ -4,11 +4,12 @@
 
 use super::encrypted::EncryptedChat;
 use super::texts;
-use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, escaped, lines};
+use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, lines};
 use channels::email::reply_address::{self, epoch_day};
 use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
 use cluster::meta::OutgoingIds;
+use knowledge::html::escape;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
@@ -261,12 +262,12 @@ pub fn sent_text(
 }
 
 pub(super) fn paragraph(text: &str) -> String {
-    format!("<p dir=\"auto\" style=\"white-space:pre-wrap\">{}</p>\n", escaped(text))
+    format!("<p dir=\"auto\" style=\"white-space:pre-wrap\">{}</p>\n", escape(text))
 }
 
 pub(super) fn link(about: &str, url: &str) -> String {
-    let url = escaped(url);
-    format!("<p>{} <a href=\"{url}\">{url}</a></p>\n", escaped(about))
+    let url = escape(url);
+    format!("<p>{} <a href=\"{url}\">{url}</a></p>\n", escape(about))
 }
 
 /// A whole HTML page. `body` must be escaped already.
@@ -286,7 +287,7 @@ fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -
             continue;
         }
         if let Some(preview) = preview_for_email(session, file, now_ms) {
-            let source = escaped(&format!("{base}{preview}"));
+            let source = escape(&format!("{base}{preview}"));
             html.push_str(&format!("<p><img src=\"{source}\" alt=\"\" style=\"max-width:100%\"></p>\n"));
         }
         let url = format!("{base}{}", for_email(session, file, now_ms));
@@ -325,7 +326,7 @@ fn render_messages(
         let body = line.plain_text().unwrap_or_else(|| texts.recalled.to_owned());
         let (time, (files_text, files_html)) = (reader.time(line, site.clock), files(line));
         text.push_str(&format!("{}, {time}\n{body}\n{files_text}\n", line.name));
-        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.name), escaped(&time)));
+        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escape(&line.name), escape(&time)));
         let keep_spaces = |markup: String| format!("<div style=\"white-space:pre-wrap\">{}</div>\n", markup.trim_end());
         html.push_str(&line.markdown_html().map_or_else(|| paragraph(&body), keep_spaces));
         html.push_str(&files_html);

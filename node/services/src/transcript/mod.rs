@@ -4,7 +4,7 @@
 mod page;
 pub mod reader;
 
-pub use page::{document, escaped};
+pub use page::document;
 pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};
 
 use crate::app::App;

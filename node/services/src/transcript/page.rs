@@ -8,6 +8,7 @@ use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::Data;
 use base64ct::{Base64, Encoding};
+use knowledge::html::escape;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::AttachmentId;
 use sha2::{Digest, Sha256};
@@ -60,20 +61,20 @@ fn render(transcript: &Transcript, reader: &Reader, clock: &SiteClock, pictures:
     let line = |line: &Line| {
         let class = if line.note { " class=\"note\"" } else { "" };
         let text = line.markdown_html().unwrap_or_else(|| match &line.text {
-            Some(text) => format!("<p dir=\"auto\">{}</p>", escaped(text)),
-            None => format!("<p><i>{}</i></p>", escaped(texts.recalled)),
+            Some(text) => format!("<p dir=\"auto\">{}</p>", escape(text)),
+            None => format!("<p><i>{}</i></p>", escape(texts.recalled)),
         });
         let mut files = String::new();
         for file in &line.attachments {
-            files.extend(pictures.get(&file.id).map(|url| format!("<p><img src=\"{}\" alt=\"\"></p>", escaped(url))));
-            files.push_str(&format!("<p dir=\"auto\" class=\"file\">[{}]</p>", escaped(&file.name)));
+            files.extend(pictures.get(&file.id).map(|url| format!("<p><img src=\"{}\" alt=\"\"></p>", escape(url))));
+            files.push_str(&format!("<p dir=\"auto\" class=\"file\">[{}]</p>", escape(&file.name)));
         }
-        let (name, at, time) = (escaped(&line.name), escaped(&line.at), escaped(&reader.time(line, clock)));
+        let (name, at, time) = (escape(&line.name), escape(&line.at), escape(&reader.time(line, clock)));
         format!("<li{class}><b><bdi>{name}</bdi></b><time datetime=\"{at}\">{time}</time>{text}{files}</li>\n")
     };
-    let title = escaped(&format!("{} {}", texts.transcript, transcript.name));
+    let title = escape(&format!("{} {}", texts.transcript, transcript.name));
     let lines: String = transcript.lines.iter().map(line).collect();
-    let cut = if transcript.cut { format!("<p>{}</p>\n", escaped(texts.cut)) } else { String::new() };
+    let cut = if transcript.cut { format!("<p>{}</p>\n", escape(texts.cut)) } else { String::new() };
     let head = format!("<title>{title}</title><style>{STYLE}</style>");
     document(texts.lang, &head, &format!("<h1>{title}</h1>\n{cut}<ol>\n{lines}</ol>"))
 }
@@ -86,25 +87,6 @@ pub fn document(lang: &str, head: &str, body: &str) -> String {
     format!(
         "<!doctype html>\n<html lang=\"{lang}\"><head>{meta}{head}</head>\n<body dir=\"{dir}\">\n{body}</body></html>\n"
     )
-}
-
-/// Unlike the escaper in `knowledge::markdown`, this escapes quotation marks, because it is also used for attributes.
-pub fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            // In the text of an element, no other characters have a meaning. Control characters are not allowed in a
-            // page.
-            c if c.is_control() && !matches!(c, '\n' | '\t') => out.push('\u{fffd}'),
-            c => out.push(c),
-        }
-    }
-    out
 }
 
 #[cfg(test)]
