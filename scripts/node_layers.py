@@ -9,8 +9,8 @@ LAYERS = [
     ["sockets"],
     ["services"],
     ["bots", "channels"],
-    ["helpdesk"],
-    ["actors", "api"],
+    ["helpdesk", "actors"],
+    ["api"],
     ["listeners"],
     ["admin"],
 ]

@@ -3,6 +3,7 @@
 
 use cluster::node::{ClusterNode, TransferError};
 use node_actors::hooks::{LocalNode, ReplicaReportRequest};
+use node_actors::transports::http::{FramesRequest, PollRequest, forwarded_poll};
 use node_admin::alerts::AlertReportRequest;
 use node_admin::api::backups::ErasureListsRequest;
 use node_admin::api::drills::{self, Fault};
@@ -37,7 +38,6 @@ use node_services::automation::{self, RuleDigestsRequest};
 use node_services::email::presence::PresenceRequest;
 use node_services::health::peer_watch::ClockRequest;
 use node_services::plugins::FilterRequest;
-use node_services::transports::http::{FramesRequest, PollRequest, forwarded_poll};
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
 use node_sockets::calls::ask::UNSUPPORTED_TEXT;
 use node_sockets::calls::inbound::{self, InboundRequest, ThreadPinsRequest};

@@ -18,5 +18,4 @@ pub mod plugins;
 pub mod resources;
 mod site_share;
 pub mod transcript;
-pub mod transports;
 pub mod webhooks;

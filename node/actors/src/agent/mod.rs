@@ -5,12 +5,12 @@ mod actor;
 mod logins;
 mod seat_access;
 
+use crate::registry::{Actors, Kind};
 use actor::{Agent, AgentArguments, AgentMessage};
 use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 pub use logins::has_token;
-use node_base::util::actors::{Actors, Kind};
 use node_sockets::push::Subscribers;
 use proto::ids::{AgentId, NodeId, ShardId};
 use proto::peer::{ShardCall, ShardReply};

@@ -8,6 +8,7 @@ mod encryption;
 #[cfg(test)]
 mod tests;
 
+use crate::registry::{Active, Actors, Kind};
 use actor::{Session, SessionArguments, SessionMessage};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
@@ -15,7 +16,6 @@ use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use node_base::settings::{SESSION_IDLE, number};
 use node_base::supervisor::{next_turn, supervise};
-use node_base::util::actors::{Active, Actors, Kind};
 use node_bots::bots::Bots;
 use node_sockets::push::Subscribers;
 use proto::ids::{NodeId, SessionId, ShardId};

@@ -51,7 +51,7 @@ pub fn routes(config: &mut ServiceConfig) {
         register_public(config, resource(&route).wrap(from_fn(clean_json_body)).wrap(from_fn(allow_members)));
     }
     let read = [
-        ("/v1/ws", web::get().to(node_services::transports::websocket::upgrade)),
+        ("/v1/ws", web::get().to(node_actors::transports::websocket::upgrade)),
         ("/health/live", web::get().to(health::live)),
         ("/health/ready", web::get().to(health::ready)),
         ("/metrics", web::get().to(health::metrics)),
@@ -61,7 +61,7 @@ pub fn routes(config: &mut ServiceConfig) {
     }
     pages::configure(config);
     help_center::configure(config);
-    node_services::transports::http::configure(config);
+    node_actors::transports::http::configure(config);
     node_services::attachments::configure(config);
     crate::gateway::emails::configure(config);
     node_channels::channels::configure(config);

@@ -211,7 +211,7 @@ mod tests {
             include_str!("mod.rs"),
             include_str!("../../../services/src/attachments/mod.rs"),
             include_str!("emails.rs"),
-            include_str!("../../../services/src/transports/http.rs"),
+            include_str!("../../../actors/src/transports/http.rs"),
         ];
         // The socket protocol is documented separately, and links in emails are not part of the API.
         let others = ["/v1/ws", "/v1/sse", "/v1/poll", "/v1/unsubscribe/", "/v1/confirm/"];

@@ -1,6 +1,5 @@
 //! Small building blocks. Invariant: nothing here imports another folder of this crate.
 
-pub mod actors;
 pub mod addresses;
 pub mod background;
 pub mod byte_cache;

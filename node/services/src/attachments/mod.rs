@@ -108,7 +108,7 @@ pub fn only(method: &'static str) -> actix_web::HttpResponse {
 }
 
 /// The token of an `Authorization: Bearer` header.
-pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     node_base::util::secrets::credential(headers, "Bearer")
 }
 

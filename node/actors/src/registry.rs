@@ -1,7 +1,7 @@
 //! Tracks this node's actors of one kind: session actors or agent actors.
 //! Invariant: an ID has at most one actor here. A failed actor is removed, and the next call starts a new one.
 
-use super::sparse_map::shrink_if_sparse;
+use node_base::util::sparse_map::shrink_if_sparse;
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};

@@ -2,8 +2,6 @@
 //! (ADR 0001).
 //! Invariant: no frame is handed to the HTTP layer while `CREDIT_BYTES` or more are waiting there.
 
-use crate::app::App;
-use crate::health::tcp_watch;
 use crate::transports::heartbeat::{Heartbeat, Step};
 use crate::transports::negotiation;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
@@ -15,6 +13,8 @@ use actix_web_actors::ws::{self, CloseReason, Message, ProtocolError, WebsocketC
 use futures_util::Stream;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_base::util::tcp_connection::SocketAddrPair;
+use node_services::app::App;
+use node_services::health::tcp_watch;
 use node_sockets::connection::frame_limit::FrameLimitStream;
 use node_sockets::connection::socket::Socket;
 use node_sockets::connection::{Who, requests};
@@ -97,7 +97,7 @@ pub(super) fn admit(
     if let Some(format) = format {
         socket.choose_format(format);
     }
-    let page = crate::http::cors::ForeignPage::of(app, request);
+    let page = node_services::http::cors::ForeignPage::of(app, request);
     socket.with(|state| state.page = page);
     if !app.hub.opened(&socket) {
         return Err(ErrorInfo::new(ErrorCode::Overloaded, "this node has reached its connection limit"));

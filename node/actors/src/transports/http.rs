@@ -5,10 +5,6 @@
 //! their cursors.
 
 use super::websocket::admit;
-use crate::app::App;
-use crate::http::cors::allow as allow_origins;
-use crate::http::registry::register_public;
-use crate::http::request_budget::{Pool, remember_chat, set_pool};
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
@@ -16,6 +12,10 @@ use actix_web::{HttpRequest, HttpResponse};
 use futures_util::Stream;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_base::peer_request::PeerRequest;
+use node_services::app::App;
+use node_services::http::cors::allow as allow_origins;
+use node_services::http::registry::register_public;
+use node_services::http::request_budget::{Pool, remember_chat, set_pool};
 use node_sockets::calls::ask::ask;
 use node_sockets::connection::http_connection::{HttpConnection, ReceiveOutcome, Transport, new_name, node_of};
 use proto::client::limits::{FRAME_BYTES_MAX, PING_INTERVAL};
@@ -39,9 +39,9 @@ const PADDING_BYTES: usize = 2 << 10;
 
 /// Adds the routes to the client listener.
 pub fn configure(config: &mut ServiceConfig) {
-    let only = |methods: &'static str| web::to(move || async move { crate::attachments::only(methods) });
+    let only = |methods: &'static str| web::to(move || async move { node_services::attachments::only(methods) });
     let limit = || web::PayloadConfig::new(BODY_BYTES_MAX);
-    let (_, _, query, _) = crate::http::extractors::limits();
+    let (_, _, query, _) = node_services::http::extractors::limits();
     let sse = web::resource("/v1/sse").route(web::get().to(open_stream)).default_service(only("GET"));
     let sse_send = web::resource("/v1/sse/{connection}").app_data(limit()).app_data(query.clone());
     let sse_send = sse_send.route(web::post().to(send));

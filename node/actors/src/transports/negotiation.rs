@@ -1,9 +1,9 @@
 //! Reads what a client asks for in its WebSocket handshake: frame format, compression, heartbeats and authentication.
 
 use super::heartbeat::Heartbeat;
-use crate::attachments::bearer;
 use actix_web::HttpRequest;
 use actix_web::http::header::{HeaderMap, SEC_WEBSOCKET_PROTOCOL};
+use node_services::attachments::bearer;
 use node_sockets::compression::Compression;
 use proto::client::Format;
 use proto::client::limits::{SUBPROTOCOL, SUBPROTOCOL_DETECT, SUBPROTOCOL_PROTOBUF};
