@@ -99,7 +99,7 @@ handlers! {
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
     WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
     WarningsRequest => |_| Ok(warnings::all()),
-    EncoderRequest => |_| Ok(node_bots::bots::encoder::status()),
+    EncoderRequest => |_| Ok(node_bots::encoder::status()),
     ErasureListsRequest => |_| Ok(node_backup::backup::list_failures(node)),
     HttpsRequest => |_| Ok(node_listeners::https::status()),
     EncryptionRequest => |request| node_backup::encryption::requests::answer(node.me, request).await,

@@ -4,7 +4,7 @@ use crate::hooks::{HookDependencies, NodeHooks};
 use cluster::node::ClusterNode;
 use node_backup::archive::Archive;
 use node_base::bare_node;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_search::Indexes;
 use node_sockets::push::Hub;
 use std::sync::Arc;

@@ -31,7 +31,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use cluster::offline::RestoreSummary;
 use config::{ConfigCommand, ConfigFile, FileError};
 use node_base::telemetry::copy_progress::CopyView;
-use node_bots::bots::document_parser;
+use node_bots::document_parser;
 use node_services::audit::verify::ChainBreak;
 use serde_json::{Value, json};
 use std::io::Write;

@@ -22,7 +22,7 @@ use node_base::util::background::half_core_count;
 use node_base::util::egress::Allowed;
 use node_base::util::geo::GeoIp;
 use node_base::util::secrets::{self, Secret};
-use node_bots::bots::{self, Bots};
+use node_bots::Bots;
 use node_listeners::clients;
 use node_listeners::https::Https;
 use node_search::Indexes;
@@ -143,7 +143,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
 fn install_metrics() -> anyhow::Result<Arc<Recorder>> {
     let recorder = node_base::telemetry::metrics::install()?;
     rate_limits::register_metrics();
-    node_channels::channels::register_metrics();
+    node_channels::register_metrics();
     Ok(recorder)
 }
 
@@ -231,7 +231,7 @@ fn start_cluster(
     founding::announce(&node, &config.data_dir, &addresses, &password, handle)?;
     hub.attach(&node);
     if node.founded() {
-        hub.spawn(bots::seed_demo(bots));
+        hub.spawn(node_bots::seed_demo(bots));
     }
     Ok(node)
 }

@@ -18,7 +18,7 @@ use node_backup::{backup, encryption};
 use node_base::supervisor::{self, supervise};
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_search::Indexes;
 use node_services::activity::{RecentActivity, leader_history, recent_metrics};
 use node_services::app::App;
@@ -105,7 +105,7 @@ pub fn start_with_hooks(
 
 /// Starts the tasks that need a running cluster, on its runtime.
 pub(super) fn start_watchers(app: &Data<App>, day: Duration) {
-    node_channels::channels::start(app, day);
+    node_channels::start(app, day);
     let hub = &app.hub;
     let node = || Arc::downgrade(&app.cluster);
     hub.supervise("erasure-lists", node(), backup::watch);

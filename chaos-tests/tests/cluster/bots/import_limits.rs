@@ -2,7 +2,7 @@
 
 use super::expanding_files::expanding_files;
 use super::*;
-use node_bots::bots::document_parser::CHILD_ARGUMENT;
+use node_bots::document_parser::CHILD_ARGUMENT;
 use std::process::Stdio;
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ use futures_util::future::BoxFuture;
 use node_backup::archive::Archive;
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::message_trace::Step;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_search::Indexes;
 use node_services::activity::RecentActivity;
 use node_sockets::calls::ask::ask_node_within;

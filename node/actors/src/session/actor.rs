@@ -6,7 +6,7 @@ use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use futures_util::FutureExt;
-use node_bots::bots::{Bots, Opening};
+use node_bots::{Bots, Opening};
 use node_services::plugins::{Filters, Plugin};
 use node_sockets::push::Subscribers;
 use node_sockets::site::label_names::with_conversation_spelling;

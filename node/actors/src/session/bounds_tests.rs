@@ -23,7 +23,7 @@ impl Fixture {
         let shard = node.cluster.router.local(ONE).unwrap();
         let sessions = Sessions::start(
             Arc::default(),
-            node_bots::bots::Bots::new(None, Arc::default()),
+            node_bots::Bots::new(None, Arc::default()),
             Arc::downgrade(&node.cluster),
             &Handle::current(),
         );

@@ -16,7 +16,7 @@ use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
 use node_base::settings::{SESSION_IDLE, number};
 use node_base::supervisor::{next_turn, supervise};
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_sockets::push::Subscribers;
 use proto::ids::{NodeId, SessionId, ShardId};
 use proto::peer::{ShardCall, ShardReply};

@@ -2,7 +2,7 @@
 
 use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::Warning;
-use node_bots::bots::encoder::EncoderStatus;
+use node_bots::encoder::EncoderStatus;
 use node_listeners::https::HttpsStatus;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};

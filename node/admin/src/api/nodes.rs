@@ -13,7 +13,7 @@ use actix_web::web::{Data, Json, Path};
 use cluster::node::{ClusterNode, NodeStatus};
 use node_base::http::problem::Problem;
 use node_base::telemetry::warnings::Warning;
-use node_bots::bots::encoder::EncoderStatus;
+use node_bots::encoder::EncoderStatus;
 use node_listeners::https::HttpsStatus;
 use node_services::app::App;
 use node_services::http::extractors::Answer;

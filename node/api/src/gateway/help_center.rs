@@ -12,7 +12,7 @@ use node_base::http::problem::Problem;
 use node_base::http::scheme;
 use node_base::rate_limit_rules::Limit;
 use node_base::util::client_address;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use node_services::appearance::{Appearance, etag_of, matches_etag};
 use node_services::email::site_email_settings;

@@ -64,7 +64,7 @@ pub fn routes(config: &mut ServiceConfig) {
     node_actors::transports::http::configure(config);
     node_services::attachments::configure(config);
     crate::gateway::emails::configure(config);
-    node_channels::channels::configure(config);
+    node_channels::configure(config);
     crate::configure(config);
     config.default_service(web::to(|| async { refuse(ErrorCode::NotFound, "no such path") }));
 }

@@ -21,7 +21,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
     table.extend(visitor_routes());
     table.extend(node_services::attachments::open_routes());
     table.extend(crate::gateway::emails::open_routes());
-    table.extend(node_channels::channels::open_routes());
+    table.extend(node_channels::open_routes());
     table
 }
 
@@ -197,7 +197,7 @@ mod tests {
     fn openapi_lists_all_scopes_and_event_kinds() {
         let document = serde_json::to_value(crate::document()).unwrap();
         let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
-        let kinds = [&proto::client::EVENT_KINDS[..], &[node_bots::bots::QUESTION_KIND]].concat();
+        let kinds = [&proto::client::EVENT_KINDS[..], &[node_bots::QUESTION_KIND]].concat();
         for (schema, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
             let list = &document["components"]["schemas"][schema]["properties"][field];
             assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");

@@ -4,7 +4,7 @@
 use crate::{current_base, entry_usage};
 use actix_web::web::{Bytes, Data};
 use node_base::http::problem::Problem;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use proto::ids::SiteId;
 use serde::Serialize;

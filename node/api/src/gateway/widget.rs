@@ -8,7 +8,7 @@ use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_helpdesk::routing::desk;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;

@@ -5,7 +5,7 @@ use actix_web::web::{Data, Json, Path};
 use channels::menu::{self, MenuItem};
 use channels::{Finding, Settings};
 use node_base::http::problem::Problem;
-use node_channels::channels::accounts;
+use node_channels::accounts;
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;

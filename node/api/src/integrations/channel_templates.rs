@@ -8,7 +8,7 @@ use channels::{Failure, Sender, inbound};
 use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
-use node_channels::channels::accounts::{self, LiveAccount};
+use node_channels::accounts::{self, LiveAccount};
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;

@@ -81,12 +81,12 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
             // In a form, the email may begin after the bytes that were read. Its entry in the Filtered list then shows
             // only the reason.
             let raw = extract_raw_email(start.clone(), &wrapping).unwrap_or(start);
-            Box::pin(node_channels::channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await?;
+            Box::pin(node_channels::email::receive(app, site, raw, Some(INBOUND_BYTES_MAX))).await?;
             return Err(too_large().into());
         }
     };
     let raw = host.parse(move || extract_raw_email(body.into(), &wrapping)).await??;
-    if let Some(arrival) = Box::pin(node_channels::channels::email::receive(app, site, raw.clone(), None)).await? {
+    if let Some(arrival) = Box::pin(node_channels::email::receive(app, site, raw.clone(), None)).await? {
         return view_of(arrival);
     }
     let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {

@@ -13,4 +13,4 @@ mod transcript_recipient;
 pub mod webhook_deliveries;
 pub mod webhooks;
 
-use node_channels::channels::accounts::encode_secrets;
+use node_channels::accounts::encode_secrets;

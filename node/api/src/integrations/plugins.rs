@@ -7,7 +7,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::{MODULE_CHUNK_BYTES, PluginRow, is_valid_name};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_helpdesk::bots::{NamePath, batch_work, change_connector, merged, read_file};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;

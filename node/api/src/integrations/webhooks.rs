@@ -37,7 +37,7 @@ fn kinds() -> RefOr<Schema> {
 }
 
 fn all_kinds() -> impl Iterator<Item = &'static str> {
-    EVENT_KINDS.into_iter().chain([node_bots::bots::QUESTION_KIND])
+    EVENT_KINDS.into_iter().chain([node_bots::QUESTION_KIND])
 }
 
 /// A webhook's URL and the events it subscribes to.

@@ -1,8 +1,8 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist.
 
 use actix_web::web;
-use node_bots::bots::settings::BotSettings;
-use node_bots::bots::sources::SourceSettings;
+use node_bots::settings::BotSettings;
+use node_bots::sources::SourceSettings;
 use node_helpdesk::bots::{
     actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources,
 };

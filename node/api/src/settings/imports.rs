@@ -8,7 +8,7 @@ use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Reject
 use history::store::{Destination, Mailbox};
 use node_base::http::problem::Problem;
 use node_base::shedding::{self, Work};
-use node_channels::channels::accounts;
+use node_channels::accounts;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};

@@ -6,7 +6,7 @@ pub mod statistics;
 
 pub use settings::{Experiment, ExperimentSettings};
 
-use crate::bots::settings::bot_id;
+use crate::settings::bot_id;
 use cluster::node::ClusterNode;
 use proto::ids::{BotId, SessionId, SiteId};
 use proto::model::bot::BotCandidate;

@@ -1,7 +1,7 @@
 //! An experiment as the API exposes it and the meta group stores it, and the buckets that map visitors to its variants.
 //! Invariant: a variant other than the control keeps all of its visitors unless its own percentage is lowered.
 
-use crate::bots::settings::conditions;
+use crate::settings::conditions;
 use chat::limits::LABEL_BYTES_MAX;
 use chat::text::is_same;
 use node_sockets::site::routing::ConditionView;

@@ -8,9 +8,9 @@ use actix_web::web::{Data, Json, Path};
 use chat::text::is_same;
 use llm::{Call, Endpoint, Question, Source, Turn};
 use node_base::http::problem::Problem;
-use node_bots::bots::Bots;
-use node_bots::bots::llm_calls::{LastError, Llm, Purpose};
-use node_bots::bots::settings::LlmSettings;
+use node_bots::Bots;
+use node_bots::llm_calls::{LastError, Llm, Purpose};
+use node_bots::settings::LlmSettings;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::resources::{checked_name, write_many};
@@ -183,7 +183,7 @@ pub async fn test(
 ) -> Answer<ConnectorTest> {
     let llm = find(&app, &bots, site, &path.name).await.ok_or_else(|| Problem::not_found("no such connector"))?;
     let started = Instant::now();
-    let ask = |bots: std::sync::Arc<Bots>, site: std::sync::Arc<node_bots::bots::Site>| async move {
+    let ask = |bots: std::sync::Arc<Bots>, site: std::sync::Arc<node_bots::Site>| async move {
         let question = test_question();
         let call = bots.call_llm(&site, &llm, Purpose::Test, |endpoint| Call::answer(endpoint, &question), |_| {});
         Some(Box::pin(call).await)

@@ -5,7 +5,7 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Path, ReqData};
 use node_base::http::problem::Problem;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
 use node_sockets::calls::sessions::{SessionPath, read_site_session};

@@ -1,5 +1,5 @@
 //! The routes for bots, the knowledge base, LLM connectors and agent assist. The bots themselves run in
-//! `node_bots::bots`.
+//! `node_bots`.
 
 pub mod actions;
 pub mod assist;
@@ -18,7 +18,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::{Data, Payload};
 use bots::KnowledgeBase;
 use node_base::http::problem::Problem;
-use node_bots::bots::{BatchPermit, Bots, Site};
+use node_bots::{BatchPermit, Bots, Site};
 use node_services::app::App;
 use node_services::http::extractors::read_body;
 use node_services::http::json_errors;

@@ -3,7 +3,7 @@
 use crate::reports::{ReportQuery, totals};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;

@@ -9,7 +9,7 @@ use chat::Review;
 use chat::limits::{RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX};
 use futures_util::{StreamExt, stream};
 use node_base::http::problem::Problem;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::resources::{items, write_many};

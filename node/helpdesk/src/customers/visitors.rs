@@ -322,7 +322,7 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
         erase_session(app, earlier, seal).await?;
     }
     let account = view.link.as_ref().map(|link| link.account.as_str());
-    let forget_status = || Box::pin(node_channels::channels::status::forget(app, view.site, view.session, account));
+    let forget_status = || Box::pin(node_channels::status::forget(app, view.site, view.session, account));
     // The account's last error may quote the address, and a retry cannot find the account of an erased session.
     if account.is_some() {
         forget_status().await?;
@@ -341,7 +341,7 @@ async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Pro
         return Ok(Vec::new());
     };
     thread.pins = inbound::find_pins(app, view.session).await?;
-    let live = node_channels::channels::accounts::find(app, view.site, &link.account);
+    let live = node_channels::accounts::find(app, view.site, &link.account);
     let account = live.as_deref().map(|live| &**live);
     Ok(erased_thread_ids(account, &thread))
 }

@@ -20,7 +20,7 @@ use actix_web::{App as HttpApp, Error};
 use futures_util::FutureExt;
 use futures_util::future::Abortable;
 use node_base::http::scheme::Scheme;
-use node_bots::bots::Bots;
+use node_bots::Bots;
 use node_services::app::App;
 use node_services::http::body_budget::limit_body;
 use node_services::http::connection_budget::HTTP1_BYTES;

@@ -5,7 +5,7 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use futures_util::future::join_all;
 use node_base::http::problem::Problem;
-use node_channels::channels::email::filtered::{self, change_thread, email_state};
+use node_channels::email::filtered::{self, change_thread, email_state};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};

@@ -3,9 +3,9 @@
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
-use node_channels::channels::accounts;
-use node_channels::channels::email::filtered::email_state;
-use node_channels::channels::email::signature;
+use node_channels::accounts;
+use node_channels::email::filtered::email_state;
+use node_channels::email::signature;
 use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;

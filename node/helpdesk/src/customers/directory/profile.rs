@@ -6,7 +6,7 @@ use super::{if_exists, sessions, view};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use cluster::shard::now_ms;
-use node_channels::channels::accounts;
+use node_channels::accounts;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;

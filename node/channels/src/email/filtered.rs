@@ -2,7 +2,7 @@
 //! Invariant: an email leaves the list only after it is in a conversation, or when it is too old.
 
 use super::store;
-use crate::channels::accounts;
+use crate::accounts;
 use actix_web::web::Data;
 use channels::email::{Arrival, Incoming, take_erased};
 use cluster::shard::now_ms;

@@ -4,9 +4,9 @@
 
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{printable, resolve, store, tokens};
-use crate::channels::accounts::LiveAccount;
-use crate::channels::receive::record;
-use crate::channels::status::{self, Statuses};
+use crate::accounts::LiveAccount;
+use crate::receive::record;
+use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::email::{Incoming, MailServer, Mailbox};
 use channels::inbound::Outcome;

@@ -3,8 +3,8 @@
 
 use super::imap::Inbox;
 use super::{no_mailer, polling, printable, send_through_cluster, sender, smtp_failure, smtp_server};
-use crate::channels::accounts::LiveAccount;
-use crate::channels::status::{self, Statuses};
+use crate::accounts::LiveAccount;
+use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::Failure;
 use channels::email::{MailServer, address, probe};

@@ -2,7 +2,7 @@
 //! Invariant: every request goes to the origin of the source's URL, and they start at least a second apart.
 
 use super::SourceSettings;
-use crate::bots::{Bots, document_parser};
+use crate::{Bots, document_parser};
 use http::header::{CONTENT_TYPE, ETAG, IF_NONE_MATCH, LOCATION};
 use knowledge::merge::Entries;
 use knowledge::{Content, Entry, FILE_BYTES_MAX, ImportOptions, PAGE_BYTES_MAX, Parsed};

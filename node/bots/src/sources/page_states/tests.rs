@@ -1,7 +1,7 @@
 //! Simulates the runs that import a source, each of which may stop after any write.
 
 use super::*;
-use crate::bots::sources::deletions::{record_name, records};
+use crate::sources::deletions::{record_name, records};
 use knowledge::{Entry, merge};
 use std::collections::BTreeSet;
 

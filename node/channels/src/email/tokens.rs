@@ -6,7 +6,7 @@
 //! A refresh token may work only once, so a node first takes a lease: it appends a line to the stored token. This also
 //! shows that the meta group can store the next one. A refused token is deleted, and the mailbox waits for a sign-in.
 
-use crate::channels::accounts::{self, LiveAccount};
+use crate::accounts::{self, LiveAccount};
 use actix_web::web::Data;
 use channels::email::oauth::{self, Grant, Login, Provider, REFRESH_TOKEN, Tokens, request_tokens};
 use channels::email::{MailServer, Mailbox};
