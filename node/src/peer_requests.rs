@@ -28,6 +28,7 @@ use node_backup::encryption::requests::Request as EncryptionRequest;
 use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
+use node_channels::mailer::presence::PresenceRequest;
 use node_helpdesk::customers::CustomersRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
 use node_helpdesk::routing::dry_run::DryRunRequest;
@@ -35,7 +36,6 @@ use node_helpdesk::routing::seat::OwnSeatRequest;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
 use node_services::automation::preview::{self, RulePreviewRequest};
 use node_services::automation::{self, RuleDigestsRequest};
-use node_services::email::presence::PresenceRequest;
 use node_services::health::peer_watch::ClockRequest;
 use node_services::plugins::FilterRequest;
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
@@ -152,7 +152,7 @@ handlers! {
     EmbeddingPagesRequest => |request| Ok(activity.embedding_pages.of_site(request.site)),
     DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
     PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
-    PresenceRequest => |request| Ok(node_services::email::on_this_node(hub, request.session)),
+    PresenceRequest => |request| Ok(node_channels::mailer::on_this_node(hub, request.session)),
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
     ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
     DrilldownRequest => |request| reports::drilldown(node, request).await,

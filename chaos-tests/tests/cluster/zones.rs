@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use crate::requests::{call, json_of};
-use crate::rest_api::{self, add_account, call_ok, create_key};
+use crate::rest_api::{PASSWORD, add_account, call_ok, create_key};
 
 /// The zone of each node, in join order. Zone a has a majority of the first five nodes.
 const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
@@ -94,7 +94,7 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
         check_widget_without_desk(&cluster.node(number).client).await.with_context(|| format!("node {number}"))?;
     }
     let addr = &cluster.node(survivors[0]).client;
-    let login = http::login(addr, SITE, &name, rest_api::PASSWORD).await.context("signing in without the desk")?;
+    let login = http::login(addr, SITE, &name, PASSWORD).await.context("signing in without the desk")?;
     Box::pin(check_customer_without_desk(addr, &login.token, &customer)).await?;
     let revoked = call(addr, &login.token, "DELETE", "/v1/keys/crm", None).await?;
     ensure!(revoked.status < 300, "{}", revoked.text());

@@ -17,6 +17,7 @@ pub(super) use tokens::retries_since_ms;
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record, report_deferred};
+use crate::mailer::{Site, site_email_settings};
 use actix_web::web::Data;
 use bytes::Bytes;
 use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, probe};
@@ -30,8 +31,8 @@ use node_base::util::circuit_breaker::State;
 use node_base::util::egress::CheckedAddresses;
 use node_services::app::App;
 use node_services::attachments::read_file;
-use node_services::email::{Fault, Origin, Server, Site, SmtpFailure, Stage, site_email_settings};
 use node_services::extensions::NodeHost;
+use node_services::smtp::{Fault, Origin, Server, SmtpFailure, Stage};
 use node_services::transcript::clock_and_names;
 use node_sockets::calls::sessions;
 use proto::ids::{SessionId, SiteId};

@@ -8,6 +8,7 @@ mod callback;
 mod delivery;
 pub mod email;
 mod expiry;
+pub mod mailer;
 mod polling;
 mod receive;
 pub mod refusals;

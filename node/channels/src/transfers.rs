@@ -3,6 +3,7 @@
 //! Invariant: a file is sent, sent as a link, or refused with a reason. The attempts are counted per leader.
 
 use super::accounts::{LiveAccount, TRANSFERS_MAX};
+use crate::mailer::site_email_settings;
 use channels::files::{self, Attempts};
 use channels::{Body, Failure, Media, OutboundFile, Part};
 use chat::limits::ATTACHMENT_BYTES_MAX;
@@ -10,7 +11,6 @@ use cluster::shard::now_ms;
 use host::{File, Host};
 use node_media::picture;
 use node_services::attachments::read_file;
-use node_services::email::site_email_settings;
 use node_services::extensions::NodeHost;
 use node_sockets::attachment_urls;
 use parking_lot::Mutex;

@@ -3,10 +3,10 @@
 use crate::activity::RecentActivity;
 use crate::appearance::public_sites::PublicSites;
 use crate::auth::login_limit::LoginLimit;
-use crate::email::Mailer;
-use crate::email::downloads::Downloads;
 use crate::http::body_budget::BodyBudget;
 use crate::http::stream_limits::StreamLimits;
+use crate::smtp::Mailer;
+use crate::transcript::downloads::Downloads;
 use node_backup::archive::Archive;
 use node_base::util::geo::GeoIp;
 use node_sockets::calls::client::ClusterClient;

@@ -1,4 +1,4 @@
-//! The features that both the routes and the actors use: authentication, attachments, email, automation, webhooks
+//! The features that both the routes and the actors use: authentication, attachments, SMTP, automation, webhooks
 //! and plug-ins.
 //! `app` has the state that all request handlers share.
 
@@ -9,7 +9,6 @@ pub mod attachments;
 pub mod audit;
 pub mod auth;
 pub mod automation;
-pub mod email;
 pub mod extensions;
 pub mod health;
 pub mod http;
@@ -17,5 +16,6 @@ pub mod passwords;
 pub mod plugins;
 pub mod resources;
 mod site_share;
+pub mod smtp;
 pub mod transcript;
 pub mod webhooks;

@@ -19,10 +19,11 @@ use node_base::supervisor::{self, supervise};
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
 use node_bots::Bots;
+use node_channels::mailer;
 use node_search::Indexes;
 use node_services::activity::{RecentActivity, leader_history, recent_metrics};
 use node_services::app::App;
-use node_services::email::{self, Mailer};
+use node_services::smtp::Mailer;
 use node_services::{automation, health, webhooks};
 use node_sockets::push::{self, Hub};
 use node_sockets::reads::customer_activity;
@@ -97,7 +98,7 @@ pub fn start_with_hooks(
         hub.supervise("notification-recipients", weak_hub(), notices::poll_recipients);
         let contact = contact(mailer.as_deref());
         hub.supervise("notifications", weak_hub(), move |hub| notices::watch(hub, allowed.clone(), contact.clone()));
-        hub.supervise("email", weak_hub(), move |hub| email::watch(hub, mailer.clone()));
+        hub.supervise("email", weak_hub(), move |hub| mailer::watch(hub, mailer.clone()));
         hub.supervise("search", handle(), move |handle| node_search::watch(handle, indexes.clone(), day));
         hooks
     }

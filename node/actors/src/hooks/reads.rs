@@ -31,7 +31,7 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         }
         ShardCall::Audit { site, after, limit } => desk::audit(shard, *site, *after, *limit).await,
         ShardCall::Webhook { webhook } => node_services::webhooks::state(shard, *webhook).await,
-        ShardCall::Emails { site, limit } => node_services::email::waiting(shard, *site, *limit).await,
+        ShardCall::Emails { site, limit } => node_channels::mailer::waiting(shard, *site, *limit).await,
         ShardCall::Attachment { session, attachment, token } => {
             attachments::attachment(shard, *session, *attachment, *token).await
         }

@@ -1,4 +1,4 @@
-//! The routes for a site's email settings, transcripts and queue. `node_services::email` composes and sends the emails.
+//! The routes for a site's email settings, transcripts and queue. `node_channels::mailer` composes and sends the emails.
 //! Invariant: a changed setting applies only to later messages.
 
 use super::transcript_recipient::check_not_chosen_by_key;
@@ -10,13 +10,14 @@ use chat::limits::EMAIL_ADDRESS_BYTES_MAX;
 use cluster::shard::now_ms;
 use lettre::Address;
 use node_base::http::problem::Problem;
+use node_channels::mailer::{self, address, site_email_settings};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;
 use node_services::auth::access::Caller;
-use node_services::email::{self, Origin, address, site_email_settings};
 use node_services::http::extractors::Answer;
+use node_services::smtp::Origin;
 use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
 use node_sockets::calls::shards::{call_session, call_shard};
@@ -231,7 +232,7 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let message =
-        email::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
+        mailer::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
     let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, Origin { site, email: None }, false)).await
     {
         Ok(sent) => sent.err().map(|failed| failed.reason),

@@ -12,10 +12,10 @@ use channels::email::{
 use futures_util::StreamExt;
 use host::{Error, Host};
 use node_base::http::problem::Problem;
+use node_channels::mailer::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_email_settings};
 use node_services::app::App;
 use node_services::attachments::is_form;
 use node_services::auth::access::Caller;
-use node_services::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_email_settings};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
@@ -191,5 +191,5 @@ async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
     let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
     let from = app.mailer.as_ref().map(|mailer| mailer.from());
-    Ok(email::sent_text(from, &site, (session, &events), (&reader, visitor_name(view))))
+    Ok(mailer::sent_text(from, &site, (session, &events), (&reader, visitor_name(view))))
 }

@@ -4,9 +4,10 @@
 use super::password_links::addresses::AddressBook;
 use lettre::Address;
 use node_base::http::problem::Problem;
+use node_channels::mailer::{ChangeEmail, Changed, address, site_email_settings};
 use node_services::app::App;
 use node_services::auth::sign_in_store::is_linked;
-use node_services::email::{ChangeEmail, Changed, Origin, address, site_email_settings};
+use node_services::smtp::Origin;
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{AgentId, SiteId};
 

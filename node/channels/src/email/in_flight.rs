@@ -2,6 +2,7 @@
 //! Invariant: this node starts no other email of the session until the result is in the log. A slow delivery also
 //! holds a lease in the account's status, for which a new leader waits.
 
+use crate::mailer::propose_until_answered;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::{Account, Failure};
@@ -9,7 +10,6 @@ use cluster::shard::now_ms;
 use futures_util::future::{Either, select};
 use node_base::supervisor::catch;
 use node_services::app::App;
-use node_services::email::propose_until_answered;
 use parking_lot::Mutex;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Target};

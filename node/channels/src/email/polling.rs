@@ -5,6 +5,7 @@
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{printable, resolve, store, tokens};
 use crate::accounts::LiveAccount;
+use crate::mailer::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use crate::receive::record;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;
@@ -14,7 +15,6 @@ use channels::{LeftOut, Reason};
 use host::{Error, Host};
 use node_base::clock::Clock;
 use node_services::app::App;
-use node_services::email::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use node_services::extensions::NodeHost;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use chat::text;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
-use node_services::email::address;
+use node_channels::mailer::address;
 use proto::client::limits::ATTRIBUTE_BYTES_MAX;
 use proto::ids::{SiteId, VisitorId};
 use serde_json::Value;

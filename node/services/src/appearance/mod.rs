@@ -310,7 +310,7 @@ pub(super) async fn widget_name(node: &ClusterNode, site: SiteId) -> Option<Stri
 }
 
 /// The appearance without its logo, for callers on the cluster's runtime.
-pub(crate) async fn stored(node: &ClusterNode, site: SiteId) -> Option<Appearance> {
+pub async fn stored(node: &ClusterNode, site: SiteId) -> Option<Appearance> {
     let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
     let shard = node.router.shard_of(Target::Desk(site));
     let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {

@@ -1,8 +1,10 @@
 //! Builds transcripts of sessions, for saving or printing. The routes are in `node/api`.
 //! Invariant: user content adds no markup beyond the Markdown subset, and private notes appear only on request.
 
+pub(crate) mod downloads;
 mod page;
 pub mod reader;
+pub mod texts;
 
 pub use page::document;
 pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};

@@ -1,9 +1,9 @@
 //! The language, time zone and names with which a transcript or an email is presented to its reader.
 
 use super::Line;
+use super::texts::{self, Texts};
 use crate::app::App;
 use crate::appearance::widget_name;
-use crate::email::texts::{self, Texts};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use jiff::Timestamp;

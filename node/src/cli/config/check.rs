@@ -8,7 +8,7 @@ use anyhow::{Context, anyhow};
 use clap::ArgMatches;
 use clap::parser::ValueSource;
 use node_base::util::egress::Egress;
-use node_services::email::Mailer;
+use node_services::smtp::Mailer;
 
 const HIDDEN: &str = "***";
 

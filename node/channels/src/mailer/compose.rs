@@ -3,8 +3,6 @@
 //! email again gives the same result.
 
 use super::encrypted::EncryptedChat;
-use super::texts;
-use crate::transcript::{DisplayNames, Line, Reader, Transcript, document, lines};
 use channels::email::reply_address::{self, epoch_day};
 use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
@@ -13,6 +11,8 @@ use knowledge::html::escape;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
+use node_services::transcript::texts;
+use node_services::transcript::{DisplayNames, Line, Reader, Transcript, document, lines};
 use node_sockets::attachment_urls::{for_email, preview_for_email};
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{SessionId, SiteId};

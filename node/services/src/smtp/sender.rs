@@ -2,8 +2,8 @@
 //! Invariant: the password is never logged or returned. If the server does not respond or refuses the account, all
 //! senders pause.
 
+use super::client::{Failure, Server, Stage};
 use super::refusals::{Fault, Origin, Refusals, Refused};
-use super::smtp::{Failure, Server, Stage};
 use channels::email::oauth::Login;
 use channels::email::reply_address::{self, ReplyAddressConfig};
 use cluster::shard::now_ms;
@@ -101,7 +101,7 @@ impl Mailer {
     /// A setting is not valid. The text names the flag.
     pub fn new(settings: &SmtpSettings, runtime: &Handle) -> Result<Option<Arc<Mailer>>, String> {
         let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
-        let from = super::address(from).ok_or("--mail-from must be a valid email address")?;
+        let from = channels::email::address(from).ok_or("--mail-from must be a valid email address")?;
         let password = match &settings.smtp_password_file {
             Some(file) => match read_secret_file(file).map_err(|error| format!("--smtp-password-file: {error}"))? {
                 empty if empty.trim().is_empty() => {

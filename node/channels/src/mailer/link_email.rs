@@ -1,10 +1,10 @@
 //! Composes the emails that carry an agent's password link. They are in the console's languages, English and Chinese.
 
 use super::compose::{EmailParts, link, message, page, paragraph, sender_name};
-use super::texts;
 use channels::email::one_line;
 use lettre::message::Mailbox;
 use lettre::{Address, Message};
+use node_services::transcript::texts;
 use proto::model::email::EmailRules;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

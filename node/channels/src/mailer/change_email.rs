@@ -1,10 +1,10 @@
 //! Composes the emails that notify an agent of a change to how they sign in, in English or Chinese.
 
 use super::compose::{EmailParts, message, page, paragraph, sender_name};
-use super::texts;
 use channels::email::one_line;
 use lettre::message::Mailbox;
 use lettre::{Address, Message};
+use node_services::transcript::texts;
 use proto::model::email::EmailRules;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

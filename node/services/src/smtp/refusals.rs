@@ -5,7 +5,7 @@
 //! text. Consecutive refusals for several recipients therefore also keep emails queued. They pause only their own
 //! site, because its addresses or texts may be the cause.
 
-use super::smtp::{Failure, Stage};
+use super::client::{Failure, Stage};
 use proto::ids::{SessionId, SiteId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

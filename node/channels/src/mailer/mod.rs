@@ -13,22 +13,12 @@ mod change_email;
 pub mod compose;
 pub mod encrypted;
 mod link_email;
-pub mod texts;
 
 // Limits on inbound emails.
 mod inbound_slots;
 
-// The connection to the SMTP server.
-mod limited_stream;
-mod refusals;
-mod sender;
-mod smtp;
-
 // Whether a visitor has a page open.
 pub mod presence;
-
-// The limit on transcript downloads.
-pub(crate) mod downloads;
 
 pub use change_email::{ChangeEmail, Changed};
 pub use channels::email::address;
@@ -37,16 +27,14 @@ pub use in_flight::propose_until_answered;
 pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;
-pub use refusals::{Fault, Origin};
-pub use sender::{Mailer, SmtpSettings};
-pub use smtp::{Failure as SmtpFailure, Server, Stage};
 
-use crate::app::App;
 use cluster::shard::Shard;
 use in_flight::InFlight;
 use node_base::http::problem::Problem;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::supervisor::next_turn;
+use node_services::app::App;
+use node_services::smtp::Mailer;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::push::Hub;
 use parking_lot::Mutex;

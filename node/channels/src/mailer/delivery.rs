@@ -6,16 +6,15 @@
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::{InFlight, key_of, lease, result_of};
 use super::missed::MissedReporter;
-use super::refusals::{Fault, Origin};
-use super::sender::{Mailer, SendError};
 use super::{encrypted, presence};
-use crate::transcript::DisplayNames;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::clock::Clock;
 use node_base::util::circuit_breaker::State;
+use node_services::smtp::{Fault, Mailer, Origin, SendError};
+use node_services::transcript::DisplayNames;
 use node_sockets::push::Hub;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};

@@ -2,9 +2,9 @@
 //! replies.
 //! Invariant: an email links only to an origin of the site, although the visitor's page can report any URL.
 
-use crate::appearance::{self, Appearance};
 use chat::SessionView;
 use cluster::node::ClusterNode;
+use node_services::appearance::{self, Appearance};
 use url::Url;
 
 /// A conversation that can continue only in the chat.

@@ -1,0 +1,10 @@
+//! The SMTP client, and the cluster's own SMTP account. `node_channels` decides which emails are sent.
+
+mod client;
+mod limited_stream;
+mod refusals;
+mod sender;
+
+pub use client::{Failure as SmtpFailure, Server, Stage};
+pub use refusals::{Fault, Origin};
+pub use sender::{Mailer, SendError, SmtpSettings};
