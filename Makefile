@@ -229,7 +229,7 @@ s3: build-tests ## test backup, restore and archiving against moto, an S3-compat
 
 .PHONY: files-test
 files-test: build-tests ## upload eight files of 100 MiB while the leader is killed, and archive and back up to SeaweedFS (needs micromamba)
-	@scripts/seaweedfs.sh env $(NEXTEST) --run-ignored all --test-threads 1 -E 'test(/^rest_api::large_files::|s3_compatible_store/)' $(ARGS)
+	@scripts/seaweedfs.sh env $(NEXTEST) --run-ignored all --test-threads 1 -E 'test(/^data::large_files::|s3_compatible_store/)' $(ARGS)
 
 .PHONY: memory-test
 memory-test: build-tests ## chat on a node with 2 GiB while one site fills the limits of bots and knowledge (needs root)
@@ -262,7 +262,7 @@ channel-samples: build-tests ## post other projects' message samples and a slow 
 
 .PHONY: imap-test
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
-	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
+	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/^email::mailbox::dovecot/)'
 
 # Not in CI. If EVERDESK_BIN is set, these end-to-end scenarios run that server and build nothing.
 STORY_BUILD := $(if $(GIVEN_BIN),,build-tests)
@@ -294,7 +294,7 @@ acme-test: build-tests ## order and renew HTTPS certificates from Pebble, with t
 
 .PHONY: zone-test
 zone-test: build-tests ## kill each zone of seven nodes in turn, while visitors and agents chat through HAProxy (needs Debian's haproxy)
-	@$(NEXTEST) --run-ignored only -E 'test(/^zones::/)' $(ARGS)
+	@$(NEXTEST) --run-ignored only -E 'test(/^nodes::zones::/)' $(ARGS)
 
 .PHONY: sm-tls-test
 sm-tls-test: build-tests ## connect to a node with OpenSSL over both suites of RFC 8998 (needs OpenSSL 4 in PATH, e.g. from conda-forge)

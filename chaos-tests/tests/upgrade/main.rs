@@ -3,7 +3,7 @@
 //! Invariant: the build that simulates the next release is never shipped.
 
 #[allow(dead_code, reason = "only the cluster tests read the server's counters")]
-#[path = "../cluster/rest_api/imap.rs"]
+#[path = "../cluster/email/imap.rs"]
 mod imap;
 mod shop;
 

@@ -1,7 +1,7 @@
 //! Tests bots across a failover, a restore and an upgrade.
 
 use super::*;
-use crate::rest_api::admin_call;
+use crate::support::admin_call;
 use chaos_tests::cluster::SITE;
 use chaos_tests::replicas::check_same_state;
 

@@ -2,7 +2,7 @@
 
 use super::identity::verified_visitor;
 use super::*;
-use crate::rest_api::create_key;
+use crate::support::create_key;
 use chaos_tests::http::header;
 use std::collections::BTreeSet;
 

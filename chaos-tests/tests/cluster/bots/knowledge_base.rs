@@ -1,7 +1,7 @@
 //! Tests how entries get into the knowledge base, and how their answers appear in transcripts and reports.
 
 use super::*;
-use crate::rest_api::create_key;
+use crate::support::create_key;
 
 const TOO_LARGE_BYTES: usize = (16 << 20) + 1;
 

@@ -1,7 +1,7 @@
 //! Tests that a site which fills the limits of bots and knowledge leaves room for the rest of the node.
 
 use super::*;
-use crate::rest_api::admin_call;
+use crate::support::admin_call;
 use chaos_tests::http::{Answer, Connection};
 use chaos_tests::lab::memory_limit::MemoryLimit;
 use chaos_tests::person::Person;

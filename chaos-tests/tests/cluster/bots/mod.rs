@@ -33,6 +33,7 @@ mod llm_failures;
 mod memory;
 /// Model files and the encoder.
 mod models;
+pub mod plugin_samples;
 /// Plug-ins: events, questions and the message filter.
 pub mod plugins;
 /// Dify, Coze, custom bots and llama.cpp.

@@ -2,7 +2,7 @@
 
 use super::assist::run_task;
 use super::*;
-use crate::rest_api::create_key;
+use crate::support::create_key;
 use chaos_tests::receiver::{Answer, Receiver};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

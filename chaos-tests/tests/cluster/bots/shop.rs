@@ -1,8 +1,8 @@
 //! A site with an owner and a small knowledge base, and its visitors.
 
 use super::*;
-use crate::rest_api::restores::backup_dir;
-use crate::rest_api::{add_account, admin_call, call_ok};
+use crate::data::restores::backup_dir;
+use crate::support::{add_account, admin_call, call_ok};
 use chaos_tests::http::{Answer, Connection};
 use chaos_tests::person::Person;
 use everdesk_client::{Config, http};

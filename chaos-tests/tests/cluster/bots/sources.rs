@@ -1,7 +1,7 @@
 //! Tests that the knowledge base follows a website, and that imports keep admins' edits.
 
 use super::*;
-use crate::rest_api::admin_call;
+use crate::support::admin_call;
 use chaos_tests::http::header;
 use chaos_tests::lab::clock::NodeClock;
 use knowledge::fuzzing::documents::{PAGE, pdf};

@@ -1,17 +1,37 @@
-//! Tests the desk, which queues a site's conversations and offers or assigns them to agents, while nodes are killed.
+//! Tests of agents' and visitors' daily work: routing, conversations, customers, search and reports.
 //! The unit tests in `chat/src/tests` cover the individual routing rules.
 
 mod accepts;
 mod acts;
+mod appearance;
+pub mod attachments;
+mod automations;
 mod complaints;
+mod conversation;
+mod customer_links;
+mod customers;
 mod devices;
 mod events;
+mod filters;
+mod inbox;
+mod macros;
 mod notifications;
+mod presence;
 mod queue_positions;
 mod race;
+pub mod reports;
+mod reports_sla;
 mod scarce;
+mod search;
+mod seat;
+mod session_moves;
 mod supervisors;
+mod tickets;
+mod triggers;
+pub mod visitors;
 mod webhooks;
+mod widget;
+mod workflows;
 
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};

@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use super::client::Server;
 use super::{DOMAIN, start_node};
 use crate::requests::{call, json_of};
-use crate::rest_api::add_account;
+use crate::support::add_account;
 
 const ADDRESS: &str = "203.0.113.7";
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 
 use super::{DOMAIN, TIMEOUT, redirect_address, start_node};
-use crate::listeners::{OTHER_PATHS, filled};
+use crate::nodes::listeners::{OTHER_PATHS, filled};
 
 /// The headers that do not depend on the time, the request or the HTTP version.
 fn stable_headers(response: &Response<Bytes>) -> BTreeSet<String> {

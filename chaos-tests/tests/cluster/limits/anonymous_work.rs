@@ -1,7 +1,7 @@
 //! Tests that callers without a token cannot exhaust a node's memory or socket slots.
 
 use super::*;
-use crate::rest_api::PASSWORD;
+use crate::support::PASSWORD;
 use futures_util::future::{join_all, select_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 

@@ -9,7 +9,7 @@ pub mod shedding;
 mod storage;
 
 use crate::requests::{call, json_of};
-use crate::rest_api::{add_account, admin_call, create_key};
+use crate::support::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::{Answer, Connection};

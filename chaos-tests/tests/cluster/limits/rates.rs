@@ -55,7 +55,7 @@ async fn a_new_visitor_does_not_reset_the_upload_limits_of_an_address() -> anyho
 async fn help_center_is_limited_by_address_and_by_site() -> anyhow::Result<()> {
     let cluster = start().await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
-    crate::rest_api::call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "help_center": true }))).await?;
+    crate::support::call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "help_center": true }))).await?;
     let path = format!("/v1/sites/{SITE}/articles");
     // Requests from the proxy itself have no public address.
     for (limit, headers) in [("address_articles", &[("X-Forwarded-For", ADDRESS)][..]), ("site_articles", &[][..])] {

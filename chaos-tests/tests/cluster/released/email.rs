@@ -2,7 +2,7 @@
 
 use super::secrets::Secrets;
 use super::*;
-use crate::rest_api::inbound_mail::{MAILBOX, deliver};
+use crate::email::inbound_mail::{MAILBOX, deliver};
 
 /// An email from the release's sender. The release has stored the one with `id` 1.
 fn email(id: u32, rest: &str) -> String {

@@ -3,11 +3,11 @@
 
 use super::secrets::{EncryptedSession, Secrets, totp_code};
 use super::*;
+use crate::accounts::passkeys;
 use crate::bots::plugins;
 use crate::bots::shop::{Shop, Visitor};
-use crate::passkeys;
-use crate::rest_api::channels::callbacks::{Content, KINDS, Kind, SECRET};
-use crate::rest_api::channels::mock::{Fault, Mock};
+use crate::channels::callbacks::{Content, KINDS, Kind, SECRET};
+use crate::channels::mock::{Fault, Mock};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, SigningKey, Suite, VisitorSession, site_key};

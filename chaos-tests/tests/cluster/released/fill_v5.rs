@@ -5,9 +5,9 @@ use super::fill_v4::wait_for_text;
 use super::*;
 use crate::bots::identity::verified_visitor;
 use crate::bots::shop::Shop;
-use crate::rest_api::channels::callbacks::{Content, Kind, SECRET};
-use crate::rest_api::channels::mock::Mock;
-use crate::rest_api::inbound_mail::{MAILBOX, add_mailbox, deliver};
+use crate::channels::callbacks::{Content, Kind, SECRET};
+use crate::channels::mock::Mock;
+use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
 use chaos_tests::receiver::{Answer, Receiver};
 
 pub const SITE: &str = "store";

@@ -21,7 +21,7 @@ mod sso_and_sm;
 mod surface;
 
 use crate::requests::{call, json_of};
-use crate::rest_api::{PASSWORD, add_account, admin_call, call_ok, create_key};
+use crate::support::{PASSWORD, add_account, admin_call, call_ok, create_key};
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::person::Person;

@@ -1,8 +1,8 @@
 //! Tests the stored data of a release that no response shows: secrets, keys, modules and the HTTPS certificate.
 
 use super::*;
+use crate::channels::callbacks::SECRET;
 use crate::https::{DOMAIN, LISTEN_FLAGS};
-use crate::rest_api::channels::callbacks::SECRET;
 use base64ct::{Base64, Encoding};
 use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, VisitorSession};

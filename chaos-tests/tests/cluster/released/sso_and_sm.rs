@@ -2,9 +2,9 @@
 
 use super::secrets::{EncryptedSession, check_decryption};
 use super::*;
-use crate::oidc_provider::{FINISH_PATH, Provider};
-use crate::rest_api::channels::callbacks::{Kind, SECRET};
-use crate::rest_api::channels::mock::Mock;
+use crate::accounts::oidc_provider::{FINISH_PATH, Provider};
+use crate::channels::callbacks::{Kind, SECRET};
+use crate::channels::mock::Mock;
 use everdesk_client::encryption::{SigningKey, Suite};
 
 const FOLDER: &str = "sso-and-sm";

@@ -1,0 +1,129 @@
+//! Tests that a password link becomes invalid when the account or the access of its creator changes.
+
+use crate::support::*;
+
+pub const NEW_PASSWORD: &str = "chosen through a link";
+
+pub async fn create_link(cluster: &Cluster, token: &str, agent: AgentId) -> anyhow::Result<Value> {
+    Ok(call_ok(cluster, token, "POST", &format!("/v1/agents/{agent}/link"), None).await?["link"].clone())
+}
+
+pub async fn use_link(cluster: &Cluster, link: &Value) -> anyhow::Result<u16> {
+    let body = json!({ "link": link, "password": NEW_PASSWORD });
+    Ok(call_any(cluster, "", "POST", "/v1/agents/password", Some(body)).await?.status)
+}
+
+/// Starts a node from the data of the first release, and finalizes only the version that introduced links.
+async fn cluster_at_version_2() -> anyhow::Result<Cluster> {
+    let mut cluster = Cluster::empty(&[])?;
+    let mut tar = std::process::Command::new("tar");
+    ensure!(tar.args(["-xzf", "released/v1/data.tar.gz", "-C"]).arg(cluster.dir()).status()?.success());
+    let number = cluster.add_node(Some(cluster.dir().join("data")))?;
+    cluster.run(number).await?;
+    cluster.wait_settled().await?;
+    let finalize = async || admin_call(&cluster, "POST", "/admin/v1/upgrade/finalize", &Value::Null).await.ok();
+    let finalized = wait::until("the version is finalized", DEFAULT_TIMEOUT, finalize).await?;
+    ensure!(finalized["version"] == 2, "{finalized}");
+    Ok(cluster)
+}
+
+/// Makes each change after an admin has created a link, and checks that the link sets no password.
+async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
+    let (_, owner) = add_account(cluster, SITE, "the-owner", "owner").await?;
+    let role = |role: &str| ("PUT", "/role", Some(json!({ "role": role })));
+    let suspend = |suspended: bool| ("PUT", "/suspended", Some(json!({ "suspended": suspended })));
+    let mut failures = Vec::new();
+    for (case, is_creator, changes) in [
+        ("promoted", false, vec![role("owner")]),
+        ("promoted-and-back", false, vec![role("supervisor"), role("agent")]),
+        ("suspended", false, vec![suspend(true), suspend(false)]),
+        ("logged-out", false, vec![("DELETE", "/logins", None)]),
+        ("creator-removed", true, vec![("DELETE", "", None)]),
+        ("creator-demoted", true, vec![role("supervisor")]),
+        ("creator-suspended", true, vec![suspend(true), suspend(false)]),
+        ("creator-logged-out", true, vec![("DELETE", "/logins", None)]),
+    ] {
+        let (admin, admin_token) = add_account(cluster, SITE, &format!("admin-{case}"), "admin").await?;
+        let (agent, _) = add_account(cluster, SITE, case, "agent").await?;
+        let link = create_link(cluster, &admin_token, agent).await?;
+        for (method, path, body) in changes {
+            let path = format!("/v1/agents/{}{path}", if is_creator { admin } else { agent });
+            call_ok(cluster, &owner, method, &path, body).await?;
+        }
+        if use_link(cluster, &link).await? != 422
+            || http::login(&cluster.node(1).client, SITE, case, PASSWORD).await.is_err()
+        {
+            failures.push(case);
+        }
+    }
+    ensure!(failures.is_empty(), "the link still works: {failures:?}");
+
+    let (agent, agent_token) = add_account(cluster, SITE, "unchanged", "agent").await?;
+    let link = create_link(cluster, &owner, agent).await?;
+    let me = call_ok(cluster, &agent_token, "GET", "/v1/me", None).await?;
+    ensure!(me["password_link_expires_ms"].is_u64(), "the agent cannot see that a link exists: {me}");
+    call_ok(cluster, &owner, "PUT", &format!("/v1/agents/{agent}/role"), Some(json!({ "role": "agent" }))).await?;
+    ensure!(use_link(cluster, &link).await? == 200, "setting the same role invalidated the link");
+    Ok(())
+}
+
+#[tokio::test]
+async fn link_is_invalidated_when_its_account_or_creator_changes() -> anyhow::Result<()> {
+    check_links_invalidated(&Cluster::start(1).await?).await
+}
+
+#[tokio::test]
+async fn links_are_invalidated_before_an_upgrade_is_finalized() -> anyhow::Result<()> {
+    check_links_invalidated(&cluster_at_version_2().await?).await
+}
+
+#[tokio::test]
+async fn admin_cannot_create_a_link_for_another_admin_or_for_themselves() -> anyhow::Result<()> {
+    let cluster = cluster_at_version_2().await?;
+    let (adam, adam_token) = add_account(&cluster, SITE, "adam", "admin").await?;
+    let (peer, _) = add_account(&cluster, SITE, "peer", "admin").await?;
+    for (method, path, body, status) in [
+        ("PUT", format!("/v1/agents/{peer}/role"), Some(json!({ "role": "agent" })), 403),
+        ("POST", format!("/v1/agents/{peer}/link"), None, 422),
+        ("POST", format!("/v1/agents/{adam}/link"), None, 422),
+        ("PUT", format!("/v1/agents/{adam}/role"), Some(json!({ "role": "agent" })), 200),
+    ] {
+        let response = call_any(&cluster, &adam_token, method, &path, body).await?;
+        ensure!(response.status == status, "{method} {path}: {} {}", response.status, response.text());
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn operator_link_is_invalidated_with_its_token() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let created =
+        admin_call(&cluster, "POST", "/admin/v1/api-tokens", &json!({ "name": "ci", "role": "admin" })).await?;
+    let token = created["token"].as_str().context("no token")?;
+    let path = format!("/admin/v1/agents/{ann}/link");
+    let create = async |token: &str| {
+        anyhow::Ok(json_of(&call(&cluster.node(1).admin, token, "POST", &path, None).await?)?["link"].clone())
+    };
+    for token in [token, &cluster.admin_token()?] {
+        ensure!(use_link(&cluster, &create(token).await?).await? == 200);
+    }
+    let link = create(token).await?;
+    cluster.command(&["admin", "api-tokens", "revoke", "ci"], "").await?;
+    ensure!(use_link(&cluster, &link).await? == 422, "the link outlived the token");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_removed_agent_is_not_found_for_a_link_or_a_reset() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (agent, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{agent}"), None).await?;
+    for (method, path) in [("POST", "link"), ("DELETE", "sign-in"), ("DELETE", "second-factors"), ("DELETE", "logins")]
+    {
+        let refusal = call_any(&cluster, &owner, method, &format!("/v1/agents/{agent}/{path}"), None).await?;
+        ensure!(refusal.status == 404, "{path}: {}", refusal.text());
+    }
+    Ok(())
+}
