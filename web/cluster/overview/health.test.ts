@@ -72,7 +72,17 @@ it('a lost quorum names the nodes to restart', () => {
   cluster.kill('n3')
   const summary = summarizeHealth(stateOf(cluster), t)
   expect(summary).toMatchObject({ tone: 'bad', title: 'All conversations are unavailable' })
-  expect(summary?.text).toMatch(/Acknowledged messages are safe\. Restart n2 or n3\.$/)
+  expect(summary?.text).toMatch(/only on the disks of the nodes that are down\. Restart n2 or n3\.$/)
+})
+
+it('a node whose address was taken is not named for a restart', () => {
+  const cluster = new FakeCluster()
+  cluster.kill('n2')
+  const old = cluster.view.nodes[1]
+  if (old) cluster.view.nodes.push({ ...old, node: 'n4', up: true })
+  expect(summarizeHealth(stateOf(cluster), t)?.text).toMatch(/^Another node has the address of n2/)
+  cluster.kill('n3')
+  expect(summarizeHealth(stateOf(cluster), t)?.text).toContain('Restart n3. Another node has the address of n2')
 })
 
 it('conversations continue when the meta group loses quorum', () => {

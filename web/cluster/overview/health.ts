@@ -30,7 +30,12 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   const withoutQuorum = leaderless.filter(shard => !hasQuorum(shard, view.nodes) || missingReplicas.includes(shard))
   const names = (shards: typeof withoutQuorum) => list(shards.map(shard => shard.shard))
   const conversationShards = withoutQuorum.filter(shard => shard.shard !== META)
-  const restartHint = down.length > 0 ? t('health.restart', { nodes: joinWithOr(t, down) }) : ''
+  const replaced = view.nodes
+    .filter(node => !node.up && view.nodes.some(other => other.up && other.peer === node.peer))
+    .map(node => node.node)
+  const restartable = down.filter(node => !replaced.includes(node))
+  const replacedHint = replaced.length > 0 ? t('health.replaced', { n: replaced.length, nodes: list(replaced) }) : ''
+  const restartHint = restartable.length > 0 ? t('health.restart', { nodes: joinWithOr(t, restartable) }) : ''
   if (conversationShards.length > 0) {
     const isAll = withoutQuorum.length === view.shards.length
     const quorumText = isAll
@@ -43,8 +48,9 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
       title,
       text: joinSentences(t, [
         quorumText,
-        t(missingReplicas.length > 0 ? 'health.replicas_missing' : 'health.messages_safe'),
+        t(missingReplicas.length > 0 ? 'health.replicas_missing' : 'health.disks_needed'),
         restartHint,
+        replacedHint,
       ]),
     }
   }
@@ -52,7 +58,7 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
     return {
       tone: 'bad',
       title: t('health.meta_unavailable'),
-      text: joinSentences(t, [t('health.meta_unavailable_hint'), restartHint]),
+      text: joinSentences(t, [t('health.meta_unavailable_hint'), restartHint, replacedHint]),
     }
   if (leaderless.length > 0) {
     const text = t('health.electing_hint')
@@ -60,7 +66,8 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   }
   if (down.length > 0) {
     const title = t('health.down', { n: down.length, nodes: list(down) })
-    return { tone: 'warn', title, text: describeFailovers(state, down, t) }
+    const failoverText = restartable.length > 0 ? describeFailovers(state, restartable, t) : ''
+    return { tone: 'warn', title, text: joinSentences(t, [failoverText, replacedHint]) }
   }
   const { length } = view.nodes
   if (view.health.warnings.length > 0) {

@@ -98,7 +98,11 @@ export const clusterEn = {
   'health.some_unavailable': 'Some conversations are unavailable',
   'health.quorum_lost': { one: '{shards} has lost quorum.', other: '{shards} have lost quorum.' },
   'health.all_quorum_lost': 'All shards have lost quorum.',
-  'health.messages_safe': 'Acknowledged messages are safe.',
+  'health.disks_needed': 'The latest messages may exist only on the disks of the nodes that are down.',
+  'health.replaced': {
+    one: 'Another node has the address of {nodes}, whose disk may be lost. Run "everdesk status" for details.',
+    other: 'Other nodes have the addresses of {nodes}, whose disks may be lost. Run "everdesk status" for details.',
+  },
   'health.replicas_missing': 'Some nodes are running without their replicas. Run "everdesk status" for details.',
   'health.restart': 'Restart {nodes}.',
   'health.meta_unavailable': 'Cluster changes are unavailable. Conversations are not affected',

@@ -117,27 +117,28 @@ pub fn assess(
     if !nodes_down.is_empty() {
         summary.push(format!("{} {} down.", listed(&nodes_down), is_or_are(nodes_down.len())));
     }
+    let (replaced, restartable): (Vec<NodeId>, Vec<NodeId>) =
+        nodes_down.iter().partition(|node| is_replaced(nodes, **node));
+    summary
+        .extend(replaced.iter().map(|node| format!("Another node has the address of {node}, whose disk may be lost.")));
     if !shards_without_majority.is_empty() {
         let (lost, have) = (listed(&shards_without_majority), has_or_have(shards_without_majority.len()));
         summary.push(format!("{lost} {have} lost quorum{}.", describe_impact(&shards_without_majority)));
-        summary.push(advise_on_lost_quorum(shards, &shards_without_majority, &nodes_down));
+        summary.push(advise_on_lost_quorum(shards, &shards_without_majority, &restartable, &replaced));
     }
     if !shards_electing.is_empty() {
         let have = has_or_have(shards_electing.len());
         summary.push(format!("{} {have} no leader right now.", listed(&shards_electing)));
         // A node that was started from a copy or a snapshot does not vote until the others have answered.
-        if shards_without_majority.is_empty() && !nodes_down.is_empty() {
-            summary.push(format!("If that lasts, restart {}.", listed(&nodes_down)));
+        if shards_without_majority.is_empty() && !restartable.is_empty() {
+            summary.push(format!("If that lasts, restart {}.", listed(&restartable)));
         }
     }
     let serving = shards.len() - shards_without_majority.len() - shards_electing.len();
     summary.push(match (state, serving) {
-        (Health::Failing, 0) if shards.iter().flat_map(|shard| &shard.replicas).any(|replica| replica.is_missing) => {
-            "No shard is available.".to_owned()
-        }
-        (Health::Failing, 0) => "No shard is available. Acknowledged data is preserved.".to_owned(),
+        (Health::Failing, 0) => "No shard is available.".to_owned(),
         (Health::Failing, _) => format!("The other {serving} of {} shards are available.", shards.len()),
-        _ => describe_availability(nodes, shards, &nodes_down),
+        _ => describe_availability(nodes, shards, &restartable, &replaced),
     });
     summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     summary.extend(advice.iter().cloned());
@@ -166,10 +167,29 @@ fn describe_impact(lost: &[ShardId]) -> &'static str {
     }
 }
 
-fn advise_on_lost_quorum(shards: &[ShardView], lost: &[ShardId], down: &[NodeId]) -> String {
+/// Whether a running or newer node has the peer address of a node that is down.
+fn is_replaced(nodes: &[NodeView], down: NodeId) -> bool {
+    let peer = nodes.iter().find(|view| view.node == down).map(|view| &view.peer);
+    nodes.iter().any(|other| Some(&other.peer) == peer && (other.up || other.node > down))
+}
+
+/// No node can know whether the disk of a node that is down still exists, so the advice covers both cases.
+fn advise_on_lost_quorum(
+    shards: &[ShardView],
+    lost: &[ShardId],
+    restartable: &[NodeId],
+    replaced: &[NodeId],
+) -> String {
     let replicas = shards.iter().filter(|shard| lost.contains(&shard.shard)).flat_map(|shard| &shard.replicas);
-    if replicas.clone().any(|replica| down.contains(&replica.node)) {
-        return format!("Restart {}.", one_of(down));
+    let votes = |node: &NodeId| replicas.clone().any(|replica| replica.node == *node && replica.voter != Some(false));
+    for (nodes, how) in [(restartable, "with its data"), (replaced, "at another address if its disk still exists")] {
+        let voters: Vec<NodeId> = nodes.iter().copied().filter(votes).collect();
+        if !voters.is_empty() {
+            return format!(
+                "Restart {} {how}. If the disks are lost, acknowledged data may be lost too: see `everdesk recover --help`.",
+                one_of(&voters)
+            );
+        }
     }
     let empty: BTreeSet<NodeId> = replicas.filter(|replica| replica.is_missing).map(|replica| replica.node).collect();
     if empty.is_empty() {
@@ -181,14 +201,22 @@ fn advise_on_lost_quorum(shards: &[ShardView], lost: &[ShardId], down: &[NodeId]
     )
 }
 
-/// Describes a cluster in which every shard works, and advises restoring any nodes that are down.
-fn describe_availability(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
+/// Describes a cluster in which every shard works, and advises restoring or removing any nodes that are down.
+fn describe_availability(
+    nodes: &[NodeView],
+    shards: &[ShardView],
+    restartable: &[NodeId],
+    replaced: &[NodeId],
+) -> String {
     let up = serving_nodes(nodes).len();
-    let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
-    match down.is_empty() {
-        true => all,
-        false => format!("{all} Restore the missing nodes before another one fails."),
+    let mut text = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
+    if !restartable.is_empty() {
+        text += " Restore the missing nodes before another one fails.";
     }
+    for node in replaced {
+        text += &format!(" If {node} will not return, run `everdesk admin remove {node}`.");
+    }
+    text
 }
 
 fn has_or_have(count: usize) -> &'static str {
@@ -204,17 +232,15 @@ mod tests {
     use proto::ids::ReplicaId;
 
     fn node(id: u32, up: bool) -> NodeView {
-        let text = String::new;
-        let (peer, client, admin, zone) = (text(), text(), text(), text());
         NodeView {
             node: NodeId(id),
-            peer,
-            client,
-            admin,
+            peer: format!("host{id}:7080"),
+            client: String::new(),
+            admin: String::new(),
             up,
             state: State::Active,
             dead: false,
-            zone,
+            zone: String::new(),
             is_starting: false,
         }
     }
@@ -266,6 +292,31 @@ mod tests {
             verdict.summary.contains("g1 has lost quorum") && verdict.summary.contains("Restart n1"),
             "{verdict:?}"
         );
+    }
+
+    fn replacement(id: u32, of: u32) -> NodeView {
+        NodeView { node: NodeId(id), ..node(of, true) }
+    }
+
+    #[test]
+    fn lost_quorum_promises_neither_data_nor_a_replaced_disk() {
+        let nodes = [node(1, true), node(2, false), node(3, false), replacement(4, 2), replacement(5, 3)];
+        for (count, advice) in [
+            (3, "Restart n2 or n3 with its data."),
+            (4, "Restart n3 with its data."),
+            (5, "Restart n2 or n3 at another address if its disk still exists."),
+        ] {
+            let summary = assess(&nodes[..count], &[shard(0, None)], Vec::new(), Vec::new()).summary;
+            assert!(summary.contains(advice) && summary.contains("everdesk recover"), "{summary}");
+            assert!(!summary.contains("preserved"), "{summary}");
+        }
+    }
+
+    #[test]
+    fn replaced_node_is_to_be_removed_and_not_restored() {
+        let nodes = [node(1, true), node(2, false), node(3, true), replacement(4, 2)];
+        let summary = assess(&nodes, &[shard(0, Some(1))], Vec::new(), Vec::new()).summary;
+        assert!(summary.contains("`everdesk admin remove n2`") && !summary.contains("Restore"), "{summary}");
     }
 
     fn assess_up(nodes: u32, shard: ShardView) -> HealthAssessment {
