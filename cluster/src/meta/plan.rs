@@ -43,9 +43,11 @@ impl GroupPlan {
     pub fn of(state: &MetaState, shard: ShardId) -> Self {
         let members: BTreeMap<u64, NodeId> = state.live(shard).map(|(id, row)| (u64::from(id.0), row.node)).collect();
         let staying = state.members().filter(|(_, row)| row.state != NodeState::Leaving).count();
-        let voters_max = match (shard == META_SHARD, staying) {
-            (true, 5..) => 5,
-            (_, 3..) => REPLICATION,
+        // Replaced nodes stay members until they are removed, and five voters would then include some of them.
+        let healthy = state.members().filter(|(_, row)| row.can_keep_replicas()).count();
+        let voters_max = match staying {
+            _ if shard == META_SHARD && healthy >= 5 => 5,
+            3.. => REPLICATION,
             // Two voters tolerate no more failures than one, because they stop when either fails. The second node is
             // therefore only a learner.
             _ => 1,

@@ -138,6 +138,19 @@ fn dead_node_keeps_its_vote_unless_another_node_is_free() {
 }
 
 #[test]
+fn replaced_nodes_never_vote_in_the_meta_group() {
+    for (count, dead, voters) in [(5, 1, 3), (5, 2, 3), (6, 3, 3), (6, 1, 5), (8, 3, 5)] {
+        let mut state = nodes(count, &[""]);
+        for node in (1..=dead).map(NodeId) {
+            state.apply(7, MetaCommand::SetNodeDead { node, dead: true });
+        }
+        let plan = GroupPlan::of(&state, META_SHARD);
+        let nodes: Vec<u32> = plan.voters.iter().flatten().map(|id| plan.members[id].0).collect();
+        assert_eq!(nodes, Vec::from_iter(dead + 1..=dead + voters), "{dead} of {count} are dead");
+    }
+}
+
+#[test]
 fn replicas_are_spread_over_zones() {
     let state = nodes(6, &["a", "b", "c"]);
     for shard in 1..=6 {

@@ -3,13 +3,13 @@
 //! Invariant: a node is removed only when no data shard has a replica on it and it has no vote in the meta group.
 
 use super::identity::{REMOVED_TEXT, mark_removed};
+use super::liveness::Outages;
 use super::{ClusterNode, HandoverSummary};
 use crate::meta::MetaState;
 use crate::transport::DUPLICATE_TEXT;
 use proto::ids::NodeId;
 use proto::log::command::{MetaCommand, NodeAddress, NodeState};
 use proto::peer::MetaReply;
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
@@ -139,26 +139,20 @@ impl ClusterNode {
         }
     }
 
-    /// Runs one round on the meta leader: marks nodes as dead or alive, and removes leaving ones. `unreachable_since`
-    /// records when each node became unreachable from here.
-    pub(super) async fn update_node_liveness(&self, unreachable_since: &mut BTreeMap<NodeId, Instant>) {
-        let members = self.with_meta(|state| {
-            let member = |(id, row): (NodeId, &crate::meta::NodeRow)| (id, row.state, row.dead, state.holds_data(id));
-            state.members().map(member).collect::<Vec<_>>()
-        });
+    /// Runs one round on the meta leader: marks nodes as dead or alive, and removes leaving ones.
+    pub(super) async fn update_node_liveness(&self, outages: &mut Outages) {
         let dead_after = self.dead_after();
-        for (node, state, dead, holds_data) in members.unwrap_or_default() {
-            let is_up = node == self.me || self.transport.peer(node).is_some_and(|peer| peer.is_up());
-            if is_up {
-                unreachable_since.remove(&node);
-            } else {
-                unreachable_since.entry(node).or_insert_with(Instant::now);
-            }
-            let is_dead = unreachable_since.get(&node).is_some_and(|since| since.elapsed() >= dead_after);
-            if dead && is_up || is_dead && !dead {
-                self.submit_to_meta(MetaCommand::SetNodeDead { node, dead: is_dead }).await;
-            }
-            if state == NodeState::Leaving && !holds_data && !self.votes_in_meta(node) {
+        let is_up = |node: NodeId| node == self.me || self.transport.peer(node).is_some_and(|peer| peer.is_up());
+        let marks = self.with_meta(|state| outages.update(state, is_up, dead_after, Instant::now()));
+        for command in marks.unwrap_or_default() {
+            self.submit_to_meta(command).await;
+        }
+        let emptied = self.with_meta(|state| {
+            let leaving = state.members().filter(|(_, row)| row.state == NodeState::Leaving);
+            leaving.map(|(node, _)| node).filter(|node| !state.holds_data(*node)).collect::<Vec<_>>()
+        });
+        for node in emptied.unwrap_or_default() {
+            if !self.votes_in_meta(node) {
                 self.submit_to_meta(MetaCommand::SetNodeState { node, state: NodeState::Removed }).await;
             }
         }
@@ -170,7 +164,7 @@ impl ClusterNode {
         configured.map_or(self.dead_after, Duration::from_secs)
     }
 
-    fn votes_in_meta(&self, node: NodeId) -> bool {
+    pub(super) fn votes_in_meta(&self, node: NodeId) -> bool {
         let Some(group) = self.meta_group() else { return true };
         let (voters, members) = group.members();
         voters.iter().any(|replica| members.get(replica) == Some(&node))

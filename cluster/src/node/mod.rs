@@ -14,6 +14,7 @@ mod handover;
 mod identity;
 mod inbound;
 pub(crate) mod join;
+mod liveness;
 mod load;
 mod log_retention;
 mod members;
@@ -22,6 +23,8 @@ mod origin;
 mod quiet;
 mod readiness;
 mod reconciler;
+#[cfg(test)]
+mod replacement_tests;
 mod scrub;
 mod scrub_deadline;
 mod start;
@@ -134,6 +137,8 @@ pub struct ClusterNode {
     holds: log_retention::LogHolds,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,
+    /// See [`ClusterNode::is_joining`].
+    is_joining: AtomicBool,
     /// Since when this node has been able to reach the leader of some shard. Only updated while it is catching up.
     connected_since: Mutex<Option<tokio::time::Instant>>,
     pub(crate) tasks: TaskTracker,

@@ -3,6 +3,7 @@
 //! Invariant: every step is idempotent and checked, so that two reconcilers at once do no harm.
 
 use super::ClusterNode;
+use super::liveness::Outages;
 use crate::meta::{GroupPlan, next_placements, preferred_leaders, replicas_on};
 use crate::raft::Group;
 use crate::tls::{PEER_CIPHER, PeerCipher};
@@ -30,7 +31,7 @@ const LEADER_TENURE_MIN: Duration = Duration::from_secs(5);
 impl ClusterNode {
     pub(crate) async fn supervise(self: Arc<Self>, address: NodeAddress, zone: String) {
         let mut led_since: BTreeMap<ReplicaId, Instant> = BTreeMap::new();
-        let mut unreachable_since = BTreeMap::new();
+        let mut outages = Outages::default();
         let mut ready_since = None;
         let mut last_transfer = Instant::now();
         loop {
@@ -40,6 +41,7 @@ impl ClusterNode {
             self.with_meta(|state| self.tls.prefer(PeerCipher::from_setting(state.setting(PEER_CIPHER))));
             self.sync_peers().await;
             self.sync_replicas().await;
+            self.finish_joining().await;
             self.has_caught_up();
             self.adopt_copy().await;
             self.report_log_loss().await;
@@ -49,10 +51,10 @@ impl ClusterNode {
             self.reconcile_version().await;
             if leads_meta {
                 self.finalize_when_due(&mut ready_since).await;
-                self.update_node_liveness(&mut unreachable_since).await;
+                self.update_node_liveness(&mut outages).await;
                 self.allocate_replicas().await;
             } else {
-                unreachable_since.clear();
+                outages = Outages::default();
                 ready_since = None;
             }
             for running in self.running() {
@@ -241,12 +243,17 @@ impl ClusterNode {
         if group.voter_sets() != std::slice::from_ref(planned) {
             let (lags, in_sync) = (lags(group), group.in_sync());
             let has_caught_up = |id: &u64| in_sync.contains(id) && lags.get(id).is_some_and(|lag| *lag <= LAG_MAX);
-            let ready = planned.iter().all(|id| voters.contains(id) || has_caught_up(id));
+            // A replica still counts as in sync for a moment after its node has stopped.
+            let is_up = |id: &u64| self.is_reachable(plan.members[id]);
+            let ready = planned.iter().all(|id| voters.contains(id) || has_caught_up(id) && is_up(id));
             if ready {
                 let change = group.raft.change_membership(planned.clone(), true);
                 let error = await_membership_change(change).await.err();
                 tracing::info!(shard = %group.shard, voters = ?planned, ?error, "changed the voters");
             }
+            return;
+        }
+        if !group.is_membership_settled() {
             return;
         }
         let obsolete = self.with_meta(|state| {
@@ -280,8 +287,7 @@ impl ClusterNode {
         if Some(&group.members().0) != plan.voters.as_ref() {
             return false;
         }
-        let preferred = self.with_meta(|state| preferred_leaders(state).get(&group.shard).copied()).flatten();
-        let Some(preferred) = preferred else { return false };
+        let Some(preferred) = self.preferred_leader(group, plan) else { return false };
         // A new leader would restart the snapshot from the beginning.
         let is_copying = |id: &u64| group.snapshots.progress(*id).is_some_and(|copy| copy.blocked.is_none());
         if plan.members.keys().any(is_copying) {
@@ -293,6 +299,17 @@ impl ClusterNode {
         let Some(best) = self.best_leader(group, candidates).await.filter(|best| *best != me) else { return false };
         tracing::info!(shard = %group.shard, to = best, "transferring the shard to its preferred leader");
         group.raft.trigger().transfer_leader(best).await.is_ok()
+    }
+
+    /// The meta group has a preferred leader only while a member is dead: the voter on the oldest node. When the member
+    /// returns, it cannot follow a leader that joined in its absence.
+    fn preferred_leader(&self, group: &Group, plan: &GroupPlan) -> Option<u64> {
+        if group.shard != META_SHARD {
+            return self.with_meta(|state| preferred_leaders(state).get(&group.shard).copied())?;
+        }
+        let has_dead_member = self.with_meta(|state| state.members().any(|(_, row)| row.dead))?;
+        let reachable = plan.leaders.iter().copied().filter(|id| self.is_reachable(plan.members[id]));
+        reachable.min_by_key(|id| plan.members[id]).filter(|_| has_dead_member)
     }
 }
 

@@ -5,6 +5,7 @@ use super::data_loss::{check_address_unused, check_unused, check_watermarks, fin
 use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed};
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
+use super::readiness::JOINING_FILE;
 use super::versions::{read_version_marker, write_version_marker};
 use super::{ClusterNode, Identity, duplicates, on_disk, origin};
 use crate::atomic_file::{self, FileError};
@@ -179,6 +180,9 @@ impl ClusterNode {
         }
         if identity.founder && identity.incarnation == 1 {
             mark_founding(&config.data_dir, VERSION_MAX)?;
+        }
+        if !identity.founder && identity.incarnation == 1 {
+            atomic_file::replace(&config.data_dir, JOINING_FILE, &[])?;
         }
         credentials.save(&config.data_dir)?;
         identity.save(&config.data_dir)?;
@@ -424,6 +428,7 @@ fn assemble(
             snapshot_limits: Arc::default(),
             holds: Default::default(),
             caught_up: AtomicBool::new(false),
+            is_joining: AtomicBool::new(config.data_dir.join(JOINING_FILE).exists()),
             connected_since: Mutex::new(None),
             tasks: TaskTracker::new(),
             maintenance: TaskTracker::new(),

@@ -48,11 +48,28 @@ impl TestCluster {
         for shard in [ShardId(0), SHARD] {
             until("all nodes are voters", || cluster.leader(shard).map(|(_, group)| group).filter(has_voters)).await;
         }
+        for number in 1..=count {
+            cluster.wait_caught_up(number).await;
+        }
         cluster
+    }
+
+    pub async fn wait_caught_up(&self, number: usize) {
+        until(&format!("node {number} has caught up"), || self.node(number).has_caught_up().then_some(())).await;
     }
 
     /// Starts another node, and returns its number.
     pub async fn add(&mut self) -> usize {
+        self.add_with(listen()).await
+    }
+
+    /// Starts another node at the address of a stopped one, which gets a new address.
+    pub async fn add_at_address_of(&mut self, number: usize) -> usize {
+        let listener = std::mem::replace(&mut self.machines[number - 1].listener, listen());
+        self.add_with(listener).await
+    }
+
+    async fn add_with(&mut self, listener: std::net::TcpListener) -> usize {
         let number = self.machines.len() + 1;
         let mut join = None;
         if let Some(founder) = self.machines.first().and_then(|machine| machine.node.clone()) {
@@ -65,7 +82,7 @@ impl TestCluster {
         let dir = tempfile::tempdir().unwrap();
         // The watermarks are in memory, but a node needs their file to detect a copied directory.
         std::fs::write(dir.path().join("watermarks"), "").unwrap();
-        self.machines.push(Machine { dir, engine: MemEngine::new(), listener: listen(), join, node: None });
+        self.machines.push(Machine { dir, engine: MemEngine::new(), listener, join, node: None });
         self.run(number).await.unwrap();
         number
     }

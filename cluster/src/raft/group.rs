@@ -246,6 +246,13 @@ impl Group {
             .collect()
     }
 
+    /// Whether this replica has applied the last change of the members, and has a single set of voters.
+    pub fn is_membership_settled(&self) -> bool {
+        let stored = self.raft.metrics().borrow_watched().membership_config.clone();
+        let is_applied = stored.log_id().as_ref().is_some_and(|id| id.index <= self.core.applied_index());
+        is_applied && stored.membership().get_joint_config().len() == 1
+    }
+
     /// Whether a majority has answered this leader within the given time; `false` for a replica that does not lead. A
     /// partitioned leader learns of its successor late, and commits nothing until then.
     pub fn has_recent_quorum(&self, within: Duration) -> bool {

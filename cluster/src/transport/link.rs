@@ -199,7 +199,7 @@ impl Transport {
                 Ok(Ok((socket, incarnation))) => self.run_link(&peer, incarnation, socket, preferred).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
-                    let text = "a different cluster responded at this peer's address; the cluster may have been recreated without this node";
+                    let text = "a different node or cluster responded at this peer's address: if the peer was replaced, remove it";
                     tracing::warn!(peer = %peer.node, %error, "{text}");
                     pause = REFUSED_PAUSE;
                 }

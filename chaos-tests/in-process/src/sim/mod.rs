@@ -15,6 +15,7 @@ mod kinds;
 mod members;
 mod node;
 mod repairs;
+mod replacements;
 mod rules;
 mod run;
 

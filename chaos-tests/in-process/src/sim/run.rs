@@ -162,6 +162,9 @@ impl World {
         if self.machines.len() == ZONES.len() {
             last_fault = self.lose_zone(settings, last_fault)?;
         }
+        if settings.nodes >= 3 && settings.seed % 3 == 1 {
+            last_fault = self.replace_disks(last_fault)?;
+        }
         let mut faults = Faults::new(Plan::generate(settings, self.sim.elapsed()), last_fault);
         let deadline = self.sim.elapsed() + settings.faults_for + HEALING_TIMEOUT;
         while !faults.all_healed(self.sim.elapsed()) {
@@ -226,7 +229,12 @@ impl World {
     }
 
     /// Advances the simulation until `done` returns true.
-    fn until(&mut self, what: &str, within: Duration, mut done: impl FnMut(&mut World) -> bool) -> anyhow::Result<()> {
+    pub fn until(
+        &mut self,
+        what: &str,
+        within: Duration,
+        mut done: impl FnMut(&mut World) -> bool,
+    ) -> anyhow::Result<()> {
         let deadline = self.sim.elapsed() + within;
         while self.sim.elapsed() < deadline {
             for _ in 0..20 {

@@ -13,6 +13,7 @@ pub mod listeners;
 mod lost_pushes;
 mod planned;
 mod recover;
+mod replacements;
 mod storage;
 mod task_panics;
 mod vanished;

@@ -1,5 +1,5 @@
 # Evicting two pods would break the quorum of every shard that has a replica on both.
-# A restarted pod counts as unavailable until its replicas have caught up, so the next eviction waits for that.
+# A restarted or replaced pod counts as unavailable until its replicas have caught up and vote, so the next eviction waits for that.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -67,7 +67,7 @@ pub struct NodeView {
     /// True if this is the responding node, or if the responding node can reach it.
     pub up: bool,
     pub state: State,
-    /// True if the meta group's leader has been unable to reach the node for longer than `dead_after_s`.
+    /// True if the meta group's leader has been unable to reach the node for longer than `dead_after_s`, or if another node is replacing it.
     pub dead: bool,
     pub zone: String,
     /// Whether the node has reported that it is catching up after its start.

@@ -39,7 +39,9 @@ fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
             false => "no shard has a reachable leader with a quorum",
         });
     }
-    if !app.cluster.has_caught_up() {
+    if app.cluster.is_joining() {
+        reasons.push("this node is new, and waits until its replicas vote and those of unreachable nodes are replaced");
+    } else if !app.cluster.has_caught_up() {
         reasons.push("this node has just started, and its replicas are catching up");
     }
     reasons
