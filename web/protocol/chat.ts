@@ -41,6 +41,11 @@ export interface ChatOptions {
    * Set if an earlier page left a logout unfinished. The chat finishes it before reading the store, then calls this.
    */
   onLogoutFinished?: () => void
+  /**
+   * The identity token of a chat link. The chat then belongs to that user or is refused, and is never anonymous. Empty
+   * if the link is known to be invalid.
+   */
+  linkToken?: string
   /** Overrides for the transport and the store. */
   connect?: Connect
   store?: Store
@@ -217,12 +222,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       draft: this.#draft,
       greeting: this.#greeting,
     }
+    // Views show that they are loading, and so take no message, until the link is accepted or refused.
+    if (this.#options.linkToken !== undefined && !state.visitor && !state.refused) state.site = UNKNOWN_SITE
     return this.#hasSite ? state : { ...state, refused: 'no_site' }
   }
 
   // --- Actions
 
   send(text: string, { files = [], replyTo }: { files?: readonly string[]; replyTo?: number } = {}): string | null {
+    if (this.#online?.refused === 'link_expired') return null
     const isTooLong = new TextEncoder().encode(text).length > TEXT_BYTES_MAX
     if (isTooLong || files.length > FILES_MAX || this.#outbox.unsent.length >= UNSENT_MAX) return null
     const attached = this.#online?.uploads.take(files) ?? []

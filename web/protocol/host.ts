@@ -3,11 +3,13 @@
 
 import { type EarlyStart, HELLO, type Look, type ToLoader, type ToPanel } from '../loader/messages.ts'
 import type { BootOptions } from '../npm/index.d.ts'
-import { Chat, loadOnline } from './chat.ts'
+import { Chat, type ChatOptions, loadOnline } from './chat.ts'
 import { Observable } from './observable.ts'
 
 /** How often an open panel checks whether an agent is online. */
 const REFRESH_MS = 30_000
+
+export type StartOptions = Omit<BootOptions, 'site'> & Pick<ChatOptions, 'linkToken' | 'store'>
 
 /** The state that the host page controls. */
 export interface HostState {
@@ -51,8 +53,10 @@ export interface HostActions {
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
   if (parent === window) {
-    const { options, page, text } = (await import('./chat-link.ts')).readChatLink(location)
+    const { openChatLink, reloadOnUserChange } = await import('./chat-link.ts')
+    const { options, page, text } = openChatLink()
     const started = startChat(options, null)
+    reloadOnUserChange(started.chat)
     started.chat.visit(page)
     void started.chat.enroll()
     if (text) started.host.handleCommand(['prefill', text])
@@ -92,7 +96,7 @@ function siteFromUrl(): string {
 }
 
 function startChat(
-  options: Omit<BootOptions, 'site'>,
+  options: StartOptions,
   port: MessagePort | null,
   hasPendingLogout = false,
   storedVisitor?: string | null,
@@ -117,6 +121,8 @@ function startChat(
     onLogoutFinished,
     backup,
     fingerprint,
+    // A host page cannot set these.
+    ...(!port && { linkToken: options.linkToken, store: options.store }),
   })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
   // Transcripts and emails use the visitor's time zone.

@@ -53,6 +53,7 @@ export interface OnlineOptions {
   storage?: 'device' | 'memory'
   connect?: Connect
   backup?: AccountBackup
+  linkToken?: string
 }
 
 export interface OnlineEvents {
@@ -97,6 +98,7 @@ export class Online {
     const { nodes, site, store, outbox, storage } = options
     this.#options = options
     this.#events = events
+    if (options.linkToken === '') this.refused = 'link_expired'
     this.api = new VisitorApi(nodes, site)
     this.#accounts = new AccountStore(store, site, options.backup)
     this.#encryption = new VisitorEncryption({
@@ -146,7 +148,7 @@ export class Online {
     this.#ready = this.#resume()
     this.#events.onChange()
     await this.#ready
-    if (this.#options.outbox.unsent.length) this.activate()
+    if (this.#options.linkToken || this.#options.outbox.unsent.length) this.activate()
   }
 
   async #resume(): Promise<void> {
@@ -251,7 +253,7 @@ export class Online {
   async #findOrCreateVisitor(): Promise<void> {
     const logouts = this.#logouts
     await this.#ready
-    if (!this.#ready || this.account || logouts !== this.#logouts) return
+    if (!this.#ready || this.account || logouts !== this.#logouts || this.refused === 'link_expired') return
     clearTimeout(this.#retryTimer)
     this.#setStatus('connecting')
     try {
@@ -263,13 +265,16 @@ export class Online {
     } catch (error) {
       const isFinal = error instanceof ApiError && !error.isTemporary
       this.#isUnavailable = await isLongOverload(error)
-      if (isFinal) this.refused = error.status === 404 ? 'no_site' : 'identity_required'
+      const reason = this.#options.linkToken ? 'link_expired' : 'identity_required'
+      if (isFinal) this.refused = error.status === 404 ? 'no_site' : reason
       else this.#retryTimer = setTimeout(() => this.ensureVisitor(), await retryDelayMs(error))
       this.#setStatus(isFinal ? 'idle' : 'offline')
     }
   }
 
   async #createVisitor(): Promise<Account> {
+    const token = this.#options.linkToken
+    if (token) return { ...(await this.api.createOrIdentify({ token })), user: userOf({ token }) }
     const account = await this.api.createOrIdentify(this.#identity)
     if (!this.#identity) this.#accounts.allowBackup(account)
     return account
@@ -369,6 +374,10 @@ export class Online {
     const isCurrentAccount = outbox.sender.who?.token === this.account?.token
     outbox.dropSender()
     if (!isCurrentAccount) return this.#connection.open()
+    if (this.#options.linkToken) {
+      this.refused = 'link_expired'
+      outbox.clear()
+    }
     this.profile.replaceVisitor()
     await this.#clearAccount()
     if (outbox.unsent.length) await this.ensureVisitor()

@@ -9,7 +9,7 @@ export interface ChatState {
    */
   connection: 'idle' | 'connecting' | 'online' | 'offline'
   /** Why the chat cannot be used: the site requires a verified visitor, does not exist, or has no trusted key. */
-  refused: 'identity_required' | 'no_site' | 'encryption' | null
+  refused: 'identity_required' | 'no_site' | 'encryption' | 'link_expired' | null
   /** New messages are end-to-end encrypted. */
   isEncrypted?: boolean | undefined
   /** The server accepts no new visitors for now. Unsent messages are kept, and sent once it recovers. */

@@ -14,7 +14,12 @@ const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
 
 const AVATARS_MAX = 3
 const TOPICS_MAX = 4
-const REFUSALS = { no_site: 'status.no_site', identity_required: 'status.sign_in', encryption: 'e2e.stopped' } as const
+const REFUSALS = {
+  no_site: 'status.no_site',
+  identity_required: 'status.sign_in',
+  encryption: 'e2e.stopped',
+  link_expired: 'status.link_expired',
+} as const
 
 interface HomeProps {
   state: ChatState
@@ -96,7 +101,12 @@ export function Home(props: HomeProps) {
 function Start({ state, onStart }: HomeProps) {
   const t = useTranslator()
   const { site, refused } = state
-  if (refused) return <p class="card start-card">{t(REFUSALS[refused])}</p>
+  if (refused)
+    return (
+      <p class="card start-card" role="alert">
+        {t(REFUSALS[refused])}
+      </p>
+    )
   const minutes = replyMinutes(site)
   const away = isAway(site)
   return (

@@ -37,7 +37,8 @@ export interface PanelProps {
 
 export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) {
   const t = useTranslator()
-  const [screen, setScreen] = useState<Screen>(first ?? { name: 'home' })
+  const [chosen, setScreen] = useState<Screen>(first ?? { name: 'home' })
+  const screen: Screen = state.refused === 'link_expired' ? { name: 'home' } : chosen
   // Once the visitor has navigated, the panel no longer changes screens automatically.
   const hasNavigated = useRef(Boolean(first))
   const navigate = (next: Screen) => {

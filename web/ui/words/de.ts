@@ -75,6 +75,8 @@ export const de: Words = {
   'status.reconnecting': 'Verbindung wird hergestellt… Sie können weiterschreiben.',
   'status.queued': 'Wird gesendet, sobald Sie wieder online sind',
   'status.online': 'Wieder online',
+  'status.link_expired':
+    'Dieser Chat-Link ist abgelaufen oder ungültig. Öffnen Sie den Chat erneut über die App oder Website.',
   'status.sign_in': 'Melden Sie sich an, um mit uns zu chatten.',
   'status.no_site': 'Dieser Chat ist noch nicht eingerichtet.',
   'status.unavailable': 'Der Chat ist gerade nicht verfügbar. Versuchen Sie es später erneut.',

@@ -75,6 +75,7 @@ export const en = {
   'status.reconnecting': 'Reconnecting… You can keep typing.',
   'status.queued': "Will send when you're back online",
   'status.online': 'Back online',
+  'status.link_expired': 'This chat link has expired or is not valid. Open the chat again from the app or website.',
   'status.sign_in': 'Sign in to chat with us.',
   'status.no_site': "This chat isn't set up yet.",
   'status.unavailable': 'Chat is unavailable right now. Try again later.',

@@ -75,6 +75,8 @@ export const es: Words = {
   'status.reconnecting': 'Reconectando… Puedes seguir escribiendo.',
   'status.queued': 'Se enviará cuando vuelvas a tener conexión',
   'status.online': 'Conexión restablecida',
+  'status.link_expired':
+    'Este enlace ha caducado o no es válido. Vuelve a abrir el chat desde la aplicación o el sitio web.',
   'status.sign_in': 'Inicia sesión para chatear con nosotros.',
   'status.no_site': 'Este chat aún no está configurado.',
   'status.unavailable': 'El chat no está disponible ahora. Inténtalo más tarde.',

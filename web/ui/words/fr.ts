@@ -75,6 +75,7 @@ export const fr: Words = {
   'status.reconnecting': 'Reconnexion… Vous pouvez continuer à écrire.',
   'status.queued': 'Sera envoyé au retour de la connexion',
   'status.online': 'Connexion rétablie',
+  'status.link_expired': 'Ce lien a expiré ou n’est pas valide. Rouvrez le chat depuis l’application ou le site.',
   'status.sign_in': 'Connectez-vous pour discuter avec nous.',
   'status.no_site': 'Ce chat n’est pas encore configuré.',
   'status.unavailable': 'Le chat est indisponible. Réessayez plus tard.',

@@ -75,6 +75,7 @@ export const ja: Words = {
   'status.reconnecting': '再接続しています。入力は続けられます。',
   'status.queued': '接続が戻り次第送信します',
   'status.online': '再接続しました',
+  'status.link_expired': 'このリンクは期限切れか無効です。アプリまたはウェブサイトからチャットを開き直してください。',
   'status.sign_in': 'チャットを利用するにはログインしてください。',
   'status.no_site': 'このチャットはまだ設定されていません。',
   'status.unavailable': '現在チャットをご利用いただけません。しばらくしてからお試しください。',

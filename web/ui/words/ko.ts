@@ -75,6 +75,7 @@ export const ko: Words = {
   'status.reconnecting': '다시 연결하는 중입니다. 계속 입력하셔도 됩니다.',
   'status.queued': '연결되면 자동으로 전송됩니다',
   'status.online': '다시 연결되었습니다',
+  'status.link_expired': '링크가 만료되었거나 유효하지 않습니다. 앱이나 웹사이트에서 채팅을 다시 열어 주세요.',
   'status.sign_in': '상담하려면 로그인해 주세요.',
   'status.no_site': '아직 채팅이 설정되지 않았습니다.',
   'status.unavailable': '지금은 채팅을 이용할 수 없습니다. 잠시 후 다시 시도해 주세요.',

@@ -78,6 +78,7 @@ export const pt: Words = {
   'status.reconnecting': 'Reconectando… Você pode continuar digitando.',
   'status.queued': 'Será enviada quando a conexão voltar',
   'status.online': 'Conexão restabelecida',
+  'status.link_expired': 'Este link expirou ou é inválido. Abra o chat novamente pelo aplicativo ou site.',
   'status.sign_in': 'Faça login para falar conosco.',
   'status.no_site': 'Este chat ainda não foi configurado.',
   'status.unavailable': 'O chat está indisponível no momento. Tente mais tarde.',

@@ -74,6 +74,7 @@ export const zhCN: Words = {
   'status.reconnecting': '正在重新连接，您可以继续输入',
   'status.queued': '网络恢复后自动发送',
   'status.online': '已重新连接',
+  'status.link_expired': '聊天链接已过期或无效，请从 App 或网站重新打开聊天',
   'status.sign_in': '请先登录再咨询',
   'status.no_site': '在线咨询尚未开通',
   'status.unavailable': '在线咨询暂时不可用，请稍后再试',

@@ -75,6 +75,7 @@ export const zhTW: Words = {
   'status.reconnecting': '正在重新連線，您可以繼續輸入',
   'status.queued': '恢復連線後會自動傳送',
   'status.online': '已重新連線',
+  'status.link_expired': '對話連結已過期或無效，請從 App 或網站重新開啟對話',
   'status.sign_in': '請先登入再與我們對話',
   'status.no_site': '線上客服尚未啟用',
   'status.unavailable': '線上客服暫時無法使用，請稍後再試',
