@@ -1,7 +1,7 @@
 // An admin publishes entries in the admin pages, and a visitor reads them in the help center and in the widget.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
-import { TestSite } from './test-site.ts'
+import { saveDialog, TestSite } from './test-site.ts'
 
 const ANSWER = 'Returns are free for 30 days.'
 const site = new TestSite()
@@ -17,8 +17,9 @@ afterAll(() => site.stop())
 test('a published entry appears in the help center and in its widget', async () => {
   const admin = await site.logIn('/desk/admin/#bots/knowledge')
   await admin.getByRole('checkbox', { name: 'Select Returns', exact: true }).check()
-  await admin.getByRole('button', { name: 'Make public' }).click()
-  await admin.locator('dialog').getByRole('button', { name: 'Make public' }).click()
+  await admin.getByRole('button', { name: 'Set visibility' }).click()
+  await admin.getByRole('dialog').getByRole('combobox').selectOption('Also in the help center')
+  await saveDialog(admin)
   await admin.locator('.next-step').getByRole('link', { name: 'Appearance' }).click()
   await admin.getByRole('switch', { name: 'Help center' }).click()
   await admin.getByRole('button', { name: 'Publish' }).click()

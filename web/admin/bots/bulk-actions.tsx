@@ -6,6 +6,8 @@ import { useWords } from '../words.ts'
 import { CategoryField } from './category-field.tsx'
 import { changeEntries, type EntryChange, type Skipped } from './change-entries.ts'
 import type { EntryPage } from './types.ts'
+import type { Visibility } from './visibility.ts'
+import { VisibilityField } from './visibility-field.tsx'
 
 interface Props {
   page: EntryPage
@@ -22,6 +24,7 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
   const { act, problem, state } = useAction()
   const loading = useAction()
   const [category, setCategory] = useState<string | null>(null)
+  const [visibility, setVisibility] = useState<Visibility | null>(null)
   const [{ missing, flows }, setSkipped] = useState<Skipped>({ missing: 0, flows: 0 })
   const box = useRef<HTMLInputElement>(null)
   const names = page.entries.map(entry => entry.name)
@@ -29,7 +32,7 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
   const n = selected.size
   const skipped = [
     missing && t('knowledge.missing', { n: missing }),
-    flows && t('knowledge.flows_private', { n: flows }),
+    flows && t('knowledge.flows_skipped', { n: flows }),
   ]
   const select = (next: Iterable<string>) => {
     onSelect(next)
@@ -87,12 +90,9 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
       </p>
       {n > 0 && (
         <p>
-          {button(
-            t('knowledge.make_public'),
-            { public: true },
-            { title: t('knowledge.publish_many', { n }), text: t('knowledge.publish_warning') },
-          )}
-          {button(t('knowledge.make_private'), { public: false })}
+          <button type="button" class="btn small" onClick={() => setVisibility('agents')}>
+            {t('knowledge.set_visibility')}
+          </button>
           <button type="button" class="btn small" onClick={() => setCategory('')}>
             {t('knowledge.set_category')}
           </button>
@@ -106,6 +106,16 @@ export function BulkActions({ page, selected, onSelect, loadAll }: Props) {
         </p>
       )}
       <ErrorMessage problem={problem ?? loading.problem} />
+      {visibility && (
+        <Sheet
+          title={t('knowledge.set_visibility')}
+          onClose={() => setVisibility(null)}
+          save={() => apply({ visibility })}
+        >
+          <p>{t('knowledge.selected', { n })}</p>
+          <VisibilityField value={visibility} onPick={setVisibility} />
+        </Sheet>
+      )}
       {category !== null && (
         <Sheet
           title={t('knowledge.set_category')}

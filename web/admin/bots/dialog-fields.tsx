@@ -61,7 +61,7 @@ export function TextsFields({ draft, change }: DraftProps) {
 function MenuFields({ draft: { menu }, change }: DraftProps) {
   const t = useWords()
   const { setText, resource } = useEntrySearch(OPTIONS_MAX)
-  const entries = (resource.value?.page.entries ?? []).filter(entry => entry.questions.length > 0)
+  const entries = (resource.value?.page.entries ?? []).filter(entry => !entry.agents_only && entry.questions.length > 0)
   return (
     <Rows
       title={t('bots.menu')}

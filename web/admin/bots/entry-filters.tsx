@@ -1,6 +1,7 @@
 import { SelectField, TextField } from '../components/form.tsx'
 import { useWords } from '../words.ts'
 import type { useEntrySearch } from './use-entry-search.ts'
+import { visibilityOptions } from './visibility-field.tsx'
 
 interface Props {
   search: ReturnType<typeof useEntrySearch>
@@ -9,7 +10,7 @@ interface Props {
 
 export function EntryFilters({ search, categories }: Props) {
   const t = useWords()
-  const { category = '', public: visibility = '' } = search.filter
+  const { category = '', visibility = '' } = search.filter
   // The chosen category stays in the list after its last entry has left it.
   const names = [...new Set([...categories, category])].filter(Boolean)
   return (
@@ -26,12 +27,8 @@ export function EntryFilters({ search, categories }: Props) {
       <SelectField
         label={t('knowledge.visibility')}
         value={visibility}
-        options={[
-          ['', t('knowledge.any_visibility')],
-          ['true', t('knowledge.public')],
-          ['false', t('knowledge.private')],
-        ]}
-        onPick={next => search.changeFilter({ public: next })}
+        options={[['', t('knowledge.any_visibility')], ...visibilityOptions(t)]}
+        onPick={next => search.changeFilter({ visibility: next })}
       />
     </div>
   )

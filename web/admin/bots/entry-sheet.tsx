@@ -22,6 +22,8 @@ import { flowBody, flowDraftOf, isFlow } from './flow.ts'
 import { FlowFields } from './flow-fields.tsx'
 import { saveEntry } from './save-entry.ts'
 import type { Bots, Entry, SavedEntry } from './types.ts'
+import { visibilityFlags, visibilityOf } from './visibility.ts'
+import { VisibilityField } from './visibility-field.tsx'
 
 interface Props {
   /** The values that the form starts with. */
@@ -43,6 +45,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     questions: entry.questions.join('\n'),
     actions: entry.actions.map(actionRowOf) as readonly ActionRow[],
     flow: flowDraftOf(entry),
+    visibility: visibilityOf(entry),
   }))
   const [draft, setDraft] = useState(initial)
   const [takenName, setTakenName] = useState<string | null>(null)
@@ -56,7 +59,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     bots: draft.bots,
     on: draft.on,
     ...flowBody(draft.flow),
-    public: !isFlow(draft.flow) && (draft.public ?? false),
+    ...visibilityFlags(draft.visibility, [entry]),
     category: draft.category?.trim() ?? '',
   }
   const save = async () => {
@@ -117,16 +120,14 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         </div>
       </div>
       <CategoryField value={draft.category ?? ''} onText={category => change({ category })} />
-      <Switch
-        label={t('knowledge.public')}
-        hint={t('knowledge.public_hint')}
-        isOn={body.public}
-        onSwitch={isOn => change({ public: isOn })}
+      <VisibilityField
+        value={draft.visibility}
+        error={isFlow(draft.flow) && draft.visibility !== 'bots' ? t('visibility.flow_error') : undefined}
+        onPick={visibility => change({ visibility })}
       />
       <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Collapsible title={t('flow.title')} isOpen={isFlow(initial.flow) || initial.flow.buttons.length > 0}>
         <FlowFields flow={draft.flow} onChange={flow => change({ flow })} />
-        {draft.public && isFlow(draft.flow) && <p class="notice">{t('flow.not_public')}</p>}
       </Collapsible>
       <Collapsible title={t('knowledge.advanced')} isOpen={entry.actions.length + entry.bots.length > 0}>
         <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />

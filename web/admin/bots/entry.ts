@@ -4,6 +4,7 @@ import { toPlainText } from '../../ui/markdown-parser.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { AdminKey } from '../words.ts'
 import type { Entry, EntryAction, EntryPage } from './types.ts'
+import { VISIBILITY_FILTERS, type Visibility } from './visibility.ts'
 
 export const PHRASINGS_MAX = 200
 export const NAME_BYTES_MAX = 100
@@ -17,11 +18,13 @@ export const entryPath = (name: string) => `knowledge/${encodeURIComponent(name)
 /** An empty value matches every entry. */
 export interface EntryFilter {
   category?: string
-  public?: '' | 'true' | 'false'
+  visibility?: Visibility | ''
 }
 
 export function pagePath(limit: number, query = '', after: string | null = null, filter: EntryFilter = {}): string {
-  const all = Object.entries({ limit: String(limit), q: query, after: after ?? '', ...filter })
+  const { category = '', visibility } = filter
+  const flags = visibility ? VISIBILITY_FILTERS[visibility] : {}
+  const all = Object.entries({ limit: String(limit), q: query, after: after ?? '', category, ...flags })
   return `knowledge?${new URLSearchParams(all.filter(([, value]) => value))}`
 }
 

@@ -118,7 +118,9 @@ function ButtonFields({ row, onChange }: { row: ButtonRow; onChange: (row: Butto
   const { setText, resource } = useEntrySearch(OPTIONS_MAX)
   useEffect(() => setText(name), [name])
   const page = resource.value?.query === name ? resource.value.page : undefined
-  const usable = (resource.value?.page.entries ?? []).filter(entry => entry.on && entry.questions.length > 0)
+  const usable = (resource.value?.page.entries ?? []).filter(
+    entry => entry.on && !entry.agents_only && entry.questions.length > 0,
+  )
   const isMissing = name !== '' && page?.next === null && !usable.some(entry => entry.name === name)
   return (
     <div class="two-columns">

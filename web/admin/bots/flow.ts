@@ -48,5 +48,5 @@ export const flowBody = ({ ask, call, buttons }: FlowDraft) => ({
   buttons: buttons.map(({ text, entry }) => ({ text: text.trim(), entry: entry.trim() })),
 })
 
-/** Whether the answer depends on the visitor. Such an entry cannot be public. */
+/** Whether the answer depends on the visitor. Such an entry cannot be public or for agents only. */
 export const isFlow = ({ ask, call }: FlowDraft) => ask.length > 0 || call !== ''

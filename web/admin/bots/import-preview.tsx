@@ -34,12 +34,12 @@ export function Preview({ preview, entries }: { preview: readonly Entry[]; entri
   return (
     <div class="sheet-section">
       <dl class="preview-rows">
-        {preview.slice(0, SHOWN_MAX).map(({ name, questions, answer }) => (
+        {preview.slice(0, SHOWN_MAX).map(({ name, questions, answer, agents_only }) => (
           <div key={name}>
             <dt dir="auto">
               {name}
               <small class="hint">
-                {questions.length > 0
+                {questions.length > 0 || agents_only
                   ? t('knowledge.phrasings_count', { n: questions.length })
                   : t('knowledge.llm_only')}
               </small>

@@ -5,6 +5,7 @@ import { saveFile } from '../../ui/save-file.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { Warning } from '../components/warning.tsx'
 import { type Problem, toProblem } from '../site/problem.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useResource, useSite } from '../site/use-site.ts'
@@ -12,6 +13,8 @@ import { useWords } from '../words.ts'
 import { titleOf } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
 import type { Bots, ImportResult } from './types.ts'
+import type { Visibility } from './visibility.ts'
+import { visibilityOptions } from './visibility-field.tsx'
 
 const FILE_MIB_MAX = 16
 const TYPING_PAUSE_MS = 700
@@ -25,6 +28,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const [file, setFile] = useState<File | null>(null)
   const [bot, setBot] = useState('')
+  const [visibility, setVisibility] = useState<Visibility | ''>('')
   const [headings, setHeadings] = useState(true)
   const [replaces, setReplaces] = useState(false)
   const [address, setAddress] = useState('')
@@ -40,6 +44,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       mode: replaces ? 'replace' : 'merge',
       headings: String(headings),
       ...(bot && { bot }),
+      ...(visibility && { visibility }),
       ...(baseUrl && { base_url: baseUrl }),
     })
     return slowRequest<ImportResult>(site, 'PUT', `knowledge?${query}`, chosen)
@@ -61,7 +66,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       clearTimeout(timer)
       isCurrent = false
     }
-  }, [file, bot, headings, baseUrl, replaces])
+  }, [file, bot, headings, baseUrl, replaces, visibility])
   const run = async (chosen: File) => {
     setStage('importing')
     try {
@@ -105,6 +110,14 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
               {t('knowledge.download_sample')}
             </button>
           )}
+          <SelectField
+            label={t('knowledge.visibility')}
+            hint={t(`visibility.${visibility || 'keep'}_hint`)}
+            value={visibility}
+            options={[['', t('visibility.keep')], ...visibilityOptions(t)]}
+            onPick={setVisibility}
+          />
+          {visibility && visibility !== 'agents' && <Warning>{t('visibility.import_warning')}</Warning>}
           {file && DOCUMENT_NAME.test(file.name) && (
             <>
               <Switch

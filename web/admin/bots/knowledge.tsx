@@ -20,6 +20,8 @@ import { RemoveSamples } from './remove-samples.tsx'
 import { SimilarEntries } from './similar-entries.tsx'
 import type { Bots, Entry, EntryPage, SavedEntry } from './types.ts'
 import { useEntrySearch } from './use-entry-search.ts'
+import { visibilityOf } from './visibility.ts'
+import { VisibilityTag } from './visibility-field.tsx'
 
 const PAGE_SIZE = 50
 
@@ -220,14 +222,16 @@ function EntryRow({
       </label>
       <div class="entry-row">
         <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
-        {entry.public && <span class="tag info">{t('knowledge.public')}</span>}{' '}
+        <VisibilityTag visibility={visibilityOf(entry)} />{' '}
         {entry.category && (
           <span class="tag entry-category" dir="auto">
             {entry.category}
           </span>
         )}{' '}
         <span class="tag numeric">
-          {questions.length > 0 ? t('knowledge.phrasings_count', { n: questions.length }) : t('knowledge.llm_only')}
+          {questions.length > 0 || entry.agents_only
+            ? t('knowledge.phrasings_count', { n: questions.length })
+            : t('knowledge.llm_only')}
         </span>
         {entry.source?.name && (
           <>

@@ -10,6 +10,7 @@ import { isTaken, suggestName, withScheme } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
 import { overlaps } from './source.ts'
 import type { Source, SourcePreview } from './types.ts'
+import { VisibilityField } from './visibility-field.tsx'
 
 export const SOURCES_PATH = 'knowledge-sources'
 export const sourcePath = (name: string) => `${SOURCES_PATH}/${encodeURIComponent(name)}`
@@ -28,13 +29,15 @@ export function SourceSheet({ source, all, onClose }: Props) {
   const site = useSite()
   const [initial] = useState(() => {
     const { name, url, prefixes, refresh_h, headings, on } = source ?? NEW_SOURCE
-    return { name, url, prefixes: prefixes.join('\n'), hours: String(refresh_h), headings, on }
+    const visibility = source?.visibility ?? 'bots'
+    return { name, url, prefixes: prefixes.join('\n'), hours: String(refresh_h), headings, on, visibility }
   })
   const [draft, setDraft] = useState(initial)
   const [read, setRead] = useState<{ key: string; preview: SourcePreview | null } | null>(null)
   const { act, problem, state } = useAction()
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
-  const { headings, on } = draft
+  const { headings, on, visibility } = draft
+  const changesVisibility = visibility !== initial.visibility
   const url = withScheme(draft.url)
   const host = /\/\/(?:www\.)?([^/:?#]+)/.exec(url)?.[1] ?? ''
   const taken = all.map(each => each.name)
@@ -49,6 +52,8 @@ export function SourceSheet({ source, all, onClose }: Props) {
     const path = `${sourcePath('preview')}?dry_run=true`
     setRead({ key, preview: (await slowRequest<Source>(site, 'PUT', path, { url, prefixes, headings })).preview })
   }
+  // Older nodes reject `visibility`, and a PUT without it keeps the stored value.
+  const body = { url, prefixes, refresh_h: Number(draft.hours), headings, on, ...(changesVisibility && { visibility }) }
   const messages = preview ? [...preview.errors, ...preview.warnings] : []
   return (
     <Sheet
@@ -56,7 +61,7 @@ export function SourceSheet({ source, all, onClose }: Props) {
       isWide
       onClose={onClose}
       isChanged={draft !== initial}
-      save={() => site.write('PUT', sourcePath(name), { url, prefixes, refresh_h: Number(draft.hours), headings, on })}
+      save={() => site.write('PUT', sourcePath(name), body)}
     >
       <TextField
         label={t('sources.url')}
@@ -100,6 +105,8 @@ export function SourceSheet({ source, all, onClose }: Props) {
           onText={hours => change({ hours })}
         />
       </div>
+      <VisibilityField value={visibility} onPick={visibility => change({ visibility })} />
+      {source && changesVisibility && <Warning>{t('visibility.source_warning')}</Warning>}
       <Switch
         label={t('sources.headings')}
         hint={t('sources.headings_hint')}

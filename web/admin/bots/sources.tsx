@@ -11,6 +11,7 @@ import { KNOWLEDGE_HASH } from './entry-link.tsx'
 import { Warnings } from './import-preview.tsx'
 import { SOURCES_PATH, SourceSheet, sourcePath } from './source-sheet.tsx'
 import type { Source, Sources as SourceList } from './types.ts'
+import { VisibilityTag } from './visibility-field.tsx'
 
 const POLL_MS = 2_000
 
@@ -51,7 +52,7 @@ export function Sources() {
   )
 }
 
-function SourceRow({ source: { name, url, on, running, run } }: { source: Source }) {
+function SourceRow({ source: { name, url, on, running, run, visibility = 'bots' } }: { source: Source }) {
   const t = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
@@ -70,6 +71,7 @@ function SourceRow({ source: { name, url, on, running, run } }: { source: Source
     <div class="llm-row">
       <p>
         <b>{name}</b> {!on && <span class="tag warn">{t('knowledge.disabled')}</span>}{' '}
+        <VisibilityTag visibility={visibility} />{' '}
         {result && result.errors.length > 0 && (
           <span class="tag danger">{t(result.pages_read > 0 ? 'sources.partly_read' : 'sources.failed')}</span>
         )}

@@ -1,6 +1,7 @@
 // The API's types for bots, the knowledge base and LLMs.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { Condition } from '../routing/rules.ts'
+import type { Visibility } from './visibility.ts'
 
 /** A condition has only the field of its operator. */
 export type BotSettings = Override<SiteResponse<'BotSettings'>, { when: readonly Condition[] }>
@@ -18,7 +19,7 @@ export type Evaluation = SiteResponse<'BotEvaluation'>
 export type BotReport = SiteResponse<'BotReport'>
 
 /** The fields of an entry that a node omits while they have their default values. */
-type OptionalField = 'source' | 'public' | 'category' | 'ask' | 'call' | 'buttons'
+type OptionalField = 'source' | 'public' | 'agents_only' | 'category' | 'ask' | 'call' | 'buttons'
 type AsSent<Response> = Omit<Response, OptionalField> & Pick<SiteSchema<'KnowledgeEntry'>, OptionalField>
 
 export type SavedEntry = AsSent<SiteResponse<'SavedEntry'>>
@@ -31,7 +32,8 @@ export type EntryPage = Override<
 export type ImportResult = Override<SiteResponse<'ImportResult'>, { preview: readonly Entry[] }>
 
 export type SourcePreview = Override<SiteResponse<'SourcePreview'>, { entries: readonly Entry[] }>
-export type Source = Override<SiteResponse<'SourceView'>, { preview: SourcePreview | null }>
+/** `visibility` is omitted if it is `bots`. */
+export type Source = Override<SiteResponse<'SourceView'>, { preview: SourcePreview | null; visibility?: Visibility }>
 export type Sources = Override<SiteResponse<'SourceList'>, { sources: readonly Source[] }>
 
 export type ReviewGroup = SiteResponse<'ReviewGroup'>

@@ -119,16 +119,20 @@ export function SelectField<Value extends string>(props: SelectProps<Value>) {
   const { label, hint, error, value, options, onPick, isLabelHidden } = props
   const id = useId()
   const hintId = error || hint ? `${id}-hint` : undefined
+  const field = useRef<HTMLSelectElement>(null)
+  useLayoutEffect(() => field.current?.setCustomValidity(error ?? ''), [error])
   return (
     <div class={isLabelHidden ? 'inline-field' : 'field'}>
       <label for={id} class={isLabelHidden ? 'sr-only' : ''}>
         {label}
       </label>
       <select
+        ref={field}
         id={id}
         class="input"
         value={value}
         aria-describedby={hintId}
+        aria-invalid={error ? true : undefined}
         onChange={event => onPick(event.currentTarget.value as Value)}
       >
         {options.map(([key, text]) => (

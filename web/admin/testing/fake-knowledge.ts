@@ -55,11 +55,13 @@ export const entries: readonly CountedEntry[] = [
 
 export function entryPage(all: readonly CountedEntry[], query: URLSearchParams): EntryPage {
   const text = query.get('q')?.toLowerCase() ?? ''
-  const [category, visibility] = [query.get('category'), query.get('public')]
+  const category = query.get('category')
+  const flags = (['public', 'agents_only'] as const).filter(flag => query.has(flag))
   const categories = [...new Set(all.flatMap(each => each.category || []))].sort()
   const found = all
     .filter(
-      each => (!category || each.category === category) && (!visibility || `${each.public ?? false}` === visibility),
+      each =>
+        (!category || each.category === category) && flags.every(flag => `${each[flag] ?? false}` === query.get(flag)),
     )
     .filter(({ name, questions, answer }) => [name, ...questions, answer].join('\n').toLowerCase().includes(text))
     .sort((a, b) => (a.name < b.name ? -1 : 1))

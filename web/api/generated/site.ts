@@ -853,6 +853,7 @@ export interface components {
             readonly delete?: boolean;
             readonly names: readonly string[];
             readonly on?: boolean | null;
+            readonly agents_only?: boolean | null;
             readonly public?: boolean | null;
         };
         readonly EntryMatch: {
@@ -1161,6 +1162,7 @@ export interface components {
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
+            readonly agents_only?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
@@ -1351,6 +1353,7 @@ export interface components {
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
+            readonly agents_only?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
@@ -2010,6 +2013,7 @@ export interface components {
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
             readonly url?: string;
+            readonly visibility?: "agents" | "bots" | "public";
         };
         readonly SourceView: {
             readonly headings?: boolean;
@@ -2017,6 +2021,7 @@ export interface components {
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
             readonly url?: string;
+            readonly visibility?: "agents" | "bots" | "public";
         } & {
             readonly name: string;
             readonly preview?: components["schemas"]["SourcePreview"] | null;
@@ -2053,6 +2058,7 @@ export interface components {
             readonly to: string;
         };
         readonly SuggestedReply: {
+            readonly agents_only: boolean;
             readonly answer: string;
             readonly entry: string;
             readonly score: number;

@@ -131,8 +131,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     composer.setProblem(isDone ? null : 'composer.macro_failed')
     await conversation.refresh()
   }
-  const insertReply = ({ entry, answer }: SuggestedReply) => {
-    replacement.replace(toComposerText(answer), [entry])
+  const insertReply = ({ entry, answer, agents_only }: SuggestedReply) => {
+    replacement.replace(toComposerText(answer), [entry], agents_only)
     field.current?.focus()
   }
   /** Returns the focus to the field, for buttons that disappear when they are pressed. */

@@ -46,6 +46,7 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
             <span class="truncate" dir="auto">
               {toPlainText(reply.answer).slice(0, 200)}
             </span>
+            {reply.agents_only && <span class="tag warn">{t('composer.agents_only')}</span>}
           </div>
         ))}
       </div>

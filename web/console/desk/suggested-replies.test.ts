@@ -20,7 +20,7 @@ test('a site without entries causes only one request', async () => {
 
 test('answers keep their formatting', async () => {
   const { site, replies } = setUp()
-  site.entries = [{ entry: 'Refunds', answer: '**Yes**, [here](https://a.example).', score: 1 }]
+  site.entries = [{ entry: 'Refunds', answer: '**Yes**, [here](https://a.example).', score: 1, agents_only: false }]
   expect(await replies.find('s', 'refund')).toMatchObject([{ answer: '**Yes**, [here](https://a.example).' }])
   expect(site.requests.at(-1)?.body).toEqual({ text: 'refund' })
 })

@@ -8,7 +8,7 @@ function fill(site: FakeSite, text: string) {
   site.desk = { ...site.desk, teams: [{ team: 't1', name: text }] }
   site.views = [{ name: text, filters: {}, mine: true }]
   site.canned = [{ shortcut: text.slice(0, 64), text, team: 't1', mine: false }]
-  site.entries = [{ entry: text, answer: text, score: 1 }]
+  site.entries = [{ entry: text, answer: text, score: 1, agents_only: true }]
   site.attributes = [{ whose: 'visitor', name: 'plan', type: 'text', title: text, options: [] }]
   const attributes = { visitor: { plan: text, [text]: text }, conversation: {} }
   site.add('s1', { name: text, email: text, language: text, [text]: text }, { labels: [text], attributes })

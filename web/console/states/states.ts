@@ -221,9 +221,10 @@ function withEntries(site: FakeSite) {
       entry: 'Spare parts',
       answer: 'We send spare poles **free of charge**. [Order one](https://shop.example/parts).',
       score: 0.8,
+      agents_only: false,
     },
-    { entry: 'Warranty', answer: 'Every tent has a two-year warranty.', score: 0.4 },
-    { entry: '帐篷维修', answer: '请把帐篷寄给我们，运费由我们承担。', score: 0.2 },
+    { entry: 'Warranty', answer: 'Every tent has a two-year warranty.', score: 0.4, agents_only: true },
+    { entry: '帐篷维修', answer: '请把帐篷寄给我们，运费由我们承担。', score: 0.2, agents_only: false },
   ]
 }
 

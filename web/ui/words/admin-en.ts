@@ -155,7 +155,7 @@ export const adminEn = {
   'appearance.show_teammates': 'Show your teammates before a chat starts',
   'appearance.suggestions': 'Suggest questions while visitors type',
   'appearance.suggestions_hint':
-    'This makes the phrasings of your 200 most used knowledge base entries public: anyone can download them. Answers are not included.',
+    'This makes the phrasings of your 200 most used knowledge base entries public: anyone can download them. Answers and “Agents only” entries are not included.',
   'appearance.branding': 'Show “Everdesk” in the widget',
   'appearance.bubble': 'Bubble',
   'appearance.label': 'Label ({language})',

@@ -149,7 +149,8 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'appearance.customized': '{name}（已自定义）',
   'appearance.show_teammates': '对话开始前显示客服头像',
   'appearance.suggestions': '访客输入时推荐问题',
-  'appearance.suggestions_hint': '开启后，知识库中最常用的 200 个条目的问法将公开，任何人都可以下载，但不包含答案',
+  'appearance.suggestions_hint':
+    '开启后，知识库中最常用的 200 个条目的问法将公开，任何人都可以下载，但不包含答案和“仅客服可见”的条目',
   'appearance.branding': '在聊天窗口中显示“Everdesk”',
   'appearance.bubble': '聊天按钮',
   'appearance.label': '显示文字（{language}）',

@@ -1,0 +1,26 @@
+// Who can read an entry. The API stores this as two flags, `agents_only` and `public`.
+
+export const VISIBILITIES = ['agents', 'bots', 'public'] as const
+export type Visibility = (typeof VISIBILITIES)[number]
+
+interface Flags {
+  agents_only?: boolean
+  public?: boolean
+}
+
+export const visibilityOf = (entry: Flags): Visibility =>
+  entry.agents_only ? 'agents' : entry.public ? 'public' : 'bots'
+
+/** The fields that give `entries` this visibility. Older nodes reject `agents_only`, so it is sent only if needed. */
+export function visibilityFlags(visibility: Visibility, entries: readonly Flags[]): Flags {
+  const agents_only = visibility === 'agents'
+  const isNeeded = agents_only || entries.some(entry => entry.agents_only)
+  return { public: visibility === 'public', ...(isNeeded && { agents_only }) }
+}
+
+/** The query parameters that list the entries with each visibility. */
+export const VISIBILITY_FILTERS: Record<Visibility, Record<string, string>> = {
+  agents: { agents_only: 'true' },
+  bots: { agents_only: 'false', public: 'false' },
+  public: { public: 'true' },
+}
