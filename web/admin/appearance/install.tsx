@@ -36,7 +36,6 @@ export function Install() {
         options={[
           ['html', 'HTML'],
           ['tag', t('install.script_tag')],
-          ['npm', 'npm'],
         ]}
         onPick={setKind}
       />

@@ -7,8 +7,6 @@ export const SNIPPETS = {
     `<script>\nwindow.$everdesk = window.$everdesk || [];\n$everdesk.push(["boot", ${bootOptions(site, fingerprint)}]);\n</script>\n<script async src="${node}widget.js"></script>`,
   tag: (node: string, site: string, fingerprint?: string) =>
     `<script async src="${node}widget.js" data-site="${site}"${fingerprint ? ` data-fingerprint="${fingerprint}"` : ''}></script>`,
-  npm: (node: string, site: string, fingerprint?: string) =>
-    `npm install @everdesk/widget\n\nimport { boot } from '@everdesk/widget'\n\nboot('${node}', ${bootOptions(site, fingerprint)})`,
 }
 
 /** The URL of the standalone chat page. Empty `options` are omitted. */
