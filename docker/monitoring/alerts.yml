@@ -173,3 +173,10 @@ groups:
         annotations:
           summary: "Session actors that crashed on {{ $labels.instance }}: {{ $value }}"
           description: No stored data is lost. This is a bug, so please report the log lines that contain `session actor failed`.
+
+      - alert: EverdeskTaskPanics
+        expr: sum by (instance, task) (increase(chat_task_panics_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "The background task {{ $labels.task }} crashed on {{ $labels.instance }}"
+          description: The task restarts and resumes its work. This is a bug, so please report the log lines that contain `panicked`.

@@ -23,6 +23,8 @@ static PANICS: Mutex<BTreeMap<&'static str, (u64, Instant)>> = Mutex::new(BTreeM
 /// Runs `task` until it returns. After a panic, it starts again with a new copy of `state`, so it must be able to
 /// continue from what is stored, as after a failover.
 pub async fn supervise<S: Clone, F: Future<Output = ()>>(name: &'static str, state: S, task: impl Fn(S) -> F) {
+    // An alert sees the first panic only if the series exists before it.
+    metrics::counter!("chat_task_panics_total", "task" => name).increment(0);
     let mut pause = PAUSE_MIN;
     loop {
         let started = Instant::now();
