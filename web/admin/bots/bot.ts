@@ -47,6 +47,7 @@ export const MESSAGE_TEXTS = [
   'invalid',
   'confirmation',
   'not_found',
+  'unchanged',
 ] as const
 export const BUTTON_TEXTS = [
   'person',

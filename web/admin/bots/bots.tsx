@@ -99,6 +99,7 @@ function BotRow({ bot }: { bot: Bot }) {
             t('bots.answers_all', { hours })
           )}
         </p>
+        {bot.model.partial && <p class="hint">{t('model.partial')}</p>}
         {bot.model.error && (
           <p class="hint error" lang="en">
             {bot.model.error}

@@ -108,6 +108,7 @@ export const adminBotsEn = {
   'model.training': 'Training',
   'model.empty': 'No entries yet',
   'model.failed': 'Model error',
+  'model.partial': 'There are too many phrasings to learn them all. The last ones of each entry match only as written.',
   'model.encoder': 'Uses the encoder',
   'model.file': 'Model file',
   'model.description':
@@ -374,6 +375,7 @@ export const adminBotsEn = {
   'bots.text_invalid': 'After an invalid value',
   'bots.text_confirmation': 'Asking for confirmation',
   'bots.text_not_found': 'Nothing found',
+  'bots.text_unchanged': 'Action canceled',
   'bots.text_confirm': 'Button: confirm',
   'bots.text_cancel': 'Button: cancel',
   'flow.title': 'Guided flow',

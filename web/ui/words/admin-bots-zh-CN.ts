@@ -101,6 +101,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'model.training': '训练中',
   'model.empty': '暂无条目',
   'model.failed': '模型出错',
+  'model.partial': '问法过多，无法全部学习。每个条目靠后的问法仅在完全一致时匹配。',
   'model.encoder': '已启用编码器',
   'model.file': '模型文件',
   'model.description':
@@ -335,6 +336,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'bots.text_invalid': '输入无效时',
   'bots.text_confirmation': '请求确认',
   'bots.text_not_found': '未找到记录',
+  'bots.text_unchanged': '操作已取消',
   'bots.text_confirm': '按钮：确认',
   'bots.text_cancel': '按钮：取消',
   'flow.title': '引导流程',
