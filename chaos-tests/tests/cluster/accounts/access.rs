@@ -1,6 +1,8 @@
 //! Tests which roles, scopes and tenants may use each route. The cases are generated from the route table.
 
 use crate::bots::plugins;
+use crate::channels;
+use crate::data::end_to_end;
 use crate::support::*;
 use chaos_tests::http as plain;
 use chaos_tests::receiver::Receiver;

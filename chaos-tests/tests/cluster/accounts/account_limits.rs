@@ -1,5 +1,7 @@
 //! Tests the limits on passwords, logins, API keys and personal entries, and what is deleted when an agent is removed.
 
+use crate::accounts::password_links;
+use crate::desk::attachments;
 use crate::support::*;
 use chaos_tests::cluster::rss_bytes_of;
 use chaos_tests::http::Connection;

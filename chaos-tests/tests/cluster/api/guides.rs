@@ -1,5 +1,6 @@
 //! Sends the JSON examples of the guides to a node, as a developer who copies them does.
 
+use crate::desk::reports;
 use crate::support::*;
 use chaos_tests::guide_examples::{GUIDES, examples};
 use chaos_tests::receiver::Receiver;

@@ -31,6 +31,7 @@ pub use callbacks::api_account;
 
 use crate::bots::shop::Shop;
 use crate::desk::attachments::{png, uploaded};
+use crate::desk::reports;
 use crate::support::*;
 use callbacks::{APP, Content, KINDS, Kind, SECRET};
 use futures_util::future::try_join_all;

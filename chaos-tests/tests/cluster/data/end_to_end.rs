@@ -1,5 +1,6 @@
 //! Tests end-to-end encrypted conversations on real nodes, with the Rust client as visitor, agent and owner.
 
+use crate::bots::plugin_samples;
 use crate::desk::attachments::{get, id_of, upload_status, uploaded};
 use crate::support::*;
 use everdesk_client::encryption::*;

@@ -99,7 +99,7 @@ pub async fn change_thread(app: &App, site: SiteId, session: SessionId, change: 
 }
 
 /// Applies the limits on age and size to a shard that this node leads.
-pub(in crate::channels) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(), Problem> {
+pub(crate) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(), Problem> {
     if !app.cluster.has(Feature::Threads) {
         return Ok(());
     }

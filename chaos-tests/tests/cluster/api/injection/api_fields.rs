@@ -5,6 +5,7 @@ use super::fields::{Field, Location, contains_text, text_fields, with_text};
 use super::operations::{ADDRESSES, Form, OPEN, Target, bodies, file, form, needs_bots, needs_new_session};
 use super::read_back::{read_back_path, stored_form};
 use super::*;
+use crate::channels;
 use chaos_tests::receiver::Receiver;
 use chaos_tests::socket::Socket;
 use futures_util::StreamExt;
