@@ -94,6 +94,10 @@ async fn entry_for_agents_reaches_no_visitor_or_llm() -> anyhow::Result<()> {
 
     let best = &shop.post(&visitor.path("/suggestions"), json!({})).await?["suggestions"][0];
     ensure!(best["entry"] == "Discount" && best["agents_only"] == true, "{best}");
+    let passage = json!({ "answer": "Escalations go to the supervisor.", "agents_only": true });
+    shop.put("/v1/knowledge/Staff", passage).await?;
+    let found = shop.post(&visitor.path("/suggestions"), json!({ "text": "escalations" })).await?;
+    ensure!(found["suggestions"].to_string().contains("supervisor"), "{found}");
     let publish = json!({ "names": ["Discount"], "public": true });
     ensure!(shop.request(&shop.owner.token, "POST", "/v1/knowledge", publish).await?.status == 422);
     Ok(())

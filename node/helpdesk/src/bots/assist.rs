@@ -34,6 +34,7 @@ use utoipa::ToSchema;
 const EVENTS_MAX: u32 = 100;
 /// How long a request waits for a site's first model on this node.
 const MODEL_WAIT: Duration = Duration::from_secs(2);
+const SUGGESTIONS_MAX: usize = 3;
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -117,6 +118,7 @@ pub async fn suggestions(
 ) -> Answer<Suggestions> {
     let view = read_site_session(&app, site, &path.session).await?;
     let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
+    let query = text.clone().unwrap_or_default();
     let text = match text {
         Some(text) => text,
         None => last_question(&last_conversation(&app, site, session).await?),
@@ -127,7 +129,17 @@ pub async fn suggestions(
         let answer = is_for_visitor(entry, &bot_names).then(|| entry.answer.clone())?;
         Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score, agents_only: entry.agents_only })
     };
-    Ok(Json(Suggestions { suggestions: ranking.plausible_matches().iter().filter_map(reply).collect() }))
+    let mut suggestions: Vec<SuggestedReply> = ranking.plausible_matches().iter().filter_map(reply).collect();
+    // No LLM reads an internal passage, so only an agent's own search can find it.
+    let is_internal_passage = |name: &str| {
+        let entry = &base.entries[name];
+        entry.agents_only && entry.questions.is_empty() && is_for_visitor(entry, &bot_names)
+    };
+    for name in base.index.search(&query, SUGGESTIONS_MAX.saturating_sub(suggestions.len()), is_internal_passage) {
+        let answer = base.entries[name].answer.clone();
+        suggestions.push(SuggestedReply { entry: name.to_owned(), answer, score: 0.0, agents_only: true });
+    }
+    Ok(Json(Suggestions { suggestions }))
 }
 
 #[derive(Debug, Serialize, ToSchema)]

@@ -1,0 +1,1 @@
+import{at as e}from"./admin-CB_kYxNv.js";var t=()=>e();export{t};

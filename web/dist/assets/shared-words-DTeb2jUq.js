@@ -1,1 +1,0 @@
-import{at as e}from"./admin-CTcJ-Jo1.js";var t=()=>e();export{t};
