@@ -8,9 +8,9 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
 use everdesk_client::{ChatClient, Config, Item, http};
 use fastrand::Rng;
+use harness::cluster::{Cluster, SITE};
 use proto::client::{EventKind, Party, SeatState};
 use serde_json::json;
 use tokio::task::JoinSet;

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::Connection;
+use harness::cluster::Cluster;
+use harness::http::Connection;
 use ring::hmac;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;

@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::wait;
 use everdesk_client::{ChatClient, Config, Item, http};
+use harness::cluster::{Cluster, SITE};
+use harness::wait;
 use proto::client::{EventKind, Party, SeatState};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;

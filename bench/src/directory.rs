@@ -7,10 +7,10 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, SITE, cpu_of};
-use chaos_tests::http::Connection;
-use chaos_tests::wait;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::cluster::{Cluster, SITE, cpu_of};
+use harness::http::Connection;
+use harness::wait;
 use serde_json::{Value, json};
 
 use crate::bots::{add_administrator, request};

@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::{http as plain, wait};
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::{http as plain, wait};
 use proto::client::Party;
 use serde_json::json;
 use tokio::task::JoinSet;

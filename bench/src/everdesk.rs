@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::SITE;
-use chaos_tests::http::Connection;
 use everdesk_client::{ChatClient, Config, ResumePoint};
+use harness::cluster::SITE;
+use harness::http::Connection;
 use proto::client::http::VisitorCreated;
 use proto::client::limits::{SUBPROTOCOL, SUBPROTOCOL_PROTOBUF};
 use proto::client::{ClientFrame, Content, Encoded, ErrorCode, Format, Hello, Party, Reply, Send, SessionSeq, Verb};

@@ -8,9 +8,9 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::wait;
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::wait;
 use proto::client::Party;
 use proto::log::command::Target as Actor;
 use serde_json::json;

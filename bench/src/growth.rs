@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use chaos_tests::cluster::NodeProcess;
+use harness::cluster::NodeProcess;
 
 use crate::Load;
 use crate::everdesk::measure_level;

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use chaos_tests::cluster::{Cluster, binary};
+use harness::cluster::{Cluster, binary};
 
 use crate::Load;
 use crate::everdesk::open_level;

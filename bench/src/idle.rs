@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
+use harness::cluster::Cluster;
 use proto::client::http::VisitorCreated;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -74,7 +74,7 @@ pub async fn run(args: &IdleArgs, target: &TargetArgs, as_json: bool) -> anyhow:
 }
 
 async fn cpu_percent(cluster: &Cluster, time: Duration) -> Vec<f64> {
-    let cpu = || cluster.pids().into_iter().map(chaos_tests::cluster::cpu_of).collect::<Vec<_>>();
+    let cpu = || cluster.pids().into_iter().map(harness::cluster::cpu_of).collect::<Vec<_>>();
     let (before, started) = (cpu(), Instant::now());
     tokio::time::sleep(time).await;
     let took = started.elapsed().as_secs_f64();

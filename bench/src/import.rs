@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::wait;
 use serde_json::json;
 
 use crate::bots::add_site;

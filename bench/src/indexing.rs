@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, binary};
-use chaos_tests::wait;
+use harness::cluster::{Cluster, SITE, binary};
+use harness::wait;
 use serde_json::{Value, json};
 
 use crate::bots::{add_administrator, request};

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::{NodeProcess, cpu_of, directory, free_port};
-use chaos_tests::wait;
+use harness::cluster::{NodeProcess, cpu_of, directory, free_port};
+use harness::wait;
 use serde_json::{Value, json};
 
 use crate::Load;

@@ -5,8 +5,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http;
+use harness::cluster::Cluster;
+use harness::http;
 use serde::Serialize;
 
 use crate::target::counter;

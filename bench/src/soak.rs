@@ -6,10 +6,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::ensure;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::Connection;
-use chaos_tests::receiver::{Answer, Receiver};
-use chaos_tests::{replicas, wait};
+use harness::cluster::Cluster;
+use harness::http::Connection;
+use harness::receiver::{Answer, Receiver};
+use harness::{replicas, wait};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};

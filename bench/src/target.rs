@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, cpu_of, steal_time};
-use chaos_tests::http;
+use harness::cluster::{Cluster, cpu_of, steal_time};
+use harness::http;
 
 use crate::results::round;
 

@@ -4,10 +4,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, directory};
-use chaos_tests::http::Connection;
-use chaos_tests::wait;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::cluster::{Cluster, SITE, directory};
+use harness::http::Connection;
+use harness::wait;
 use hdrhistogram::Histogram;
 use proto::client::http::VisitorCreated;
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::sync::{Arc, LazyLock};
 
 use anyhow::Context;
-use chaos_tests::cluster::Node;
+use harness::cluster::Node;
 use rcgen::{CertifiedKey, KeyPair};
 use tempfile::NamedTempFile;
 use tokio::net::TcpStream;

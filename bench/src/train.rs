@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
+use harness::cluster::Cluster;
 
 use crate::target::Target;
 use crate::texts::TextKind;

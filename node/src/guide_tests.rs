@@ -2,7 +2,7 @@
 //! that precedes it.
 
 /// The cluster's tests send the same examples to a node.
-#[path = "../../chaos-tests/src/guide_examples.rs"]
+#[path = "../../chaos-tests/harness/src/guide_examples.rs"]
 mod guide_examples;
 
 use guide_examples::{GUIDES, examples};

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http;
 use everdesk_client::{ChatClient, Config, Item, ResumePoint};
+use harness::cluster::Cluster;
+use harness::http;
 use proto::client::Party;
 use proto::ids::SessionId;
 use tokio::sync::mpsc;

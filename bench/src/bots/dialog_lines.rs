@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::wait;
 use futures_util::{StreamExt, stream};
+use harness::cluster::Cluster;
+use harness::wait;
 use serde_json::{Map, Value, json};
 
 use super::answers::Visitor;

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::Connection;
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::http::Connection;
+use harness::wait;
 use serde_json::{Value, json};
 
 use crate::Load;

@@ -4,8 +4,8 @@
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::rss_bytes_of;
-use chaos_tests::wait;
+use harness::cluster::rss_bytes_of;
+use harness::wait;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};

@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::rc::Rc;
 
 use anyhow::{Context, anyhow, ensure};
-use chaos_tests::cluster::Cluster;
 use everdesk_client::{ChatClient, Config, Item, http};
+use harness::cluster::Cluster;
 use proto::client::{EventKind, Party, SeatState};
 use proto::ids::SessionId;
 use serde_json::json;
@@ -72,7 +72,7 @@ async fn work(team: Rc<Team>, chat: ChatClient, mut items: mpsc::Receiver<Item>)
         replies.spawn_local(async move {
             let reply = async {
                 for image in attachments {
-                    let status = chaos_tests::http::get(&team.addr, &image.url, &[]).await?.status;
+                    let status = harness::http::get(&team.addr, &image.url, &[]).await?.status;
                     ensure!(status == 200, "a download returned {status}");
                 }
                 chat.send(event.session, text).await.context("an agent's reply failed")

@@ -4,9 +4,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::http::Connection;
-use chaos_tests::wait;
 use everdesk_client::{ChatClient, Config, Item, ResumePoint, http};
+use harness::http::Connection;
+use harness::wait;
 use proto::client::{Attachment, EventKind, Party};
 use proto::ids::{AttachmentId, SessionId};
 use tokio::sync::mpsc;

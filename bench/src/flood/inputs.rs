@@ -2,9 +2,9 @@
 
 use super::RESPONSE_TIMEOUT;
 use bytes::Bytes;
-use chaos_tests::cluster::SITE;
-use chaos_tests::http::Connection;
-use chaos_tests::socket::Socket;
+use harness::cluster::SITE;
+use harness::http::Connection;
+use harness::socket::Socket;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 

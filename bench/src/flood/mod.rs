@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::lab::memory_limit::MemoryLimit;
-use chaos_tests::socket::Socket;
-use chaos_tests::wait;
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::lab::memory_limit::MemoryLimit;
+use harness::socket::Socket;
+use harness::wait;
 use inputs::{Answers, Attacker, INPUTS, Input, PASSWORD};
 use serde_json::json;
 

@@ -1,7 +1,7 @@
 //! Measures the bytes that a node sends for a conversation's history and transcript, with and without compression.
 
 use anyhow::ensure;
-use chaos_tests::http;
+use harness::http;
 use proto::client::http::VisitorCreated;
 use proto::client::{ClientFrame, Format, History, HistoryFrom, Verb};
 

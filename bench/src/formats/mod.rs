@@ -7,9 +7,9 @@ mod frames;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::Person;
 use everdesk_client::{Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::person::Person;
 use proto::client::http::VisitorCreated;
 use proto::client::{HistoryFrom, HistoryPage, Party};
 

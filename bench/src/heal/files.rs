@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::http::Connection;
-use chaos_tests::wait;
 use everdesk_client::{ChatClient, Config};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::http::Connection;
+use harness::wait;
 use proto::client::http::VisitorCreated;
 use proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
 use proto::client::{Attachment, Party};

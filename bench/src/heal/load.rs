@@ -8,11 +8,11 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::history::EventKind;
-use chaos_tests::oracle;
-use chaos_tests::workload::Visitor;
 use everdesk_client::{ChatClient, Config};
+use harness::cluster::Cluster;
+use harness::history::EventKind;
+use harness::oracle;
+use harness::workload::Visitor;
 use proto::client::Party;
 use proto::ids::SessionId;
 use tokio::task::JoinSet;

@@ -9,8 +9,8 @@ mod phase;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, Status};
-use chaos_tests::{http, replicas, wait};
+use harness::cluster::{Cluster, Status};
+use harness::{http, replicas, wait};
 
 use crate::target::counter;
 use files::Files;

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, Status};
+use harness::cluster::{Cluster, Status};
 
 use super::load::Load;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::binary;
+use harness::cluster::binary;
 use serde_json::json;
 
 use super::site::{Measurement, Site};

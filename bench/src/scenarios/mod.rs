@@ -11,8 +11,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, binary, cpu_of};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::cluster::{Cluster, binary, cpu_of};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};

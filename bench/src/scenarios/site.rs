@@ -5,8 +5,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, cpu_of};
-use chaos_tests::wait;
+use harness::cluster::{Cluster, cpu_of};
+use harness::wait;
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};

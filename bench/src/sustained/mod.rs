@@ -5,7 +5,7 @@ mod read_back;
 
 use std::time::{Duration, Instant};
 
-use chaos_tests::cluster::Cluster;
+use harness::cluster::Cluster;
 use hdrhistogram::Histogram;
 use proto::client::http::VisitorCreated;
 use serde_json::json;

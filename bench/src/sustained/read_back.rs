@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
 use everdesk_client::{ChatClient, Config, ResumePoint};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::cluster::Cluster;
 use proto::client::http::VisitorCreated;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::client::{EventKind, HistoryFrom, Party};

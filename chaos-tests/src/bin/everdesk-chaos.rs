@@ -1,13 +1,13 @@
-//! The `everdesk-chaos` program injects seeded faults into real nodes for several minutes. See `chaos_tests::chaos`.
+//! The `everdesk-chaos` program injects seeded faults into real nodes for several minutes. See `harness::chaos`.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Capabilities, RunOutcome, Settings, ZONES, run, sum};
 use clap::Parser;
+use harness::chaos::fault_kinds::Kind;
+use harness::chaos::{Capabilities, RunOutcome, Settings, ZONES, run, sum};
 
 /// A run of at least this length is invalid unless it includes every fault group that the machine supports.
 const ALL_GROUPS_DURATION_MIN: Duration = Duration::from_secs(5 * 60);

@@ -3,5 +3,5 @@
 
 fn main() -> anyhow::Result<()> {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    chaos_tests::lab::delay::run_delayer(&args)
+    harness::lab::delay::run_delayer(&args)
 }

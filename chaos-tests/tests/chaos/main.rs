@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Capabilities, RunOutcome, Settings, run};
+use harness::chaos::fault_kinds::Kind;
+use harness::chaos::{Capabilities, RunOutcome, Settings, run};
 
 const KINDS: [Kind; 12] = [
     Kind::KillLeader,

@@ -1,7 +1,7 @@
 //! Sends HTTP requests to a node's listeners. An error status is returned as a response, not as an `Err`.
 
 use anyhow::Context;
-use chaos_tests::http::{Answer, Connection};
+use harness::http::{Answer, Connection};
 use serde_json::Value;
 
 /// Sends a request with a bearer token, or without one if `token` is empty.

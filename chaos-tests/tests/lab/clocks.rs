@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use anyhow::ensure;
-use chaos_tests::lab::clock::NodeClock;
-use chaos_tests::lab::net::Network;
+use harness::lab::clock::NodeClock;
+use harness::lab::net::Network;
 
 use crate::rig::{Rig, binary, pause, until};
 use crate::{exclusive, is_skipped};

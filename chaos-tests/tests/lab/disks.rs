@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::lab::corrupt::{DamageKind, Kind, corrupt};
-use chaos_tests::lab::disk::{MIB_MIN, PowerDisk, SmallDisk};
-use chaos_tests::lab::net::Network;
-use chaos_tests::lab::preload::{DiskFaults, FOREVER, WriteError};
+use harness::lab::corrupt::{DamageKind, Kind, corrupt};
+use harness::lab::disk::{MIB_MIN, PowerDisk, SmallDisk};
+use harness::lab::net::Network;
+use harness::lab::preload::{DiskFaults, FOREVER, WriteError};
 
 use crate::rig::{Rig, binary, until};
 use crate::{exclusive, is_skipped};

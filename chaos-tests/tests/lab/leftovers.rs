@@ -6,10 +6,10 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::lab::delay::Delay;
-use chaos_tests::lab::disk::{MIB_MIN, PowerDisk, SmallDisk};
-use chaos_tests::lab::net::{Endpoint, Network};
-use chaos_tests::lab::{owner, shapes};
+use harness::lab::delay::Delay;
+use harness::lab::disk::{MIB_MIN, PowerDisk, SmallDisk};
+use harness::lab::net::{Endpoint, Network};
+use harness::lab::{owner, shapes};
 
 use crate::rig::until;
 use crate::{exclusive, is_skipped};
@@ -49,7 +49,7 @@ fn has_exited(pid: &str) -> bool {
 #[test]
 fn create_resources_and_wait_to_be_killed() -> anyhow::Result<()> {
     if std::env::var_os(CHILD).is_none() {
-        chaos_tests::lab::skipped("this is the process that another test starts and kills");
+        harness::lab::skipped("this is the process that another test starts and kills");
         return Ok(());
     }
     let network = Network::new(2)?;

@@ -1,4 +1,4 @@
-//! Tests the fault injection lab (`chaos_tests::lab`): its network, disk and clock faults must affect real nodes.
+//! Tests the fault injection lab (`harness::lab`): its network, disk and clock faults must affect real nodes.
 //! The tests run one at a time, and each removes the resources that it created.
 
 mod rig;
@@ -28,7 +28,7 @@ fn exclusive() -> MutexGuard<'static, ()> {
 fn is_skipped(needs: &[Result<(), String>]) -> bool {
     let missing: Vec<&str> = needs.iter().filter_map(|need| need.as_ref().err()).map(String::as_str).collect();
     if !missing.is_empty() {
-        chaos_tests::lab::skipped(&missing.join("; "));
+        harness::lab::skipped(&missing.join("; "));
     }
     !missing.is_empty()
 }

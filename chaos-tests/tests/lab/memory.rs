@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, directory, free_port};
-use chaos_tests::http::{self, Connection};
-use chaos_tests::lab::memory_limit::MemoryLimit;
-use chaos_tests::socket::Socket;
-use chaos_tests::wait;
 use everdesk_client::http::{create_visitor, login};
+use harness::cluster::{Cluster, SITE, directory, free_port};
+use harness::http::{self, Connection};
+use harness::lab::memory_limit::MemoryLimit;
+use harness::socket::Socket;
+use harness::wait;
 use rcgen::{CertificateParams, KeyPair};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use chaos_tests::lab::delay::Delay;
-use chaos_tests::lab::net::{CLIENT_PORT, Endpoint, Network};
-use chaos_tests::lab::shapes;
+use harness::lab::delay::Delay;
+use harness::lab::net::{CLIENT_PORT, Endpoint, Network};
+use harness::lab::shapes;
 
 use crate::rig::{Rig, binary, connect_time, pause, until};
 use crate::{exclusive, is_skipped};
@@ -277,7 +277,7 @@ fn node_with_low_bandwidth_still_serves() -> anyhow::Result<()> {
     let limited = match rig.network.limit(3, 1_000) {
         Ok(limited) => limited,
         Err(error) => {
-            chaos_tests::lab::skipped(&format!("{error:#}"));
+            harness::lab::skipped(&format!("{error:#}"));
             return Ok(());
         }
     };

@@ -11,9 +11,9 @@ use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
-use chaos_tests::lab::owner;
 use cluster::meta::REPLICATION;
+use harness::lab::net::{ADMIN_PORT, CLIENT_PORT, Endpoint, Network, PEER_PORT};
+use harness::lab::owner;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 pub const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -40,7 +40,7 @@ pub fn pause(time: Duration) {
 
 /// Returns the path of the `everdesk` binary.
 pub fn binary() -> Result<PathBuf, String> {
-    chaos_tests::cluster::binary().map_err(|error| format!("{error:#}"))
+    harness::cluster::binary().map_err(|error| format!("{error:#}"))
 }
 
 pub struct Node {

@@ -12,10 +12,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE, ShardStatus, binary, directory};
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{http, oracle, restored, wait};
 use everdesk_client::Via;
+use harness::cluster::{Cluster, SITE, ShardStatus, binary, directory};
+use harness::workload::{Shape, Workload};
+use harness::{http, oracle, restored, wait};
 use proto::version::{Feature, VERSION_MAX, VERSION_MIN};
 
 use crate::shop::Shop;

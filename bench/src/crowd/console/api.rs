@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use anyhow::ensure;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use serde_json::Value;
 use tokio::sync::Semaphore;
 

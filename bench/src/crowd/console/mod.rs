@@ -10,10 +10,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::socket::Socket;
 use everdesk_client::http;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use harness::cluster::Cluster;
+use harness::socket::Socket;
 use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;

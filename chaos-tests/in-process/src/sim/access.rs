@@ -15,9 +15,9 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use turmoil::net::TcpStream;
 
 use super::node::{CALLS_PORT, CLIENTS_PORT, Machine, host};
-use chaos_tests::cluster::SITE;
-use chaos_tests::history::NodeId;
-use chaos_tests::recorded_workload::{Answer, ClusterAccess};
+use harness::cluster::SITE;
+use harness::history::NodeId;
+use harness::recorded_workload::{Answer, ClusterAccess};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(8);
 

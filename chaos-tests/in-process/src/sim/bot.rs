@@ -18,8 +18,8 @@ use proto::peer::{ShardCall, ShardReply};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use chaos_tests::cluster::SITE;
-use chaos_tests::recorded_workload::{Rng, bot};
+use harness::cluster::SITE;
+use harness::recorded_workload::{Rng, bot};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const META_TIMEOUT: Duration = Duration::from_secs(5);

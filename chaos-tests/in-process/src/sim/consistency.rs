@@ -10,7 +10,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 
 use super::run::World;
-use chaos_tests::cluster::SITE;
+use harness::cluster::SITE;
 
 impl World {
     /// Describes the first inconsistency, or returns an empty string if there is none.

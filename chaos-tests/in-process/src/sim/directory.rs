@@ -14,7 +14,7 @@ use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, 
 use proto::peer::ShardCall;
 
 use super::machine::random;
-use chaos_tests::cluster::SITE;
+use harness::cluster::SITE;
 
 /// Each round pins one email.
 const ROUNDS: u128 = 20;

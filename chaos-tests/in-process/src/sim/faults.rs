@@ -16,8 +16,8 @@ use super::members::DesiredStates;
 use super::node::{PARTS, host};
 use super::repairs::Repair;
 use super::run::{Settings, World};
-use chaos_tests::history::{Body, FaultId, NodeId};
-use chaos_tests::recorded_workload::Rng;
+use harness::history::{Body, FaultId, NodeId};
+use harness::recorded_workload::Rng;
 
 /// Time without new faults at the beginning and at the end.
 const FAULT_FREE_PERIOD: Duration = Duration::from_secs(3);

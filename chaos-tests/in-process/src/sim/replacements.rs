@@ -10,7 +10,7 @@ use super::machine::random;
 use super::members::DesiredStates;
 use super::node::{Machine, host};
 use super::run::World;
-use chaos_tests::history::{Body, FaultId, NodeId};
+use harness::history::{Body, FaultId, NodeId};
 
 const REPLACEMENTS: u64 = 3;
 /// Far less than the time after which an unreachable node is dead.

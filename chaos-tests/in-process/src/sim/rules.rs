@@ -15,7 +15,7 @@ use proto::model::desk::About;
 use proto::model::import::{ImportChange, ImportMessage, ImportPart};
 use proto::peer::{ShardCall, ShardReply};
 
-use chaos_tests::cluster::SITE;
+use harness::cluster::SITE;
 
 const RULES: usize = 20;
 const PAUSE: Duration = Duration::from_secs(1);

@@ -19,8 +19,8 @@ use super::faults::{Faults, Plan};
 use super::health::HealthChecker;
 use super::machine;
 use super::node::{Machine, ZONES, host};
-use chaos_tests::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
-use chaos_tests::recorded_workload::{RecordedWorkload, WorkloadConfig};
+use harness::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
+use harness::recorded_workload::{RecordedWorkload, WorkloadConfig};
 
 /// A step of the simulation. It is the minimum latency between two machines.
 const TICK: Duration = Duration::from_millis(1);

@@ -3,9 +3,9 @@
 use crate::accounts::password_links;
 use crate::desk::attachments;
 use crate::support::*;
-use chaos_tests::cluster::rss_bytes_of;
-use chaos_tests::http::Connection;
 use futures_util::future::try_join_all;
+use harness::cluster::rss_bytes_of;
+use harness::http::Connection;
 use std::time::Duration;
 
 #[tokio::test]

@@ -4,10 +4,10 @@
 use crate::data::restores::{backup_dir, restore};
 use crate::requests::{call, json_of};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::replicas;
-use chaos_tests::wait;
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::replicas;
+use harness::wait;
 use node_services::audit::verify::EntryView;
 use proto::ids::SiteId;
 use proto::log::command::Target;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::bail;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::socket::{Incoming, Socket};
 use serde_json::{Value, json};
 
 /// Covers two heartbeat intervals, because a heartbeat that is due before the `welcome` frame sends no `pong`.

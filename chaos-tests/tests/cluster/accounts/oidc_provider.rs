@@ -4,7 +4,7 @@ use crate::channels::mock::Mock;
 use crate::support::call_ok;
 use anyhow::Context;
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::cluster::Cluster;
+use harness::cluster::Cluster;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! A software authenticator that registers passkeys.
 
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::http::{Answer, Connection};
+use harness::http::{Answer, Connection};
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 

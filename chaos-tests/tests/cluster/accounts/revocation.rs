@@ -3,8 +3,8 @@
 
 use crate::support::desk::Desk;
 use crate::support::*;
-use chaos_tests::person::Received;
 use everdesk_client::{ClientError, Config};
+use harness::person::Received;
 use proto::client::{EventKind, Party, TransferTo};
 use proto::log::command::Target;
 use std::time::{Duration, Instant};

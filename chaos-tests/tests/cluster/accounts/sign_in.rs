@@ -276,7 +276,7 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
     let derived = enabled["token"].as_str().context("no token")?;
     let basic = format!("Basic {}", Base64::encode_string(format!("admin:{PASSWORD}").as_bytes()));
     let sign_in = async |header: (&str, &str)| {
-        let mut connection = chaos_tests::http::Connection::open(address).await?;
+        let mut connection = harness::http::Connection::open(address).await?;
         json_of(&connection.request("POST", "/admin/v1/totp/sign-in", &[("Authorization", &basic), header], b"").await?)
     };
     ensure!(sign_in(("Accept", "*/*")).await?["type"] == "urn:everdesk:problem:code-required");
@@ -297,6 +297,6 @@ async fn the_admin_password_needs_a_code_once_totp_is_on() -> anyhow::Result<()>
     ensure!(call(address, derived, "GET", "/admin/v1/cluster", None).await?.status == 401, "it outlived its parent");
     cluster.command(&["admin", "totp", "disable"], "").await?;
     ensure!(call(address, token, "GET", "/admin/v1/cluster", None).await?.status == 401);
-    ensure!(chaos_tests::http::get(address, "/admin/v1/cluster", &[("Authorization", &basic)]).await?.status == 200);
+    ensure!(harness::http::get(address, "/admin/v1/cluster", &[("Authorization", &basic)]).await?.status == 200);
     Ok(())
 }

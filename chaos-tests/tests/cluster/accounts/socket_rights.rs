@@ -3,11 +3,11 @@
 use crate::requests::{call, json_of};
 use crate::support::{PASSWORD, add_account, admin_call, call_ok};
 use anyhow::ensure;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
-use chaos_tests::socket::Socket;
-use chaos_tests::wait;
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::person::{DEFAULT_TIMEOUT, Person};
+use harness::socket::Socket;
+use harness::wait;
 use serde_json::json;
 
 #[tokio::test]

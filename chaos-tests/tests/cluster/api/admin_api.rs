@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::{http as plain, wait};
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::{http as plain, wait};
 use node_admin::api::table;
 use node_services::http::route::{Method, Route, role_name};
 use proto::client::Party;

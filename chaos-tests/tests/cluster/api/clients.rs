@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::Socket;
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{oracle, wait};
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::socket::Socket;
+use harness::workload::{Shape, Workload};
+use harness::{oracle, wait};
 use serde_json::json;
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(90);

@@ -1,9 +1,9 @@
 //! Tests that common variations of valid input mean the same throughout the API, on one node behind a proxy.
 
 use crate::support::*;
-use chaos_tests::http::Connection;
-use chaos_tests::receiver::Receiver;
 use everdesk_client::Config;
+use harness::http::Connection;
+use harness::receiver::Receiver;
 use proto::client::Party;
 use proto::model::action::Act;
 use std::time::Duration;

@@ -3,12 +3,12 @@
 use crate::requests::call;
 use crate::support::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::DEFAULT_TIMEOUT;
-use chaos_tests::wait;
 use futures_util::future::{BoxFuture, join_all};
 use grpc::config_service_client::ConfigServiceClient;
 use grpc::{Config, GetRequest, PutRequest, Scope, WatchRequest};
+use harness::cluster::{Cluster, SITE};
+use harness::person::DEFAULT_TIMEOUT;
+use harness::wait;
 use hyper::client::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use serde_json::json;

@@ -2,9 +2,9 @@
 
 use crate::desk::reports;
 use crate::support::*;
-use chaos_tests::guide_examples::{GUIDES, examples};
-use chaos_tests::receiver::Receiver;
 use everdesk_client::Config;
+use harness::guide_examples::{GUIDES, examples};
+use harness::receiver::Receiver;
 use proto::client::Party;
 use serde_json::Deserializer;
 
@@ -85,7 +85,7 @@ async fn node_accepts_every_example_in_the_guides() -> anyhow::Result<()> {
 async fn upload(cluster: &Cluster, token: &str, path: &str) -> anyhow::Result<String> {
     let bearer = format!("Bearer {token}");
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "text/plain"), ("Connection", "close")];
-    let mut connection = chaos_tests::http::Connection::open(&cluster.node(1).client).await?;
+    let mut connection = harness::http::Connection::open(&cluster.node(1).client).await?;
     let file = json_of(&connection.request("POST", path, &headers, b"hello").await?)?;
     Ok(file["id"].as_str().context("no id")?.to_owned())
 }

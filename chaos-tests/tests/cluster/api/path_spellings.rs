@@ -4,10 +4,10 @@
 use crate::requests::{call, json_of};
 use crate::support::{add_account, create_key};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::Connection;
-use chaos_tests::person::DEFAULT_TIMEOUT;
-use chaos_tests::wait;
+use harness::cluster::{Cluster, SITE};
+use harness::http::Connection;
+use harness::person::DEFAULT_TIMEOUT;
+use harness::wait;
 use node_services::auth::access::Who;
 use node_services::http::route::Route;
 use proto::log::command::Role;

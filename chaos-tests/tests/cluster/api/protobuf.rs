@@ -3,13 +3,13 @@
 use std::io::Read;
 
 use anyhow::{Context, Result, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::{Connection, get, header};
-use chaos_tests::oracle;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
-use chaos_tests::workload::{Shape, Workload};
 use everdesk_client::{Config, Via, http};
 use futures_util::{SinkExt, StreamExt};
+use harness::cluster::{Cluster, SITE};
+use harness::http::{Connection, get, header};
+use harness::oracle;
+use harness::person::{DEFAULT_TIMEOUT, Person};
+use harness::workload::{Shape, Workload};
 use proto::client::Format::{self, Json, Protobuf};
 use proto::client::http::VisitorCreated;
 use proto::client::{ClientFrame, Encoded, Hello, History, HistoryFrom, Party, Reply, Verb};

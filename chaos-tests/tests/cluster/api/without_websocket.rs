@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::{Answer, Connection, header};
-use chaos_tests::oracle;
-use chaos_tests::workload::{Shape, Workload};
 use everdesk_client::{Via, http};
+use harness::cluster::{Cluster, SITE};
+use harness::http::{Answer, Connection, header};
+use harness::oracle;
+use harness::workload::{Shape, Workload};
 use serde_json::{Value, json};
 
 use crate::requests::json_of;

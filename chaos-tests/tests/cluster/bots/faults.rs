@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::support::admin_call;
-use chaos_tests::cluster::SITE;
-use chaos_tests::replicas::check_same_state;
+use harness::cluster::SITE;
+use harness::replicas::check_same_state;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn question_is_answered_once_after_failover() -> anyhow::Result<()> {

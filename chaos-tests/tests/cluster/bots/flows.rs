@@ -3,7 +3,7 @@
 use super::identity::verified_visitor;
 use super::*;
 use crate::support::create_key;
-use chaos_tests::http::header;
+use harness::http::header;
 use std::collections::BTreeSet;
 
 const QUESTION: &str = "Where is my order?";

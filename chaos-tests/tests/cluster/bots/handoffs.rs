@@ -1,7 +1,7 @@
 //! Tests which bot takes a conversation, why it hands off, and that it stays silent afterward.
 
 use super::*;
-use chaos_tests::cluster::SITE;
+use harness::cluster::SITE;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn bot_is_silent_after_handoff() -> anyhow::Result<()> {

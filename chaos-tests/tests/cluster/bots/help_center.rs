@@ -1,7 +1,7 @@
 //! Tests the help center's routes, and the bulk updates that publish its entries.
 
 use super::*;
-use chaos_tests::http::{Answer, get, header};
+use harness::http::{Answer, get, header};
 
 /// Each text of a private entry ends with this word.
 const SECRET: &str = "zebrafish";

@@ -3,9 +3,9 @@
 use super::plugins::{module, upload};
 use super::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::person::Person;
-use chaos_tests::receiver::Receiver;
 use everdesk_client::Config;
+use harness::person::Person;
+use harness::receiver::Receiver;
 use proto::client::Party;
 use proto::client::http::VisitorCreated;
 use ring::hmac;

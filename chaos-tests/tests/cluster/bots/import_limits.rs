@@ -33,11 +33,11 @@ async fn files_that_expand_are_refused_and_the_largest_valid_file_is_read() -> a
 #[tokio::test]
 async fn the_parser_closes_inherited_files_and_can_open_none() -> anyhow::Result<()> {
     let mut shell = tokio::process::Command::new("/bin/sh");
-    shell.args(["-c", "exec \"$0\" \"$1\" 7</dev/null"]).arg(chaos_tests::cluster::binary()?).arg(CHILD_ARGUMENT);
+    shell.args(["-c", "exec \"$0\" \"$1\" 7</dev/null"]).arg(harness::cluster::binary()?).arg(CHILD_ARGUMENT);
     let child = shell.stdin(Stdio::piped()).kill_on_drop(true).spawn()?;
     let process = format!("/proc/{}", child.id().context("the parser has exited")?);
     let is_limited = |line: &str| line.split_whitespace().eq(["Max", "open", "files", "0", "0", "files"]);
-    let limited = chaos_tests::wait::until("the limits are set", Duration::from_secs(30), async || {
+    let limited = harness::wait::until("the limits are set", Duration::from_secs(30), async || {
         std::fs::read_to_string(format!("{process}/limits")).ok()?.lines().any(is_limited).then_some(())
     });
     limited.await?;

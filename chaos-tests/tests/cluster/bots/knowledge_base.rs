@@ -156,7 +156,7 @@ async fn questions_are_public_only_with_suggestions_on() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
     shop.set_bot("helper", json!({})).await?;
     shop.ask_first(RETURNS_QUESTION).await?;
-    let get = async || chaos_tests::http::get(&shop.cluster.node(1).client, "/v1/sites/shop/suggestions", &[]).await;
+    let get = async || harness::http::get(&shop.cluster.node(1).client, "/v1/sites/shop/suggestions", &[]).await;
     ensure!(get().await?.status == 404);
     shop.put("/v1/appearance", json!({ "suggestions": true })).await?;
     let list = json_of(&get().await?)?;

@@ -1,7 +1,7 @@
 //! Tests how an LLM's answers reach the visitor, and what the LLM gets to read.
 
 use super::*;
-use chaos_tests::socket::{Incoming, Socket};
+use harness::socket::{Incoming, Socket};
 
 /// Reads frames until one passes the check.
 async fn next_frame(socket: &mut Socket, check: impl Fn(&Value) -> bool) -> anyhow::Result<Value> {

@@ -2,11 +2,11 @@
 
 use super::*;
 use crate::support::admin_call;
-use chaos_tests::http::{Answer, Connection};
-use chaos_tests::lab::memory_limit::MemoryLimit;
-use chaos_tests::person::Person;
 use fastrand::Rng;
 use futures_util::future::try_join_all;
+use harness::http::{Answer, Connection};
+use harness::lab::memory_limit::MemoryLimit;
+use harness::person::Person;
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 

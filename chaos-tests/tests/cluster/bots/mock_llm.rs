@@ -137,7 +137,7 @@ async fn respond(mut socket: BufReader<TcpStream>, shared: &Shared) -> anyhow::R
     while !head.ends_with("\r\n\r\n") {
         ensure!(socket.read_line(&mut head).await? > 0, "the request is incomplete");
     }
-    let mut body = vec![0; chaos_tests::http::header(&head, "content-length").unwrap_or("0").parse()?];
+    let mut body = vec![0; harness::http::header(&head, "content-length").unwrap_or("0").parse()?];
     socket.read_exact(&mut body).await?;
     let (script, mut releases) = (shared.script.lock().clone(), shared.releases.subscribe());
     let index = {

@@ -45,9 +45,9 @@ mod sources;
 
 use crate::requests::{call, json_of};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::person::DEFAULT_TIMEOUT;
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::person::DEFAULT_TIMEOUT;
+use harness::wait;
 use llm::testing;
 use mock_llm::{MockLlm, Part};
 use serde_json::{Value, json};

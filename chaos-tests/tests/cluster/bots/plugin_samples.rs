@@ -4,7 +4,7 @@ use crate::bots::shop::{Shop, Visitor};
 use crate::channels::callbacks::{APP, Kind, SECRET};
 use crate::channels::mock::{Fault, Mock};
 use crate::support::*;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use proto::client::limits::TEXT_BYTES_MAX;
 
 #[tokio::test(flavor = "multi_thread")]

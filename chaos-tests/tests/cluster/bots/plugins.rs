@@ -1,9 +1,9 @@
 //! Tests of plug-ins, with modules in the WebAssembly text format.
 
 use super::*;
-use chaos_tests::http::Connection;
-use chaos_tests::receiver::{Answer, Receiver};
-use chaos_tests::socket::Socket;
+use harness::http::Connection;
+use harness::receiver::{Answer, Receiver};
+use harness::socket::Socket;
 use std::time::Duration;
 
 const ENDLESS: &str = "(loop br 0) i64.const 0";
@@ -142,7 +142,7 @@ async fn endless_plugin_blocks_no_other_work() -> anyhow::Result<()> {
         shop.visitor().await?.send("Hello").await?;
     }
     let Shop { cluster, site, owner } = shop;
-    let other = Shop::on(cluster, chaos_tests::cluster::SITE).await?;
+    let other = Shop::on(cluster, harness::cluster::SITE).await?;
     other
         .add_plugin("reply", module_with_actions(json!([{ "say": "still here" }]))?, json!({ "events": ["message"] }))
         .await?;

@@ -3,7 +3,7 @@
 use super::assist::run_task;
 use super::*;
 use crate::support::create_key;
-use chaos_tests::receiver::{Answer, Receiver};
+use harness::receiver::{Answer, Receiver};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn dify_and_coze_answer_and_hand_off() -> anyhow::Result<()> {

@@ -3,9 +3,9 @@
 use super::*;
 use crate::data::restores::backup_dir;
 use crate::support::{add_account, admin_call, call_ok};
-use chaos_tests::http::{Answer, Connection};
-use chaos_tests::person::Person;
 use everdesk_client::{Config, http};
+use harness::http::{Answer, Connection};
+use harness::person::Person;
 use proto::client::http::VisitorCreated;
 use proto::client::{About, Party};
 use proto::ids::{AgentId, SessionId};
@@ -83,7 +83,7 @@ impl Shop {
         let printed = restored.offline(&[&restore[..], flags].concat(), "").await?;
         let number = restored.add_node(Some(dir.clone()))?;
         restored.run(number).await?;
-        chaos_tests::restored::wait_for_voters(&restored, DEFAULT_TIMEOUT).await?;
+        harness::restored::wait_for_voters(&restored, DEFAULT_TIMEOUT).await?;
         self.cluster = restored;
         Ok(printed)
     }

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::support::admin_call;
-use chaos_tests::http::header;
-use chaos_tests::lab::clock::NodeClock;
+use harness::http::header;
+use harness::lab::clock::NodeClock;
 use knowledge::fuzzing::documents::{PAGE, pdf};
 use parking_lot::Mutex;
 use proto::log::command::Target;

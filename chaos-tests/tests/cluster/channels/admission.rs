@@ -6,10 +6,10 @@ use crate::bots::plugin_samples::upload_sample;
 use crate::bots::plugins::{module, upload};
 use crate::data::lifecycle::backup_content;
 use crate::desk::attachments::upload_status;
-use chaos_tests::http::Connection;
-use chaos_tests::receiver::Receiver;
 use everdesk_client::encryption::{KeyringApi, SigningKey, Suite, VisitorSession, site_key};
 use everdesk_client::{ClientError, Config, Via};
+use harness::http::Connection;
+use harness::receiver::Receiver;
 use proto::client::http::VisitorCreated;
 use proto::client::{Act, Party};
 

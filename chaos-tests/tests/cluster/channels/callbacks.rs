@@ -5,7 +5,7 @@ use super::*;
 use aes::cipher::block_padding::NoPadding;
 use aes::cipher::{BlockEncryptMut, KeyIvInit};
 use base64ct::{Base64, Encoding};
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
 use ring::hmac;
 

@@ -8,9 +8,9 @@ use crate::bots::shop::NODE_ARGS;
 use crate::data::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
 use crate::data::restores::backup_dir;
 use crate::email::imap::ImapServer;
-use chaos_tests::http::Connection;
-use chaos_tests::receiver::Receiver;
-use chaos_tests::smtp::SmtpServer;
+use harness::http::Connection;
+use harness::receiver::Receiver;
+use harness::smtp::SmtpServer;
 use std::path::{Path, PathBuf};
 
 const KEY_FILE: &str = "--encryption-key-file";
@@ -149,7 +149,7 @@ async fn restore_copy(inbox: &mut Inbox, outside: &Outside, args: &[&str], key_f
     ensure!(printed.contains("sign-in has changed: shop/carl") && !printed.contains("WARNING"), "{printed}");
     let number = copy.add_node(Some(dir))?;
     copy.run(number).await?;
-    chaos_tests::restored::wait_for_voters(&copy, DEFAULT_TIMEOUT).await?;
+    harness::restored::wait_for_voters(&copy, DEFAULT_TIMEOUT).await?;
     inbox.nodes = copy.clients_from(0);
     inbox.shop.cluster = copy;
     let warnings = causes(&inbox.shop).await?;

@@ -1,7 +1,7 @@
 //! Tests that messages are stored once and sent in order, while platforms misbehave and nodes are killed.
 
 use super::*;
-use chaos_tests::replicas::check_same_state;
+use harness::replicas::check_same_state;
 use std::cell::Cell;
 
 /// This many messages fit in one page of events, along with events of other kinds.

@@ -1,7 +1,7 @@
 //! Tests that the desk's features work through channels.
 
 use super::*;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sixth_wechat_message_is_marked_failed() -> anyhow::Result<()> {

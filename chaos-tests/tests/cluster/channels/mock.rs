@@ -135,7 +135,7 @@ impl Shared {
         while !head.ends_with("\r\n\r\n") {
             ensure!(socket.read_line(&mut head).await? > 0, "the node has disconnected");
         }
-        let mut body = vec![0; chaos_tests::http::header(&head, "content-length").unwrap_or("0").parse()?];
+        let mut body = vec![0; harness::http::header(&head, "content-length").unwrap_or("0").parse()?];
         let bytes_per_s = self.state.lock().bytes_per_s;
         let (mut seconds, chunk_bytes) =
             (tokio::time::interval(Duration::from_secs(1)), bytes_per_s.unwrap_or(usize::MAX));

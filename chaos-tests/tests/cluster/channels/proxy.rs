@@ -49,7 +49,7 @@ async fn files_and_replies_of_every_platform_pass_through_tinyproxy() -> anyhow:
 #[ignore = "needs tinyproxy: run `make proxy-test`"]
 async fn https_of_every_platform_passes_through_tinyproxy_with_connect() -> anyhow::Result<()> {
     let (proxy, log) = (std::env::var("EVERDESK_TEST_PROXY")?, std::env::var("EVERDESK_TEST_PROXY_LOG")?);
-    let (authority, dir) = (Authority::new("platforms")?, chaos_tests::cluster::directory()?);
+    let (authority, dir) = (Authority::new("platforms")?, harness::cluster::directory()?);
     let roots = dir.path().join("roots.pem");
     std::fs::write(&roots, authority.pem())?;
     let variable = format!("SSL_CERT_FILE={}", roots.display());

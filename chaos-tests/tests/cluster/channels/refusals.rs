@@ -3,7 +3,7 @@
 use super::callbacks::Callback;
 use super::*;
 use crate::bots::shop::NODE_ARGS;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use std::path::Path;
 
 async fn expect(addr: &str, callback: &Callback, status: u16) -> anyhow::Result<()> {

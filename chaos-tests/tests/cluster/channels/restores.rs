@@ -1,7 +1,7 @@
 //! Tests that a restored copy contacts nobody, and that a promoted one neither repeats nor loses replies.
 
 use super::*;
-use chaos_tests::receiver::Receiver;
+use harness::receiver::Receiver;
 use std::collections::BTreeSet;
 
 pub(super) async fn causes(shop: &Shop) -> anyhow::Result<String> {

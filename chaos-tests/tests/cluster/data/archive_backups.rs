@@ -3,7 +3,7 @@
 use crate::data::archive::{ARCHIVE_TIMEOUT, create_archive, objects_of};
 use crate::desk::attachments::{get, id_of, uploaded};
 use crate::support::*;
-use chaos_tests::plain_text::readable_files;
+use harness::plain_text::readable_files;
 use proto::ids::{SessionId, VisitorId};
 
 /// A closed conversation with a file.

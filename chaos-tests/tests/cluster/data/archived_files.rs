@@ -5,8 +5,8 @@
 use crate::data::archive::{ARCHIVE_TIMEOUT, create_archive, files, objects_of};
 use crate::desk::attachments::{get, id_of, noise, png, uploaded};
 use crate::support::*;
-use chaos_tests::http::header;
-use chaos_tests::replicas::check_same_state;
+use harness::http::header;
+use harness::replicas::check_same_state;
 use proto::ids::{AttachmentId, SessionId, VisitorId};
 use proto::model::action::Act;
 use std::path::{Path, PathBuf};

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use crate::requests::call;
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::replicas;
-use chaos_tests::workload::{PASSWORD, Shape, Workload};
-use chaos_tests::{oracle, restored, wait};
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::replicas;
+use harness::workload::{PASSWORD, Shape, Workload};
+use harness::{oracle, restored, wait};
 use proto::client::Party;
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);

@@ -4,9 +4,9 @@ use crate::data::archive::{ARCHIVE_TIMEOUT, create_archive, objects_of};
 use crate::desk::attachments::{get, id_of, uploaded};
 use crate::support::*;
 use at_rest::{Key, StoredFile};
-use chaos_tests::oracle;
-use chaos_tests::plain_text::readable_files;
-use chaos_tests::workload::{Shape, Workload};
+use harness::oracle;
+use harness::plain_text::readable_files;
+use harness::workload::{Shape, Workload};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -4,8 +4,8 @@
 use crate::data::archive::{ARCHIVE_TIMEOUT, create_archive, objects_of};
 use crate::desk::attachments::{get, id_of, noise, png, uploaded};
 use crate::support::*;
-use chaos_tests::http::Connection;
 use everdesk_client::Config;
+use harness::http::Connection;
 use proto::client::Party;
 use proto::ids::SessionId;
 use std::cell::Cell;
@@ -51,7 +51,7 @@ async fn wait_for_file_bytes(addr: &str, owner: &str, bytes: usize) -> anyhow::R
 async fn check_range(addr: &str, url: &str, file: &[u8], from: usize, upto: usize) -> anyhow::Result<()> {
     let range = format!("bytes={from}-{}", upto - 1);
     let response = wait::until("the range is downloaded", DEFAULT_TIMEOUT, async || {
-        let response = chaos_tests::http::get(addr, url, &[("Range", range.as_str())]).await.ok()?;
+        let response = harness::http::get(addr, url, &[("Range", range.as_str())]).await.ok()?;
         (response.status != 503).then_some(response)
     });
     let response = response.await?;

@@ -38,7 +38,7 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
         cluster.offline(&[&["backup", "restore", &location, "--data-dir", &target], flags].concat(), "").await?;
     let number = cluster.add_node(Some(dir))?;
     cluster.run(number).await?;
-    chaos_tests::restored::wait_for_voters(&cluster, DEFAULT_TIMEOUT).await?;
+    harness::restored::wait_for_voters(&cluster, DEFAULT_TIMEOUT).await?;
     Ok((cluster, printed))
 }
 
@@ -296,7 +296,7 @@ async fn restore_invalidates_the_setup_link() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_repeats_sign_outs_blocks_and_a_site_erasure() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
-    let service = chaos_tests::receiver::Receiver::start("127.0.0.1").await?;
+    let service = harness::receiver::Receiver::start("127.0.0.1").await?;
     let client = cluster.node(1).client.clone();
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let key = create_key(&client, &owner, "crm", &["conversations:read"]).await?;

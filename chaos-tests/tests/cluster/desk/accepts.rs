@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::race::{check_assigned_once, has_won, kill_leaders, race_count};
 use super::*;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
+use harness::person::{DEFAULT_TIMEOUT, Received};
 use proto::client::{EventKind, Offered};
 use proto::ids::SessionId;
 

@@ -2,7 +2,7 @@
 //! The tests check who can see each action, and that it survives a failover.
 
 use super::*;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
+use harness::person::{DEFAULT_TIMEOUT, Received};
 use proto::client::{Act, Event, EventKind, HistoryFrom, SeatState};
 use proto::ids::SessionId;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -1,7 +1,7 @@
 //! Tests how a site's widget and its agents appear to visitors.
 
 use crate::support::*;
-use chaos_tests::http::{Connection, header};
+use harness::http::{Connection, header};
 use proto::client::{Act, EventKind};
 
 async fn raw_request(
@@ -141,7 +141,7 @@ async fn visitors_see_the_display_name_and_picture_of_agents() -> anyhow::Result
     let (_, _seat) = Person::agent(&cluster, "ann.login", PASSWORD, 1).await?;
     let (new, visitor) = Person::visitor(&cluster, 2).await?;
     visitor.client.send(new.session, "hello").await?;
-    let find_name = |received: &chaos_tests::person::Received| {
+    let find_name = |received: &harness::person::Received| {
         received.events.iter().find_map(|event| match &event.kind {
             EventKind::Assigned { name, .. } => Some(name.as_ref().map(ToString::to_string)),
             _ => None,
@@ -180,7 +180,7 @@ async fn api_key_can_offer_choices_and_the_visitor_picks_one() -> anyhow::Result
     let question = json!({ "text": "Which size?", "choices": ["S", "M"] });
     let posted = call_ok(&cluster, &bot, "POST", &path, Some(question.clone())).await?;
     let seq = posted["seq"].as_u64().context("no seq")?;
-    let find_choices = |received: &chaos_tests::person::Received| {
+    let find_choices = |received: &harness::person::Received| {
         received.events.iter().find_map(|event| match &event.kind {
             EventKind::Act { act: Act::Ask { choices, .. }, .. } => Some(choices.clone()),
             _ => None,

@@ -2,9 +2,9 @@
 //! and only to authorized readers.
 
 use crate::support::*;
-use chaos_tests::http::{Connection, header};
-use chaos_tests::replicas::check_same_state;
 use everdesk_client::Config;
+use harness::http::{Connection, header};
+use harness::replicas::check_same_state;
 use proto::client::{Attachment, EventKind, Party};
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::Target;

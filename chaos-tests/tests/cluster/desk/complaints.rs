@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::*;
-use chaos_tests::person::DEFAULT_TIMEOUT;
-use chaos_tests::socket::Socket;
+use harness::person::DEFAULT_TIMEOUT;
+use harness::socket::Socket;
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{About, EventKind, SeatState, TransferTo};
 use proto::ids::TeamId;
@@ -41,7 +41,7 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     let victim = leader(&cluster, DESK).await?;
     cluster.kill(victim);
     let second = wait_for_offer(Some(first)).await?;
-    let missed = |received: &chaos_tests::person::Received| {
+    let missed = |received: &harness::person::Received| {
         received.seat.as_ref().filter(|seat| seat.state == SeatState::Away && seat.offers.is_empty()).map(drop)
     };
     agents[first].1.wait("the agent who missed the offer is set to away", missed).await?;
@@ -74,7 +74,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
             visitor.wait("the first visitor is assigned", |received| received.assignee(new.session)).await?;
         } else {
             let position = at as u64;
-            let is_at_position = move |received: &chaos_tests::person::Received| {
+            let is_at_position = move |received: &harness::person::Received| {
                 received.places.last().filter(|place| place.position == position).map(drop)
             };
             visitor.wait(&format!("position {position}"), is_at_position).await?;
@@ -92,7 +92,7 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
     ann.client.close(visitors[0].0).await?;
     visitors[2].1.wait("the next visitor is assigned", |received| received.assignee(visitors[2].0)).await?;
     let last =
-        |received: &chaos_tests::person::Received| received.places.last().filter(|place| place.position == 1).map(drop);
+        |received: &harness::person::Received| received.places.last().filter(|place| place.position == 1).map(drop);
     visitors[3].1.wait("the last visitor is first in the queue", last).await?;
     let late = ann.client.take(visitors[3].0, 1).await;
     ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{late:?}");
@@ -198,7 +198,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     visitor.client.send(session, "hello").await?;
     let wait_for_assignee = async |agent: AgentId| {
         let is_assigned =
-            |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agent)).then_some(());
+            |received: &harness::person::Received| (received.assignee(session) == Some(agent)).then_some(());
         visitor.wait("the visitor receives the assignment", is_assigned).await
     };
     wait_for_assignee(agents[0].0).await?;
@@ -216,7 +216,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
 
     // Transfer to a team. The conversation waits for one of its agents.
     agents[1].1.client.transfer(session, TransferTo::Team(TeamId(1))).await?;
-    let is_queued = |received: &chaos_tests::person::Received| {
+    let is_queued = |received: &harness::person::Received| {
         received.events.last().filter(|event| matches!(event.kind, EventKind::Queued { .. })).map(drop)
     };
     visitor.wait("the visitor sees that the conversation is queued", is_queued).await?;
@@ -235,8 +235,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     set_seat(&cluster, agents[1].0, 1, &["--teams", "t1"]).await?;
     agents[1].1.client.seat(SeatState::Online).await?;
     drop(agents.remove(2));
-    let found =
-        |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agents[1].0)).then_some(());
+    let found = |received: &harness::person::Received| (received.assignee(session) == Some(agents[1].0)).then_some(());
     visitor.wait_for("another agent is assigned", PRESENCE_GRACE + DEFAULT_TIMEOUT, found).await?;
     agents[1].1.client.send(session, "bob again").await?;
     visitor.client.close(session).await?;
@@ -251,7 +250,7 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
     let session = new.session;
     visitor.client.send(session, "hello").await?;
-    let newest = |received: &chaos_tests::person::Received| {
+    let newest = |received: &harness::person::Received| {
         received.assignee(session).and_then(|_| Some(received.events.last()?.seq))
     };
     let seen = agents[0].1.wait("ann receives the assignment", newest).await?;
@@ -266,7 +265,7 @@ async fn repeated_transfer_to_the_queue_succeeds_once() -> anyhow::Result<()> {
         let response = socket.ask(&request, DEFAULT_TIMEOUT, &mut Vec::new()).await?;
         ensure!(response["error"].is_null(), "{response}");
     }
-    let queued = |received: &chaos_tests::person::Received| {
+    let queued = |received: &harness::person::Received| {
         received.events.iter().filter(|event| matches!(event.kind, EventKind::Queued { .. })).count()
     };
     ensure!(

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::{Incoming, Socket};
-use chaos_tests::wait;
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{http as plain, oracle};
 use everdesk_client::{ChatClient, Config, Item, http};
+use harness::cluster::{Cluster, SITE};
+use harness::socket::{Incoming, Socket};
+use harness::wait;
+use harness::workload::{Shape, Workload};
+use harness::{http as plain, oracle};
 use proto::client::{Event, EventKind, HistoryFrom, Party};
 use serde_json::json;
 use tokio::sync::mpsc;

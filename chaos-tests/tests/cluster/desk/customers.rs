@@ -3,7 +3,7 @@
 use crate::desk::attachments::{get, uploaded};
 use crate::support::desk::{Desk, code};
 use crate::support::*;
-use chaos_tests::socket::Socket;
+use harness::socket::Socket;
 use proto::client::{ErrorCode, EventKind, HistoryFrom};
 use proto::model::action::Act;
 use std::collections::BTreeSet;

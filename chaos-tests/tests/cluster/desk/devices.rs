@@ -4,8 +4,8 @@
 use std::time::{Duration, Instant};
 
 use super::*;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Received};
 use everdesk_client::{Config, http};
+use harness::person::{DEFAULT_TIMEOUT, Received};
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{About, Offered, Party, SeatState};
 use proto::ids::{SessionId, TeamId};

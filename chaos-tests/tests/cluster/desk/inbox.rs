@@ -74,7 +74,7 @@ impl Desk {
     /// Waits until the latest update pushed to sue for a conversation equals `line`, its row in the list.
     async fn expect_pushed(&self, line: &InboxLine) -> anyhow::Result<()> {
         let has_line =
-            |received: &chaos_tests::person::Received| (received.lines.get(&line.session) == Some(line)).then_some(());
+            |received: &harness::person::Received| (received.lines.get(&line.session) == Some(line)).then_some(());
         self.sue.wait(&format!("{line:?}"), has_line).await
     }
 }
@@ -173,7 +173,7 @@ async fn polls_get_compact_responses_and_uncached_reads_are_fresh() -> anyhow::R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn socket_gets_only_ids_for_conversations_outside_its_lists() -> anyhow::Result<()> {
-    use chaos_tests::socket::{Incoming, Socket};
+    use harness::socket::{Incoming, Socket};
     let cluster = Cluster::start(1).await?;
     let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
     let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;

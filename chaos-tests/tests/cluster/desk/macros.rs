@@ -80,7 +80,7 @@ impl Teams {
     async fn wait_for_assignee(&self, agent: AgentId) -> anyhow::Result<()> {
         let session = self.session;
         let is_assigned =
-            |received: &chaos_tests::person::Received| (received.assignee(session) == Some(agent)).then_some(());
+            |received: &harness::person::Received| (received.assignee(session) == Some(agent)).then_some(());
         self.visitor.wait("the visitor receives the assignment", is_assigned).await?;
         let console = if agent == self.ids[0] { &self.desk.ann } else { &self.bob };
         console.wait("the agent receives the assignment", is_assigned).await
@@ -123,7 +123,7 @@ impl Teams {
         // The visitor receives the text with its placeholders filled in.
         let text = json_of(&get_as_ann(&team_path).await?)?["text"].clone();
         self.desk.call_ok(ann_token, "POST", &self.path("/events"), Some(json!({ "text": text }))).await?;
-        let has_reply = |received: &chaos_tests::person::Received| {
+        let has_reply = |received: &harness::person::Received| {
             let is_match = |event: &proto::client::Event<'_>| matches!(&event.kind, EventKind::Message { text, .. } if text == "Zoë, ann of sales says bye");
             received.events.iter().any(is_match).then_some(())
         };
@@ -152,7 +152,7 @@ impl Teams {
         });
         seat.await?;
         self.visitor.client.send(self.session, "are you there?").await?;
-        let is_back = |received: &chaos_tests::person::Received| {
+        let is_back = |received: &harness::person::Received| {
             let assignments =
                 received.events.iter().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count();
             (assignments == 2).then_some(())

@@ -34,10 +34,10 @@ mod widget;
 mod workflows;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::Person;
-use chaos_tests::wait;
 use everdesk_client::ClientError;
+use harness::cluster::{Cluster, SITE};
+use harness::person::Person;
+use harness::wait;
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::Target;
@@ -101,7 +101,7 @@ async fn leader(cluster: &Cluster, target: Target) -> anyhow::Result<u64> {
 }
 
 fn wait_timeout() -> std::time::Duration {
-    chaos_tests::person::DEFAULT_TIMEOUT
+    harness::person::DEFAULT_TIMEOUT
 }
 
 /// Waits until the queue is empty and no agent has a conversation.

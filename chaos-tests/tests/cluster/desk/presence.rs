@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
 use everdesk_client::{ChatClient, Config, Item, ResumePoint, http};
+use harness::cluster::{Cluster, SITE};
 use proto::client::limits::PRESENCE_GRACE;
 use proto::client::{Event, EventKind, Party};
 use proto::ids::SessionId;

@@ -3,7 +3,7 @@
 //! Invariant: the last position that a visitor received is their current position.
 
 use super::*;
-use chaos_tests::person::Received;
+use harness::person::Received;
 use proto::client::Place;
 
 /// Waits until the last position that a visitor received is `position`, with or without an expected wait.

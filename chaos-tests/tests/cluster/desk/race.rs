@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::*;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
 use everdesk_client::ClientError;
+use harness::person::{DEFAULT_TIMEOUT, Person};
 use proto::client::{ErrorCode, EventKind, HistoryFrom, SeatState};
 use proto::ids::SessionId;
 

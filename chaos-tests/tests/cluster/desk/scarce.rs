@@ -112,9 +112,8 @@ async fn run_visitor(
             let assignee =
                 visitor.wait_for("an agent is assigned", WAIT_MAX, |received| received.assignee(*session)).await?;
             let agent = agents.iter().find(|(id, _)| *id == assignee).context("an unknown agent")?;
-            let is_assigned = |received: &chaos_tests::person::Received| {
-                (received.assignee(*session) == Some(assignee)).then_some(())
-            };
+            let is_assigned =
+                |received: &harness::person::Received| (received.assignee(*session) == Some(assignee)).then_some(());
             agent.1.wait_for("the agent receives the assignment", WAIT_MAX, is_assigned).await?;
             // Wait long enough that seats are full and other visitors queue.
             wait::pause(HOLD_TIME).await;
@@ -129,7 +128,7 @@ async fn run_visitor(
             }
             _ => {
                 wait_until_served().await?.1.client.transfer(*session, TransferTo::Queue).await?;
-                let is_queued = |received: &chaos_tests::person::Received| {
+                let is_queued = |received: &harness::person::Received| {
                     received.events[before..]
                         .iter()
                         .any(|event| matches!(event.kind, EventKind::Queued { .. }))
@@ -140,7 +139,7 @@ async fn run_visitor(
                 visitor.client.close(*session).await?;
             }
         }
-        let is_over = |received: &chaos_tests::person::Received| {
+        let is_over = |received: &harness::person::Received| {
             received.events[before..].iter().any(|event| matches!(event.kind, EventKind::Closed { .. })).then_some(())
         };
         visitor.wait_for("the conversation is closed", WAIT_MAX, is_over).await?;

@@ -1,10 +1,10 @@
 //! Tests that an operator can move a session between agents while both sides write and a node dies.
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::{Connection, header};
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person, Received};
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::http::{Connection, header};
+use harness::person::{DEFAULT_TIMEOUT, Person, Received};
+use harness::wait;
 use parking_lot::Mutex;
 use proto::client::{EventKind, HistoryFrom, Party};
 use proto::ids::AgentId;

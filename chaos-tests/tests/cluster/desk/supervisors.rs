@@ -1,8 +1,8 @@
 //! Tests of supervisors and of a site's opening hours, on real nodes.
 
 use super::*;
-use chaos_tests::http;
-use chaos_tests::person::Received;
+use harness::http;
+use harness::person::Received;
 use proto::client::{Act, EventKind, TransferTo};
 use std::time::{SystemTime, UNIX_EPOCH};
 

@@ -2,8 +2,8 @@
 
 use crate::support::desk::{Desk, code};
 use crate::support::*;
-use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::ClientError;
+use harness::socket::{Incoming, Socket};
 use proto::client::{ErrorCode, Event, EventKind, HistoryFrom, PageSeen, Visit};
 use proto::ids::SessionId;
 use proto::model::action::Act;
@@ -24,7 +24,7 @@ fn prompts(events: &[Event<'_>]) -> Vec<(u64, String)> {
 
 /// Waits until the latest trigger list sent to the visitor's page has exactly these names.
 async fn expect_triggers(visitor: &Person, names: &[&str]) -> anyhow::Result<()> {
-    let is_match = |received: &chaos_tests::person::Received| {
+    let is_match = |received: &harness::person::Received| {
         let newest = received.triggers.last()?;
         newest.triggers.iter().map(|one| one.trigger.as_str()).eq(names.iter().copied()).then_some(())
     };

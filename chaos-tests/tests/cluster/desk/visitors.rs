@@ -5,8 +5,8 @@
 use crate::support::desk::{Desk, code};
 use crate::support::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::socket::Socket;
 use everdesk_client::Config;
+use harness::socket::Socket;
 use proto::client::{ErrorCode, EventKind, HistoryFrom, PageSeen, Party, Visit};
 use proto::ids::SessionId;
 use proto::model::action::Act;

@@ -3,7 +3,7 @@
 
 use super::*;
 use base64ct::{Base64, Encoding};
-use chaos_tests::receiver::{Answer, Delivery, Receiver};
+use harness::receiver::{Answer, Delivery, Receiver};
 use ring::hmac;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

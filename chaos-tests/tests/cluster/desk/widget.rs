@@ -2,8 +2,8 @@
 
 use crate::desk::attachments::{get, noise, png, uploaded};
 use crate::support::*;
-use chaos_tests::http::{self as plain, header};
-use chaos_tests::socket::Socket;
+use harness::http::{self as plain, header};
+use harness::socket::Socket;
 
 /// Waits until the public configuration has these values.
 async fn configuration_has(addr: &str, expected: Value) -> anyhow::Result<Value> {

@@ -1,7 +1,7 @@
 //! Tests the workflows of users and integrations through a site's API, on real nodes, one of which is killed.
 
 use crate::support::*;
-use chaos_tests::http::header;
+use harness::http::header;
 use proto::client::{About, EventKind, Party};
 use proto::ids::SessionId;
 use proto::log::command::Target;

@@ -1,7 +1,7 @@
 //! Adds a mailbox to the site, and posts emails as a mail server does.
 
 use crate::support::*;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use std::time::Duration;
 
 pub const MAILBOX: &str = "support@shop.example";

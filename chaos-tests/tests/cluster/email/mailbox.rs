@@ -11,7 +11,7 @@ use super::*;
 use crate::bots::shop::Shop;
 use crate::email::imap::ImapServer;
 use crate::email::inbound_mail::{self, ACCOUNT, MAILBOX, add_mailbox};
-use chaos_tests::lab::clock::NodeClock;
+use harness::lab::clock::NodeClock;
 use std::path::Path;
 
 const LOOPBACK: [&str; 2] = ["--webhook-allow", "127.0.0.1/32"];

@@ -21,8 +21,8 @@ mod write_only_keys;
 
 use crate::support::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::smtp::{Incoming, SmtpServer, Verdict};
 use everdesk_client::Config;
+use harness::smtp::{Incoming, SmtpServer, Verdict};
 use mail_parser::MessageParser;
 use proto::client::{About, Party};
 use proto::ids::SessionId;
@@ -261,7 +261,7 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     // A visitor who replies has read the message, whatever cursor their page reports before it closes.
     replied_page.client.send(replied_session, "yes, thank you").await?;
     drop(replied_page);
-    let last_seq = |received: &chaos_tests::person::Received| received.events.last().map(|event| event.seq);
+    let last_seq = |received: &harness::person::Received| received.events.last().map(|event| event.seq);
     let head = read_page.wait("the message arrives", |received| last_seq(received).filter(|seq| *seq >= 4)).await?;
     read_page.client.cursor(read_session, Some(head), Some(head)).await?;
     drop((read_page, left_page));

@@ -2,7 +2,7 @@
 
 use super::replies::deliver;
 use super::*;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 
 /// One node, and a visitor who has left and received an email with a file.
 struct Mailbox {

@@ -2,7 +2,7 @@
 
 use crate::support::*;
 use base64ct::{Base64, Encoding};
-use chaos_tests::smtp::{SmtpServer, Tls};
+use harness::smtp::{SmtpServer, Tls};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, KeyUsagePurpose, date_time_ymd};
 use std::sync::Arc;
 use tokio_rustls::rustls::ServerConfig;
@@ -52,7 +52,7 @@ pub const VALID_YEARS: (i32, i32) = (2000, 9999);
 
 /// Starts a node that trusts the authority, and has it send an email to the server. Returns the node's response.
 async fn send_test_email(scheme: &str, server: &SmtpServer, authority: &Authority) -> anyhow::Result<Value> {
-    let dir = chaos_tests::cluster::directory()?;
+    let dir = harness::cluster::directory()?;
     let (roots, password_file) = (dir.path().join("roots.pem"), dir.path().join("word"));
     std::fs::write(&roots, authority.pem())?;
     std::fs::write(&password_file, SECRET)?;

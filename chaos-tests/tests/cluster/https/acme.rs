@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http as plain;
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::http as plain;
+use harness::wait;
 
 use super::pebble::Pebble;
 use super::{TIMEOUT, https_address, redirect_address, wait_for_warning};

@@ -1,7 +1,7 @@
 //! Tests of certificates from `--tls-cert` and `--tls-key`.
 
 use anyhow::{Context, ensure};
-use chaos_tests::wait;
+use harness::wait;
 
 use super::{Authority, TIMEOUT, start_node, wait_for_log, wait_for_warning};
 

@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, directory};
-use chaos_tests::wait;
 use client::Server;
+use harness::cluster::{Cluster, directory};
+use harness::wait;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 
 pub const DOMAIN: &str = "chat.example";

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::{Connection, header};
-use chaos_tests::wait;
 use futures_util::stream::{BoxStream, FuturesUnordered, unfold};
 use futures_util::{Stream, StreamExt};
+use harness::cluster::{Cluster, SITE};
+use harness::http::{Connection, header};
+use harness::wait;
 use http_body_util::StreamBody;
 use hyper::Request;
 use hyper::body::Frame;

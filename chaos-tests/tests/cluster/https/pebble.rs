@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, NodeProcess, free_port};
-use chaos_tests::wait;
+use harness::cluster::{Cluster, NodeProcess, free_port};
+use harness::wait;
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
-use chaos_tests::cluster::SITE;
-use chaos_tests::http::{self as plain, Connection, header};
-use chaos_tests::wait;
+use harness::cluster::SITE;
+use harness::http::{self as plain, Connection, header};
+use harness::wait;
 use http_body_util::BodyExt;
 use hyper::Response;
 use hyper::body::Incoming;

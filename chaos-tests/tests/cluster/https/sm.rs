@@ -2,8 +2,8 @@
 
 use anyhow::{Context, ensure};
 use base64ct::{Base64, Encoding};
-use chaos_tests::cluster::{Cluster, directory};
-use chaos_tests::wait;
+use harness::cluster::{Cluster, directory};
+use harness::wait;
 use sm_tls::{TLS_SM4_CCM_SM3, TLS_SM4_GCM_SM3};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;

@@ -3,7 +3,7 @@
 use super::shedding::pin;
 use super::*;
 use base64ct::{Base64, Encoding};
-use chaos_tests::receiver::{Answer as Response, Delivery, Receiver};
+use harness::receiver::{Answer as Response, Delivery, Receiver};
 use ring::hmac;
 
 const FLAGS: [&str; 4] = ["--shards", "1", "--webhook-allow", "127.0.0.1/32"];

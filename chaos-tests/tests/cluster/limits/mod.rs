@@ -11,12 +11,12 @@ mod storage;
 use crate::requests::{call, json_of};
 use crate::support::{add_account, admin_call, create_key};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::{Answer, Connection};
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
-use chaos_tests::socket::Socket;
-use chaos_tests::wait;
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::http::{Answer, Connection};
+use harness::person::{DEFAULT_TIMEOUT, Person};
+use harness::socket::Socket;
+use harness::wait;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -59,7 +59,7 @@ async fn help_center_is_limited_by_address_and_by_site() -> anyhow::Result<()> {
     let path = format!("/v1/sites/{SITE}/articles");
     // Requests from the proxy itself have no public address.
     for (limit, headers) in [("address_articles", &[("X-Forwarded-For", ADDRESS)][..]), ("site_articles", &[][..])] {
-        let status = async || Some(chaos_tests::http::get(&cluster.node(1).client, &path, headers).await.ok()?.status);
+        let status = async || Some(harness::http::get(&cluster.node(1).client, &path, headers).await.ok()?.status);
         ensure!(status().await == Some(200), "{limit}");
         set(&cluster, &format!("{limit}_per_minute"), "1").await?;
         set(&cluster, &format!("{limit}_burst"), "2").await?;

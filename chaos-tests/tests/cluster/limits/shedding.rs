@@ -1,9 +1,9 @@
 //! Tests load shedding, the limit on the message size, and the diagnostics.
 
 use super::*;
-use chaos_tests::oracle;
-use chaos_tests::socket::Incoming;
-use chaos_tests::workload::{Shape, Workload};
+use harness::oracle;
+use harness::socket::Incoming;
+use harness::workload::{Shape, Workload};
 
 const LEVEL: &str = "chat_load_shedding_level";
 

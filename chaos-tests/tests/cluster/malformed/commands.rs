@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, free_port};
+use harness::cluster::{Cluster, free_port};
 use tokio::io::AsyncWriteExt;
 
 use super::{Report, check_still_serves};
@@ -274,7 +274,7 @@ struct Placeholders {
 impl Placeholders {
     fn for_cluster(cluster: &mut Cluster) -> anyhow::Result<Placeholders> {
         let pid = cluster.process(1).context("node 1 is not running")?.pid();
-        let dir = chaos_tests::cluster::directory()?;
+        let dir = harness::cluster::directory()?;
         let path_of = |name: &str| dir.path().join(name).display().to_string();
         for (name, text) in [("broken", "{"), ("wrong", r#"{"url":"http://127.0.0.1:1","token":"admin.x"}"#)] {
             std::fs::create_dir(path_of(name))?;

@@ -9,9 +9,9 @@ mod sockets;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::socket::{Incoming, Socket};
 use proto::client::http::VisitorCreated;
 use serde_json::{Value, json};
 

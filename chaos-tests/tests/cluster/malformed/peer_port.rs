@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::{Cluster, free_port};
-use chaos_tests::wait;
 use cluster::tls::{Credentials, Pin, TlsIdentities, joiner_config, new_key, request};
+use harness::cluster::{Cluster, free_port};
+use harness::wait;
 use proto::codec;
 use proto::ids::{ClusterId, NodeId};
 use proto::log::command::NodeAddress;

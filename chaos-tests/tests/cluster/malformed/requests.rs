@@ -1,9 +1,9 @@
 //! Tests malformed HTTP requests to the listeners for clients and for administrators.
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::{Answer, Connection, header};
 use futures_util::future::join_all;
+use harness::cluster::Cluster;
+use harness::http::{Answer, Connection, header};
 use serde_json::{Value, json};
 
 use super::{Report, check_still_serves};

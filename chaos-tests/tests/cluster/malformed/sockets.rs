@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::socket::{Incoming, Socket};
+use harness::cluster::Cluster;
+use harness::socket::{Incoming, Socket};
 use proto::client::limits::{CONSECUTIVE_ERRORS_MAX, FRAME_BYTES_MAX, HEADS_MAX, TEXT_BYTES_MAX};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
@@ -263,7 +263,7 @@ async fn until_closed(mut socket: Socket, input: Input) -> anyhow::Result<String
 }
 
 async fn malformed_frame_then_hello(cluster: &Cluster) -> anyhow::Result<String> {
-    let visitor = everdesk_client::http::create_visitor(&cluster.node(1).client, chaos_tests::cluster::SITE).await?;
+    let visitor = everdesk_client::http::create_visitor(&cluster.node(1).client, harness::cluster::SITE).await?;
     let mut socket = Socket::open(&cluster.node(1).client).await?;
     socket.send_text("hello there".to_owned()).await?;
     let error = describe(&socket.next(TIMEOUT).await?);

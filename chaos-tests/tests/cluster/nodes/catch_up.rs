@@ -4,10 +4,10 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http::{self, Connection};
-use chaos_tests::person::Person;
-use chaos_tests::wait;
+use harness::cluster::Cluster;
+use harness::http::{self, Connection};
+use harness::person::Person;
+use harness::wait;
 use serde_json::{Value, json};
 
 use crate::released;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{oracle, wait};
+use harness::cluster::Cluster;
+use harness::workload::{Shape, Workload};
+use harness::{oracle, wait};
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 const TIMEOUT: Duration = Duration::from_secs(30);

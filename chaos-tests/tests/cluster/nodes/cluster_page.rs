@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use base64ct::{Base64, Encoding};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::person::Person;
-use chaos_tests::{http as plain, wait};
+use harness::cluster::Cluster;
+use harness::person::Person;
+use harness::{http as plain, wait};
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -1,8 +1,8 @@
 //! Tests `--config` and `everdesk config check` with real processes, which have their own environment.
 
 use anyhow::ensure;
-use chaos_tests::cluster::{NodeProcess, binary, directory, free_port};
-use chaos_tests::{http, wait};
+use harness::cluster::{NodeProcess, binary, directory, free_port};
+use harness::{http, wait};
 use std::process::Command;
 use std::time::Duration;
 

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{http as plain, wait};
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::workload::{Shape, Workload};
+use harness::{http as plain, wait};
 use proto::client::Party;
 
 const PASSWORD: &str = "correct horse battery staple";

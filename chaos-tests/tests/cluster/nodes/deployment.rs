@@ -2,8 +2,8 @@
 //! Unlike docker/test.sh, they need no container engine.
 
 use anyhow::Context;
-use chaos_tests::cluster::Cluster;
-use chaos_tests::http as plain;
+use harness::cluster::Cluster;
+use harness::http as plain;
 
 const TOKEN: &str = "0123456789abcdef0123456789abcdef";
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::history::EventKind;
-use chaos_tests::oracle::{self, Histories};
-use chaos_tests::socket::{Incoming, Socket};
-use chaos_tests::workload::{Shape, Visitor, Workload};
+use harness::cluster::Cluster;
+use harness::history::EventKind;
+use harness::oracle::{self, Histories};
+use harness::socket::{Incoming, Socket};
+use harness::workload::{Shape, Visitor, Workload};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
 

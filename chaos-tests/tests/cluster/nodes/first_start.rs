@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, binary, start_args};
-use chaos_tests::http::Answer;
-use chaos_tests::wait;
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE, binary, start_args};
+use harness::http::Answer;
+use harness::wait;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use serde_json::json;
 

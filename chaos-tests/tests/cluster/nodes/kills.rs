@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use chaos_tests::cluster::Cluster;
-use chaos_tests::oracle;
-use chaos_tests::wait;
-use chaos_tests::workload::{Shape, Workload};
+use harness::cluster::Cluster;
+use harness::oracle;
+use harness::wait;
+use harness::workload::{Shape, Workload};
 
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 

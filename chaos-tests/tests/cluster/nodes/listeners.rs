@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::http::{self as plain, Connection};
-use chaos_tests::socket::{Incoming, Socket};
 use everdesk_client::http;
+use harness::cluster::{Cluster, SITE};
+use harness::http::{self as plain, Connection};
+use harness::socket::{Incoming, Socket};
 use serde_json::{Value, json};
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::person::Person;
-use chaos_tests::report::judged::shard_of;
-use chaos_tests::socket::{Incoming, Socket};
-use chaos_tests::wait;
 use everdesk_client::{Config, http};
 use futures_util::future::try_join_all;
+use harness::cluster::{Cluster, SITE};
+use harness::person::Person;
+use harness::report::judged::shard_of;
+use harness::socket::{Incoming, Socket};
+use harness::wait;
 use parking_lot::Mutex;
 use proto::client::Party;
 use proto::client::http::VisitorCreated;

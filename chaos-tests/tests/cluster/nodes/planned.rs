@@ -4,9 +4,9 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, ShardStatus, binary, start_args};
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{http, oracle, wait};
+use harness::cluster::{Cluster, ShardStatus, binary, start_args};
+use harness::workload::{Shape, Workload};
+use harness::{http, oracle, wait};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;

@@ -10,10 +10,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, Status};
-use chaos_tests::history::Record;
-use chaos_tests::workload::{Acked, PASSWORD, Shape, Visitor, Workload};
-use chaos_tests::{oracle, restored, wait};
+use harness::cluster::{Cluster, Status};
+use harness::history::Record;
+use harness::workload::{Acked, PASSWORD, Shape, Visitor, Workload};
+use harness::{oracle, restored, wait};
 use proto::ids::AgentId;
 use proto::log::command::Target;
 
@@ -164,7 +164,7 @@ async fn recovery_from_one_of_three_directories_refuses_old_nodes() -> anyhow::R
     });
     refused.await.with_context(|| dead.cluster.log_tail(1))?;
     let lost = check_recovered(&dead, &mut cluster).await?;
-    let ready = chaos_tests::http::get(&dead.cluster.node(1).client, "/health/ready", &[]).await?;
+    let ready = harness::http::get(&dead.cluster.node(1).client, "/health/ready", &[]).await?;
     ensure!(ready.status == 503, "the old node serves clients again: {}", ready.status);
     println!("{} acks, {} of them on all replicas; {lost} lost", dead.all.len(), dead.safe.len());
     Ok(())
@@ -201,7 +201,7 @@ async fn check_emptied(dead: &DeadCluster, args: &[&str], into: &str, lost_shard
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn recovery_from_two_of_five_directories_reports_a_missing_shard() -> anyhow::Result<()> {
     let dead = kill_under_load(5).await?;
-    let has_replica = |number: u64, shard: &chaos_tests::cluster::ShardStatus| {
+    let has_replica = |number: u64, shard: &harness::cluster::ShardStatus| {
         shard.shard == 0 || shard.replicas.iter().any(|replica| replica.node == number)
     };
     let pairs = (1..=5_u64).flat_map(|a| (a + 1..=5).map(move |b| (a, b)));

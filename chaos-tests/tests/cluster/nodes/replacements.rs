@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{http, oracle, wait};
+use harness::cluster::Cluster;
+use harness::workload::{Shape, Workload};
+use harness::{http, oracle, wait};
 
 /// Far less than the default of `--dead-after-s`.
 const TIMEOUT: Duration = Duration::from_secs(90);

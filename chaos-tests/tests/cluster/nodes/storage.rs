@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, Status, directory};
-use chaos_tests::faults::SmallDisk;
-use chaos_tests::lab::corrupt::{DamageKind, Kind, corrupt};
-use chaos_tests::person::Person;
-use chaos_tests::workload::{Shape, Workload};
-use chaos_tests::{oracle, wait};
 use everdesk_client::{ChatClient, Config, http};
+use harness::cluster::{Cluster, SITE, Status, directory};
+use harness::faults::SmallDisk;
+use harness::lab::corrupt::{DamageKind, Kind, corrupt};
+use harness::person::Person;
+use harness::workload::{Shape, Workload};
+use harness::{oracle, wait};
 use proto::client::Party;
 use proto::version::{VERSION_MAX, Versions};
 

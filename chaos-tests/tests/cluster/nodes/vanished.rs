@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::lab::net::{CLIENT_PORT, Endpoint, Network};
-use chaos_tests::lab::shapes;
-use chaos_tests::person::{Person, Received};
-use chaos_tests::wait;
 use everdesk_client::{Config, http};
+use harness::cluster::{Cluster, SITE};
+use harness::lab::net::{CLIENT_PORT, Endpoint, Network};
+use harness::lab::shapes;
+use harness::person::{Person, Received};
+use harness::wait;
 use proto::client::http::VisitorCreated;
 use proto::client::limits::{MISSED_PINGS_MAX, PING_INTERVAL, PRESENCE_GRACE, RESPONSE_TIMEOUT, WRITE_STALL_TIMEOUT};
 use proto::client::{EventKind, Party};
@@ -74,7 +74,7 @@ async fn dropped(cluster: &Cluster, before: u64) -> anyhow::Result<u64> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn blackholed_socket_is_replaced_without_a_restart() -> anyhow::Result<()> {
     if let Err(reason) = Network::available() {
-        chaos_tests::lab::skipped(&reason);
+        harness::lab::skipped(&reason);
         return Ok(());
     }
     let mut cluster = Cluster::start_in(Network::new(3)?).await?;

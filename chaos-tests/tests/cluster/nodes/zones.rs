@@ -6,12 +6,12 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, NodeProcess, SITE, ShardStatus, Status, free_port};
-use chaos_tests::history::EventKind as Stored;
-use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
-use chaos_tests::workload::{PASSWORD, Shape, Visitor, Workload};
-use chaos_tests::{http as plain, oracle, wait};
 use everdesk_client::{Config, ResumePoint, http};
+use harness::cluster::{Cluster, NodeProcess, SITE, ShardStatus, Status, free_port};
+use harness::history::EventKind as Stored;
+use harness::person::{DEFAULT_TIMEOUT, Person};
+use harness::workload::{PASSWORD, Shape, Visitor, Workload};
+use harness::{http as plain, oracle, wait};
 use proto::client::http::LoggedIn;
 use proto::client::{Event, EventKind, Party};
 use proto::ids::{SessionId, SiteId};

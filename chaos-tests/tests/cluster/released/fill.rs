@@ -1,7 +1,7 @@
 //! Fills the demo site of a release with the kinds of data that have existed since the first release.
 
 use super::*;
-use chaos_tests::http::Connection;
+use harness::http::Connection;
 use proto::client::http::VisitorCreated;
 use proto::ids::AgentId;
 use proto::model::action::Act;

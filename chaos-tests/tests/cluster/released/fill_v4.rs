@@ -9,8 +9,8 @@ use crate::bots::shop::{Shop, Visitor};
 use crate::channels::callbacks::{Content, KINDS, Kind, SECRET};
 use crate::channels::mock::{Fault, Mock};
 use base64ct::{Base64UrlUnpadded, Encoding};
-use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, SigningKey, Suite, VisitorSession, site_key};
+use harness::http::Connection;
 use proto::client::{Act, HistoryFrom};
 use ring::hmac;
 
@@ -175,7 +175,7 @@ async fn channels(shop: &Shop) -> anyhow::Result<()> {
         }
         if kind == Kind::Api {
             let request = mock.state().requests.last().cloned().unwrap_or_default();
-            let reply_id = chaos_tests::http::header(&request, "webhook-id");
+            let reply_id = harness::http::header(&request, "webhook-id");
             for body in [
                 json!({ "type": "edit", "id": "e1", "of": "1000001", "user": { "id": "1" }, "text": "it has come" }),
                 json!({ "type": "status", "of": reply_id, "user": { "id": "1" }, "status": "read" }),

@@ -8,7 +8,7 @@ use crate::bots::shop::Shop;
 use crate::channels::callbacks::{Content, Kind, SECRET};
 use crate::channels::mock::Mock;
 use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
-use chaos_tests::receiver::{Answer, Receiver};
+use harness::receiver::{Answer, Receiver};
 
 pub const SITE: &str = "store";
 /// The first email of the recorded thread.
@@ -18,7 +18,13 @@ pub const EMAIL: &str = "From: Mia <mia@home.example>\r\nTo: support@shop.exampl
 /// Returns the requests that show the site's data.
 pub async fn all(shop: &Shop) -> anyhow::Result<Vec<Request>> {
     let server = Mock::start(Kind::Api).await?;
-    let key = create_key(&shop.cluster.node(1).client, &shop.owner.token, "replies", &["conversations:write"]).await?;
+    let key = create_key(
+        &shop.cluster.node(1).client,
+        &shop.owner.token,
+        "replies",
+        &["conversations:read", "conversations:write"],
+    )
+    .await?;
     settings(shop).await?;
     knowledge(shop, &server).await?;
     Box::pin(dialog(shop, &server)).await?;

@@ -6,7 +6,7 @@
 use super::*;
 use crate::https::https_address;
 use crate::https::pebble::Pebble;
-use chaos_tests::smtp::SmtpServer;
+use harness::smtp::SmtpServer;
 
 const CERTIFICATE_VALID_S: u64 = 100 * 365 * 86_400;
 /// The time allowed for ordering a certificate, or for a move to the archive.

@@ -4,8 +4,8 @@ use super::*;
 use crate::channels::callbacks::SECRET;
 use crate::https::{DOMAIN, LISTEN_FLAGS};
 use base64ct::{Base64, Encoding};
-use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, VisitorSession};
+use harness::http::Connection;
 use proto::client::Event;
 use totp_rs::{Builder, Secret};
 

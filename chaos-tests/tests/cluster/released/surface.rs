@@ -4,7 +4,7 @@
 //! returned.
 
 use super::*;
-use chaos_tests::http;
+use harness::http;
 use proto::client::{EVENT_KINDS, ErrorCode, reply, request};
 use std::collections::BTreeSet;
 

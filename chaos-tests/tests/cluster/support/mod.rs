@@ -4,11 +4,11 @@ pub mod desk;
 
 pub use crate::requests::{call, call_with_key, json_of};
 pub use anyhow::{Context, ensure};
-pub use chaos_tests::cluster::{Cluster, SITE};
-pub use chaos_tests::http::Answer;
-pub use chaos_tests::person::{DEFAULT_TIMEOUT, Person};
-pub use chaos_tests::wait;
 pub use everdesk_client::http;
+pub use harness::cluster::{Cluster, SITE};
+pub use harness::http::Answer;
+pub use harness::person::{DEFAULT_TIMEOUT, Person};
+pub use harness::wait;
 pub use proto::ids::AgentId;
 pub use serde_json::{Value, json};
 

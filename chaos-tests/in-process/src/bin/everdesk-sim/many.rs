@@ -8,7 +8,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use chaos_tests::checkers::bots;
+use harness::checkers::bots;
 use proto::testing::failpoints::FailPoint;
 
 use crate::Args;

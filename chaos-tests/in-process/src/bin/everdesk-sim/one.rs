@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chaos_tests::checkers::verdict::{Outcome, Verdict};
-use chaos_tests::checkers::{bots, check_all};
-use chaos_tests::history::{Body, Record};
-use chaos_tests::report;
+use harness::checkers::verdict::{Outcome, Verdict};
+use harness::checkers::{bots, check_all};
+use harness::history::{Body, Record};
+use harness::report;
 use in_process::sim::{Settings, run as simulate};
 use serde::{Deserialize, Serialize};
 

@@ -6,9 +6,9 @@ use super::operations::{ADDRESSES, Form, OPEN, Target, bodies, file, form, needs
 use super::read_back::{read_back_path, stored_form};
 use super::*;
 use crate::channels;
-use chaos_tests::receiver::Receiver;
-use chaos_tests::socket::Socket;
 use futures_util::StreamExt;
+use harness::receiver::Receiver;
+use harness::socket::Socket;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -308,7 +308,7 @@ impl Site {
 
 /// The JSON of a response, or the list of its server-sent events.
 fn body_of(response: &Answer) -> anyhow::Result<Value> {
-    if chaos_tests::http::header(&response.head, "content-type") != Some("text/event-stream") {
+    if harness::http::header(&response.head, "content-type") != Some("text/event-stream") {
         return if response.body.is_empty() { Ok(Value::Null) } else { json_of(response) };
     }
     let event = |text: &str| -> anyhow::Result<Value> {

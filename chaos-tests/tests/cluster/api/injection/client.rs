@@ -3,8 +3,8 @@
 //! Invariant: every response that it returns has a format that the guides document.
 
 use anyhow::{Context, ensure};
-use chaos_tests::http::{Answer, Connection, header};
-use chaos_tests::wait;
+use harness::http::{Answer, Connection, header};
+use harness::wait;
 use serde_json::Value;
 use std::time::Duration;
 

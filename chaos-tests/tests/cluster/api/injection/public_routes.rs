@@ -134,7 +134,7 @@ async fn public_routes_refuse_hostile_texts_and_sanitize_file_names() -> anyhow:
         // Check the file's name in the `Content-Disposition` header.
         let url = file["url"].as_str().context("no url")?.to_owned();
         let saved = client.call(&Request { method: "GET".into(), path: url, ..Request::default() }).await?;
-        let disposition = chaos_tests::http::header(&saved.head, "content-disposition").unwrap_or_default().to_owned();
+        let disposition = harness::http::header(&saved.head, "content-disposition").unwrap_or_default().to_owned();
         let parts = disposition
             .strip_prefix("attachment; filename=\"")
             .and_then(|rest| rest.split_once("\"; filename*=UTF-8''"));

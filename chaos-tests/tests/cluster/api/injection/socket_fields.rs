@@ -4,8 +4,8 @@ use super::client::{CheckedClient, Request};
 use super::fields::{contains_text, with_text};
 use super::frames::{Field, ReadBack, bodies, is_sent_by_agent, read_back, text_fields};
 use super::*;
-use chaos_tests::socket::{Incoming, Socket};
 use futures_util::StreamExt;
+use harness::socket::{Incoming, Socket};
 use std::time::Duration;
 
 const CONCURRENCY: usize = 6;

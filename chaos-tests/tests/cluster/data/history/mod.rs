@@ -4,7 +4,7 @@ mod chatwoot;
 
 use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
 use crate::support::*;
-use chaos_tests::receiver::Receiver;
+use harness::receiver::Receiver;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Output, Stdio};

@@ -1,7 +1,7 @@
 //! An OAuth token server. Its access tokens expire at once for the client, and each refresh token works only once.
 
 use super::*;
-use chaos_tests::receiver::{self, Receiver};
+use harness::receiver::{self, Receiver};
 use parking_lot::Mutex;
 use std::path::PathBuf;
 use std::sync::Arc;
