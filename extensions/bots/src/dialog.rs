@@ -29,6 +29,8 @@ pub struct Dialog {
     pub last_answer: Option<LastAnswer>,
     /// The question that started the flow, while the bot's latest message is one of its prompts.
     pub flow_question: Option<Message>,
+    /// Whether the visitor has edited or recalled a line of that flow after the bot had read it.
+    pub is_flow_amended: bool,
     /// The visitor's messages that the bot could not answer since then, oldest first.
     pub unanswered: Vec<Message>,
     /// Whether the bot has failed to answer a question since its last answer.
@@ -82,10 +84,14 @@ impl Dialog {
                             lines.push(Message::new(event.seq, text));
                         }
                         EventBody::Act { from: Party::Visitor, act: Act::Edit { seq, text }, .. } => {
+                            dialog.note_amendment(*seq);
                             let edited = lines.iter_mut().chain(&mut dialog.unanswered);
                             for line in edited.filter(|line| line.seq == *seq && !line.text.is_empty()) {
                                 *line = Message::new(*seq, text);
                             }
+                        }
+                        EventBody::Act { from: Party::Visitor, act: Act::Recall { seq }, .. } => {
+                            dialog.note_amendment(*seq)
                         }
                         EventBody::Message { from: Party::Bot(_), text, .. } => sent = (text.as_str(), &[]),
                         EventBody::Act { from: Party::Bot(_), act: Act::Ask { text, choices }, .. } => {
@@ -114,6 +120,12 @@ impl Dialog {
             });
         }
         dialog
+    }
+
+    fn note_amendment(&mut self, seq: u64) {
+        if let (Some(first), Some(last)) = (&self.flow_question, &self.last_turn) {
+            self.is_flow_amended |= (first.seq..=last.record.question_seq).contains(&seq);
+        }
     }
 
     /// Updates the language. A line such as "ok" or an order number does not change it.
@@ -164,6 +176,7 @@ impl Dialog {
 
     /// `lines` are the visitor's lines that the turn responds to.
     fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
+        self.is_flow_amended = false;
         self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
         let is_same_flow = self.last_turn.as_ref().is_some_and(|last| last.record.entries == record.entries);
         let flow_question = self.flow_question.take().filter(|_| is_same_flow);

@@ -252,3 +252,19 @@ fn llm_gets_a_yes_only_after_its_question() {
         assert_eq!(chat.say("yes").answer.record.steps.contains(&Step::Llm), calls_llm);
     }
 }
+
+#[test]
+fn edited_or_recalled_value_cannot_be_confirmed() {
+    let shop = crate::flow_tests::shop("POST");
+    for is_edit in [true, false] {
+        let mut chat = Chat { shop: &shop, events: Vec::new() };
+        chat.say("Find my parcel");
+        let seq = chat.say("1234").answer.record.question_seq;
+        assert_eq!(chat.say("Large").dialog.step, DialogStep::Confirm);
+        let act = if is_edit { Act::Edit { seq, text: "1235".into() } } else { Act::Recall { seq } };
+        chat.append(EventBody::Act { from: Party::Visitor, device: "".into(), n: 0, cid: "".into(), act });
+        assert!(chat.say("Confirm").answer.text.ends_with("Which number?"));
+        assert_eq!(chat.say("1235").answer.text, "Which size?");
+    }
+    assert!(shop.calls.lock().unwrap().is_empty());
+}

@@ -16,8 +16,19 @@ use std::cell::RefCell;
 
 /// A person is offered after this many invalid values.
 const FAILURES_MAX: u8 = 2;
-const CANCEL_LINES: [&str; 9] =
-    ["cancel", "stop", "never mind", "nevermind", "i changed my mind", "changed my mind", "取 消", "算 了", "退 出"];
+const CANCEL_LINES: [&str; 11] = [
+    "cancel",
+    "stop",
+    "never mind",
+    "nevermind",
+    "i changed my mind",
+    "changed my mind",
+    "取 消",
+    "算 了",
+    "退 出",
+    "不 取 消 了",
+    "forget it",
+];
 /// With one of these words, the reply to a prompt may correct an earlier value instead.
 const CORRECTION_WORDS: [&str; 10] =
     ["sorry", "wrong", "actually", "meant", "mean", "typo", "oops", "correction", "错", "改"];
@@ -165,7 +176,8 @@ impl<S: Services> Turn<'_, S> {
         {
             return None;
         }
-        if asked.is_none() && choice.is_none() && !self.is_small_talk(&line.text) {
+        let is_outdated = self.dialog.is_flow_amended && !flow.values.is_empty();
+        if is_outdated || asked.is_none() && choice.is_none() && !self.is_small_talk(&line.text) {
             return Some(Box::pin(self.start_over(flow, response)).await);
         }
         let failures = if value.is_some() { 0 } else { failures.saturating_add(1) };

@@ -13,7 +13,7 @@ const RESULT: &str = r"1234 is \*sent\*.";
 const UNCHANGED: &str = "OK, nothing has been changed.";
 const URL: &str = "https://shop.example/u17/1234/Large";
 
-fn shop(method: &str) -> Shop {
+pub(crate) fn shop(method: &str) -> Shop {
     let parcel = json!({
         "questions": [START.0, "Find parcel 1234", "查包裹"],
         "ask": [
@@ -121,7 +121,7 @@ fn telegram_user() -> Origin {
 }
 
 /// A shop whose action takes this variable instead of `identity.user`.
-fn shop_with(method: &str, variable: &str, origin: Origin) -> Shop {
+pub(crate) fn shop_with(method: &str, variable: &str, origin: Origin) -> Shop {
     let mut shop = Shop { origin, ..shop(method) };
     let action = shop.action.as_mut().unwrap();
     action.url = action.url.replace("identity.user", variable);

@@ -2,7 +2,9 @@
 
 use crate::detect::{self, Pattern};
 use crate::entry::{Entry, check_name, is_line};
+use regex::Regex;
 use serde::{Deserialize, Serialize};
+use std::sync::LazyLock;
 use utoipa::ToSchema;
 
 const PROMPTS_MAX: usize = 5;
@@ -48,7 +50,7 @@ impl Prompt {
     /// The value in a reply to this prompt, if it is valid.
     pub fn value_in_reply(&self, reply: &str) -> Option<String> {
         if !self.is_free_text() {
-            return self.find(reply);
+            return if self.choices.is_empty() { self.find(&without_rejected(reply)) } else { self.find(reply) };
         }
         let entity = detect::entities(reply, &[]).into_iter().find(|(name, _)| *name == self.attribute);
         let line = || reply.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -72,7 +74,7 @@ impl Prompt {
             let choices = self.choices.iter().filter(|choice| *choice != old).cloned().collect();
             return Prompt { choices, ..self.clone() }.value_in_question(line);
         }
-        let line: String = line.chars().map(detect::half_width).collect();
+        let line = without_rejected(&line.chars().map(detect::half_width).collect::<String>());
         let mut found = codes(&line).filter(|code| *code != old && is_same_kind(old, code));
         let code = found.next().filter(|first| found.all(|other| other == *first))?;
         self.value_in_reply(code).filter(|value| value == code)
@@ -157,6 +159,18 @@ fn codes(line: &str) -> impl Iterator<Item = &str> {
         .filter(|part| part.contains(|c: char| c.is_ascii_digit() || c == '@'))
 }
 
+/// Removes the numbers and addresses that a line names only to reject them, as in "not 48213" or "48213 was a typo".
+fn without_rejected(line: &str) -> String {
+    static REJECTED: LazyLock<Regex> = LazyLock::new(|| {
+        let code = r"#?[-a-z_.+]*[0-9０-９@][-a-z0-9０-９_@.+]*";
+        let before =
+            r"(?-u:\b)(not|(is|was)n['’]?t|instead of|(don['’]?t|do not) [a-z]+)( order)? |(不是|(不要|别)(取消)?) ?";
+        let after = r" (is|was) (an? |the )?(wrong|typo|mistake|incorrect)| ?([是打写输发]?错|不对|不要)";
+        Regex::new(&format!("(?i)({before}){code}|{code}({after})")).expect("the pattern is valid")
+    });
+    REJECTED.replace_all(line, " ").into_owned()
+}
+
 fn is_same_kind(old: &str, code: &str) -> bool {
     // A typing mistake may have added or omitted a character.
     let is_similar = if old.contains('@') { code.contains('@') } else { old.len().abs_diff(code.len()) <= 1 };
@@ -189,6 +203,9 @@ mod tests {
             (&size, "small or large", None),
             (&code, "it is Ａ１２３", Some("A123")),
             (&code, "123", None),
+            (&code, "not A123, A124", Some("A124")),
+            (&code, "不是A123，是A124", Some("A124")),
+            (&code, "I did not get A123", Some("A123")),
         ] {
             assert_eq!(prompt.value_in_reply(reply).as_deref(), value, "{reply}");
         }
@@ -253,6 +270,13 @@ mod tests {
             ("48213", "错了，是４８２１４", Some("48214")),
             ("4821", "48214", Some("48214")),
             ("mia@exmaple.com", "oops, mia@example.com", Some("mia@example.com")),
+            ("48213", "48214 not 48213", Some("48214")),
+            ("48214", "48213 was a typo", None),
+            ("48214", "don't cancel 48213", None),
+            ("48214", "not 48213, 48214", None),
+            ("48214", "不是48213，是48214", None),
+            ("48214", "48213是错的", None),
+            ("48214", "48213不要取消", None),
             ("48213", "48214 or 48215", None),
             ("48213", "give me 2 minutes", None),
             ("4 Elm", "10115", None),
