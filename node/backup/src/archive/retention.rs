@@ -172,6 +172,10 @@ impl Scanner {
 
 /// A site without an entry keeps everything forever.
 fn cutoffs(state: &MetaState, now_ms: u64, day_ms: u64) -> BTreeMap<SiteId, Cutoffs> {
+    // A restored copy is where erased data is looked up, and all its customers seem inactive.
+    if state.is_copy() {
+        return BTreeMap::new();
+    }
     let before = |days: u32| now_ms.saturating_sub(day_ms.saturating_mul(u64::from(days)));
     let of_site = |site: SiteId| {
         let days = state.retention_days(site, now_ms, day_ms);
@@ -181,4 +185,34 @@ fn cutoffs(state: &MetaState, now_ms: u64, day_ms: u64) -> BTreeMap<SiteId, Cuto
         (events.is_some() || !others.is_empty()).then_some((site, Cutoffs { events, others }))
     };
     state.sites.keys().copied().filter_map(of_site).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cluster::meta::NewClusterParams;
+    use proto::log::command::{MetaCommand, NodeAddress};
+
+    #[test]
+    fn restored_copy_erases_nothing() {
+        let mut state = MetaState::default();
+        let address = NodeAddress { peer: "p".into(), client: "c".into(), admin: "a".into() };
+        let admin_password = String::new();
+        state.apply(0, MetaCommand::Bootstrap { cluster: 7, shards: 1, address, admin_token: [1; 32], admin_password });
+        state.apply(0, MetaCommand::AddSite { name: "shop".into() });
+        state.site_configs.entry(SiteId(1)).or_default().retention_days = 1;
+        assert_eq!(cutoffs(&state, 10, 1).len(), 1);
+        let copy = NewClusterParams {
+            cluster: 8,
+            at_ms: 5,
+            restored: true,
+            is_copy: true,
+            admin_token: None,
+            admin_password: None,
+            revokes_credentials: false,
+            skipped_numbers: 0,
+        };
+        state.reset_for_restore(&copy).unwrap();
+        assert!(cutoffs(&state, 10, 1).is_empty());
+    }
 }
