@@ -210,10 +210,14 @@ fn describe_availability(
 ) -> String {
     let up = serving_nodes(nodes).len();
     let mut text = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
-    if !restartable.is_empty() {
+    let has_replica = |id: NodeId| shards.iter().flat_map(|shard| &shard.replicas).any(|replica| replica.node == id);
+    let is_dead = |id: NodeId| nodes.iter().any(|node| node.node == id && node.dead);
+    let (unused, needed): (Vec<NodeId>, Vec<NodeId>) =
+        restartable.iter().partition(|id| is_dead(**id) && !has_replica(**id));
+    if !needed.is_empty() {
         text += " Restore the missing nodes before another one fails.";
     }
-    for node in replaced {
+    for node in replaced.iter().chain(&unused) {
         text += &format!(" If {node} will not return, run `everdesk admin remove {node}`.");
     }
     text
@@ -394,5 +398,12 @@ mod tests {
             verdict.state == Health::Degraded && verdict.summary.ends_with("n1: the clock is wrong."),
             "{verdict:?}"
         );
+    }
+
+    #[test]
+    fn dead_node_without_replicas_needs_removing_rather_than_restoring() {
+        let nodes = [node(1, true), node(2, true), node(3, true), NodeView { dead: true, ..node(4, false) }];
+        let summary = assess(&nodes, &[shard(0, Some(1))], Vec::new(), Vec::new()).summary;
+        assert!(summary.contains("admin remove n4") && !summary.contains("Restore"), "{summary}");
     }
 }
