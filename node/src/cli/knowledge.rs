@@ -46,6 +46,9 @@ pub struct ImportArgs {
     /// The document's web address, against which relative links are resolved.
     #[arg(long, value_name = "URL")]
     base_url: Option<String>,
+    /// Who can read the file's entries: only agents, bots too, or also readers of the help center.
+    #[arg(long, value_name = "WHO", value_parser = ["agents", "bots", "public"])]
+    visibility: Option<String>,
 }
 
 pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
@@ -62,7 +65,7 @@ pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
 }
 
 fn import(
-    ImportArgs { file, url, api_key, bot, dry_run, merge, headings, base_url }: ImportArgs,
+    ImportArgs { file, url, api_key, bot, dry_run, merge, headings, base_url, visibility }: ImportArgs,
 ) -> anyhow::Result<()> {
     let (mut bytes, bytes_max) = (Vec::new(), knowledge::FILE_BYTES_MAX as u64);
     let read = std::fs::File::open(&file).and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes));
@@ -75,6 +78,7 @@ fn import(
         .append_pair("file", &file.file_name().unwrap_or_default().to_string_lossy())
         .append_pair("dry_run", &dry_run.to_string())
         .extend_pairs(bot.map(|bot| ("bot", bot)))
+        .extend_pairs(visibility.map(|visibility| ("visibility", visibility)))
         .extend_pairs(merge.then_some(("mode", "merge")))
         .extend_pairs(headings.then_some(("headings", "true")))
         .extend_pairs(base_url.map(|base_url| ("base_url", base_url)));

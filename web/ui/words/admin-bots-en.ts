@@ -217,12 +217,12 @@ export const adminBotsEn = {
   'visibility.agents_hint': 'Only your team can read it. Bots, LLMs and the help center never use it.',
   'visibility.bots_hint': 'Bots can give it to any visitor who asks. It is not in the help center.',
   'visibility.public_hint': 'Bots use it, anyone can read it in the help center, and search engines can list it.',
-  'visibility.keep': 'Keep current visibility',
+  'visibility.keep': 'Automatic',
   'visibility.keep_hint':
-    'New entries get “Bots and agents” unless the file sets their visibility, so bots can give them to any visitor.',
+    'Existing entries keep their visibility, unless an exported file sets it. Bots can give new entries to any visitor, unless this file was imported for agents only before.',
   'visibility.import_warning': 'This applies to every entry in the file, including those that are now “Agents only”.',
   'visibility.source_warning':
-    'Saving changes the visibility of all entries from this source, including those that you set individually.',
+    'Saving changes the visibility of all entries from this source, except those that you set to “Agents only”.',
   'visibility.flow_error': 'A guided flow needs “Bots and agents”. Choose that, or remove the flow.',
   'knowledge.set_visibility': 'Set visibility',
   'knowledge.select': 'Select {name}',

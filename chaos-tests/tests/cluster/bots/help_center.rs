@@ -1,6 +1,7 @@
 //! Tests the help center's routes, and the bulk updates that publish its entries.
 
 use super::*;
+use crate::support::create_key;
 use harness::http::{Answer, get, header};
 
 /// Each text of a private entry ends with this word.
@@ -98,6 +99,12 @@ async fn entry_for_agents_reaches_no_visitor_or_llm() -> anyhow::Result<()> {
     shop.put("/v1/knowledge/Staff", passage).await?;
     let found = shop.post(&visitor.path("/suggestions"), json!({ "text": "escalations" })).await?;
     ensure!(found["suggestions"].to_string().contains("supervisor"), "{found}");
+    let key = create_key(&shop.cluster.node(1).client, &shop.owner.token, "relay", &["conversations:read"]).await?;
+    let relayed = shop.request(&key, "POST", &visitor.path("/suggestions"), json!({})).await?;
+    ensure!(relayed.status == 200 && !relayed.text().contains(SECRET), "{}", relayed.text());
+
+    shop.upload("/v1/knowledge?file=a.csv", format!("{file}Margin,What is our margin?,40%\n").as_bytes()).await?;
+    ensure!(shop.get("/v1/knowledge/Margin").await?["agents_only"] == true, "a new section is not internal");
     let publish = json!({ "names": ["Discount"], "public": true });
     ensure!(shop.request(&shop.owner.token, "POST", "/v1/knowledge", publish).await?.status == 422);
     Ok(())

@@ -263,7 +263,7 @@ async fn entries_get_the_visibility_of_their_source() -> anyhow::Result<()> {
 
     shop.post("/v1/knowledge", json!({ "names": ["Pets"], "public": false, "agents_only": true })).await?;
     site.set_faq("/faq", ["Gifts", "Pets"], 5);
-    refresh(&shop, "", json!({})).await?;
+    refresh(&shop, "", json!({ "visibility": "bots" })).await?;
     let pets = shop.get("/v1/knowledge/Pets").await?;
     ensure!(pets["agents_only"] == true && pets["answer"] == "Pets in 5 days", "{pets}");
     Ok(())

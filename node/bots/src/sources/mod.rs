@@ -49,7 +49,7 @@ pub struct SourceSettings {
     pub headings: bool,
     /// Whether the source is read. Default: true.
     pub on: bool,
-    /// The visibility of new entries. Changing it changes all entries of the source. Omitted while it is `bots`.
+    /// The visibility of new entries. Changing it changes the source's entries. Omitted while it is `bots`.
     // Nodes of format version 5 cannot read settings with this field.
     #[serde(skip_serializing_if = "Visibility::is_default")]
     pub visibility: Visibility,

@@ -5,7 +5,7 @@
 use super::run;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
-use actix_web::web::{Bytes, Data, Json, Path};
+use actix_web::web::{Bytes, Data, Json, Path, ReqData};
 use bots::{KnowledgeBase, LastTurn};
 use chat::limits::TEXT_BYTES_MAX;
 use llm::{Call, Style, Task};
@@ -15,6 +15,7 @@ use node_base::shedding::{self, Work};
 use node_bots::llm_calls::{Llm, Purpose};
 use node_bots::{Bots, Site, turns, user_of};
 use node_services::app::App;
+use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
 use node_services::transcript;
 use node_sockets::calls::meta::unexpected;
@@ -112,10 +113,11 @@ pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Opti
 pub async fn suggestions(
     app: Data<App>,
     bots: Data<Bots>,
-    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<SessionPath>,
     Json(SuggestionsBody { text }): Json<SuggestionsBody>,
 ) -> Answer<Suggestions> {
+    let site = caller.site;
     let view = read_site_session(&app, site, &path.session).await?;
     let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
     let query = text.clone().unwrap_or_default();
@@ -139,6 +141,8 @@ pub async fn suggestions(
         let answer = base.entries[name].answer.clone();
         suggestions.push(SuggestedReply { entry: name.to_owned(), answer, score: 0.0, agents_only: true });
     }
+    // A program may pass its suggestions on to the visitor.
+    suggestions.retain(|reply| !reply.agents_only || matches!(caller.who, Who::Agent { .. }));
     Ok(Json(Suggestions { suggestions }))
 }
 

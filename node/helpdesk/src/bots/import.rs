@@ -1,6 +1,7 @@
 //! Imports a file into the knowledge base. Invariant: a file that does not fit is refused before anything is stored.
 
 use super::entries::{EntryView, store};
+use super::import_visibility;
 use super::{actions, busy, current_base, read_file, run, settings, work_with_permit};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, Query, ReqData};
@@ -52,7 +53,8 @@ pub struct ImportQuery {
     /// The document's web address, against which relative links are resolved.
     #[param(max_length = 512, nullable = false, example = "https://shop.example/help/")]
     base_url: Option<String>,
-    /// The visibility of all entries in the file. If omitted, existing entries keep theirs, and bots use new ones.
+    /// The visibility of all entries in the file. If omitted, existing entries keep theirs, and bots use new ones
+    /// unless the file was internal before.
     #[param(inline, nullable = false)]
     visibility: Option<Visibility>,
 }
@@ -106,8 +108,13 @@ pub async fn import(
             ),
             false => replace(&stored, entries, &cleared)?,
         };
-        if let Some(visibility) = visibility {
-            set_visibility(&stored, &mut merged, visibility)?;
+        match visibility {
+            Some(visibility) => import_visibility::set(&stored, &mut merged, visibility)?,
+            None if content == Content::Export => {}
+            None => import_visibility::inherit(&stored, &mut merged, &options.file_name),
+        }
+        if visibility != Some(Visibility::Public) {
+            import_visibility::warn_of_publishing(&stored, &mut merged);
         }
         merged.entries.iter().try_for_each(|(name, entry)| actions::check_call(&who, &stored, name, entry))?;
         let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
@@ -128,21 +135,6 @@ pub async fn import(
         store(&app, &bots, site, items).await?;
     }
     Ok(Json(result))
-}
-
-fn set_visibility(base: &KnowledgeBase, merged: &mut Merged, visibility: Visibility) -> Result<(), Problem> {
-    for (name, entry) in &mut merged.entries {
-        let old = base.entries.get(name);
-        let was_unchanged = old == Some(entry);
-        entry.set_visibility(visibility);
-        entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
-        merged.changed += usize::from(was_unchanged && old != Some(entry));
-        if entry.is_flow() && visibility != Visibility::Bots {
-            let result = if visibility == Visibility::Agents { "is turned off" } else { "is not published" };
-            merged.warnings.push(format!("\"{name}\" {result}, because only bots run guided flows"));
-        }
-    }
-    Ok(())
 }
 
 fn checked_base_url(text: &str) -> Result<String, Problem> {

@@ -8,6 +8,7 @@ pub mod connectors;
 pub mod conversations;
 pub mod entries;
 pub mod import;
+mod import_visibility;
 pub mod reports;
 pub mod reviews;
 pub mod settings;

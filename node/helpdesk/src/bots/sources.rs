@@ -157,7 +157,7 @@ pub async fn set(
     }
     // The entries change first, so that repeating a failed request completes it.
     if settings.visibility != old.visibility {
-        set_visibility(&app, &bots, site, name.clone(), settings.visibility).await?;
+        set_visibility(&app, &bots, site, name.clone(), old.visibility, settings.visibility).await?;
     }
     let request = cluster::shard::now_ms().max(previous + 1);
     let source = Source { settings, request, accepts_removals: query.accept_removals == Some(true) };
@@ -167,12 +167,13 @@ pub async fn set(
     Ok(Json(view(name, source, None)))
 }
 
-/// Changes the visibility of all entries that a source has imported.
+/// Changes the visibility of the entries that a source has imported, except those that an admin has made internal.
 async fn set_visibility(
     app: &App,
     bots: &Data<Bots>,
     site: SiteId,
     source: String,
+    before: Visibility,
     visibility: Visibility,
 ) -> Result<(), Problem> {
     let base = current_base(app, bots, site).await?;
@@ -180,7 +181,8 @@ async fn set_visibility(
     let version = app.cluster.version();
     let prepare = move || {
         let is_own = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| origin.name == source);
-        let own = stored.entries.iter().filter(|(_, entry)| is_own(entry));
+        let is_hidden = |entry: &Entry| entry.agents_only && before != Visibility::Agents;
+        let own = stored.entries.iter().filter(|(_, entry)| is_own(entry) && !is_hidden(entry));
         let mut own: Vec<(&String, Entry)> = own.map(|(name, entry)| (name, entry.clone())).collect();
         own.iter_mut().for_each(|(_, entry)| entry.set_visibility(visibility));
         to_items(version, &stored, own.iter().map(|(name, entry)| (*name, entry)))

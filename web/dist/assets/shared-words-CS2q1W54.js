@@ -1,0 +1,1 @@
+import{at as e}from"./admin-BakDB1XR.js";var t=()=>e();export{t};

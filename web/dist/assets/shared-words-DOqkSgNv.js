@@ -1,1 +1,0 @@
-import{at as e}from"./admin-CB_kYxNv.js";var t=()=>e();export{t};
