@@ -891,6 +891,10 @@ export interface components {
         } | {
             about: "archive_key_missing";
             nodes: string[];
+        } | {
+            about: "task_panics";
+            count: number;
+            names: string[];
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

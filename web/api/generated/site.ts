@@ -341,7 +341,7 @@ export interface components {
             readonly name: components["schemas"]["BotTextName"];
             readonly text: string;
         };
-        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
+        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "unchanged" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
         readonly BotThresholdRow: {
             readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
@@ -849,11 +849,11 @@ export interface components {
             readonly text: string;
         };
         readonly EntryChanges: {
+            readonly agents_only?: boolean | null;
             readonly category?: string | null;
             readonly delete?: boolean;
             readonly names: readonly string[];
             readonly on?: boolean | null;
-            readonly agents_only?: boolean | null;
             readonly public?: boolean | null;
         };
         readonly EntryMatch: {
@@ -895,6 +895,7 @@ export interface components {
             readonly ts_ms: number;
             readonly who: string;
         };
+        readonly EntryVisibility: "agents" | "bots" | "public";
         readonly Envelope: {
             readonly data: components["schemas"]["Binary"];
             readonly key: number;
@@ -1155,6 +1156,7 @@ export interface components {
         readonly Kind: "text" | "number" | "boolean" | "date" | "choice";
         readonly KnowledgeEntry: {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
+            readonly agents_only?: boolean;
             readonly answer: string;
             readonly ask?: readonly components["schemas"]["EntryPrompt"][];
             readonly bots?: readonly string[];
@@ -1162,7 +1164,6 @@ export interface components {
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
-            readonly agents_only?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
@@ -1341,11 +1342,13 @@ export interface components {
             readonly encoder: boolean;
             readonly entries: number;
             readonly error?: string | null;
+            readonly partial: boolean;
             readonly source: string;
             readonly state: string;
         };
         readonly NamedEntry: {
             readonly actions?: readonly components["schemas"]["EntryAction"][];
+            readonly agents_only?: boolean;
             readonly answer: string;
             readonly ask?: readonly components["schemas"]["EntryPrompt"][];
             readonly bots?: readonly string[];
@@ -1353,7 +1356,6 @@ export interface components {
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
-            readonly agents_only?: boolean;
             readonly public?: boolean;
             readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
@@ -2013,7 +2015,7 @@ export interface components {
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
             readonly url?: string;
-            readonly visibility?: "agents" | "bots" | "public";
+            readonly visibility?: components["schemas"]["EntryVisibility"];
         };
         readonly SourceView: {
             readonly headings?: boolean;
@@ -2021,7 +2023,7 @@ export interface components {
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
             readonly url?: string;
-            readonly visibility?: "agents" | "bots" | "public";
+            readonly visibility?: components["schemas"]["EntryVisibility"];
         } & {
             readonly name: string;
             readonly preview?: components["schemas"]["SourcePreview"] | null;
