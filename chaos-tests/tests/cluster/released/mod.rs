@@ -104,9 +104,10 @@ fn no_login_expiry_settings() -> Value {
 
 /// Fields that may differ although nothing is lost: signed URLs, the node's address, transient values, and
 /// explanations.
-const VOLATILE_FIELDS: [&str; 10] = [
+const VOLATILE_FIELDS: [&str; 11] = [
     "cluster_page",
     "url",
+    "html_url",
     "thumbnail",
     "behind",
     "connected",
