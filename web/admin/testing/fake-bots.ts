@@ -2,7 +2,14 @@
 import { DEFAULT_SETTINGS } from '../bots/bot.ts'
 import type { Bot, BotReport, Connector, Evaluation, HttpAction, TestResult } from '../bots/types.ts'
 
-const model: Bot['model'] = { source: 'trained', state: 'ready', entries: 64, encoder: true, error: null }
+const model: Bot['model'] = {
+  source: 'trained',
+  state: 'ready',
+  entries: 64,
+  encoder: true,
+  partial: false,
+  error: null,
+}
 
 export const newBot = (name: string, more: Partial<Bot> = {}): Bot => ({
   ...DEFAULT_SETTINGS,

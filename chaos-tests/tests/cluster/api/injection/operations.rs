@@ -441,7 +441,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             { "name": "old", "percent": 100, "bot": "custom", "team": "t9", "greeting": { "en": "Hello" } },
             { "name": "new", "percent": 0 }] })]
         }
-        "sources_set" => vec![json!({ "on": false, "url": at.llm_url, "prefixes": ["/help"] })],
+        "sources_set" => vec![json!({ "on": false, "url": at.llm_url, "prefixes": ["/help"], "visibility": "bots" })],
         "actions_set" => vec![json!({ "method": "POST", "url": at.llm_url, "body": "[\"{{identity.user}}\"]",
             "results": [{ "name": "a", "pointer": "/a" }], "not_found": "No", "headers": { "X-Key": "k" } })],
         "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
