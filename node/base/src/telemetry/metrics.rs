@@ -213,6 +213,8 @@ fn labeled_counters() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
         ("chat_bot_answers_total", "step", vec!["knowledge", "llm", "suggestions", "webhook"]),
         ("chat_bot_handoffs_total", "reason", HandoffReason::ALL.iter().map(|reason| reason.name()).collect()),
         ("chat_assist_requests_total", "task", vec!["draft", "rewrite", "summary", "translate"]),
+        // The supervisor registers each task when it starts.
+        ("chat_task_panics_total", "task", Vec::new()),
         ("chat_alerts_total", "result", vec!["sent", "failed"]),
         ("chat_errors_sent_total", "code", codes.collect()),
         ("chat_gateway_logins_total", "outcome", vec!["ok", "unauthorized", "unavailable", "overloaded", "internal"]),
