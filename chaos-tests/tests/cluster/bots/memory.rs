@@ -11,6 +11,8 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 const BOTS: usize = 50;
+/// This many bots have a model of their own, which is more than a site can keep in memory. The others share one.
+const OWN_MODELS: usize = 8;
 const TRAINING_TIMEOUT: Duration = Duration::from_secs(3_000);
 /// The scripts with the largest word index, and with the most features to train on.
 const HAN: RangeInclusive<char> = '\u{4e00}'..='\u{9fa5}';
@@ -105,10 +107,9 @@ async fn while_chatting(shop: &Shop, work: impl Future<Output = anyhow::Result<(
 
 async fn fill(shop: &Shop) -> anyhow::Result<()> {
     let mut random = Rng::with_seed(1);
-    // Each bot has an entry of its own, so that no two share a model.
     for number in 0..BOTS {
-        let entry =
-            json!({ "questions": [format!("room {number}")], "answer": "Upstairs", "bots": [format!("b{number}")] });
+        let entry = json!({ "questions": [format!("room {number}")], "answer": "Upstairs", "on": number < OWN_MODELS,
+                "bots": [format!("b{number}")] });
         shop.put(&format!("/v1/knowledge/Room{number}"), entry).await?;
     }
     add_bot(shop, 0).await?;
