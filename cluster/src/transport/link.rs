@@ -199,7 +199,8 @@ impl Transport {
                 Ok(Ok((socket, incarnation))) => self.run_link(&peer, incarnation, socket, preferred).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
-                    let text = "a different node or cluster responded at this peer's address: if the peer was replaced, remove it";
+                    let text = "a different node or cluster responded at this peer's address: \
+                     the peer was replaced and should be removed, or the cluster was recreated without this node";
                     tracing::warn!(peer = %peer.node, %error, "{text}");
                     pause = REFUSED_PAUSE;
                 }
