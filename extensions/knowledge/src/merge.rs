@@ -122,11 +122,21 @@ pub fn merge_pages(
         })
         .filter_map(|(name, _, origin)| Some((*origin.hashes.first()?, name)))
         .collect();
+    // A reworded heading looks like a new entry, which must not reveal what was for agents only.
+    let internal = lost.values().map(|name| &stored[*name]).filter(|entry| entry.agents_only);
+    let internal_pages: HashSet<&str> =
+        internal.filter_map(|entry| entry.source.as_ref()).filter(|it| !it.gone).map(|it| it.page.as_str()).collect();
     for (page, name, entry, found) in imported {
         if found.is_some() || !is_deleted(&page.address, key(name)) {
             let found = found.or_else(|| lost.remove(&key(name)));
             merger.claimed.extend(found);
-            merger.add(found, (&page.address, name), entry.clone(), true, false);
+            let mut entry = entry.clone();
+            if found.is_none() && internal_pages.contains(page.address.as_str()) {
+                entry.agents_only = true;
+                let warning = format!("\"{name}\" is for agents only, like an entry that its page no longer has");
+                merger.merged.warnings.push(warning);
+            }
+            merger.add(found, (&page.address, name), entry, true, false);
         }
     }
     let live = || own().filter(|(_, entry, origin)| entry.on && !origin.gone);

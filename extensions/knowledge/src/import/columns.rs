@@ -17,12 +17,21 @@ pub enum Role {
     /// The text of an article. It is the answer if there is no `Answer`.
     Content,
     On,
+    /// Whether the entry is for agents only.
+    AgentsOnly,
+    /// Who can read the entry. Only values that mean "agents only" apply.
+    Visibility,
     /// A row number, which is ignored without a warning.
     Id,
 }
 
 /// Expressions for names in the form of `text::key`. The first match wins.
-const NAMES: [(Role, &str); 7] = [
+const NAMES: [(Role, &str); 9] = [
+    (
+        Role::AgentsOnly,
+        "agents?only|(?:is)?internal(?:only)?|(?:是否)?(?:[仅僅]限?(?:客服|坐席|[内內]部)|[内內]部)(?:可[见見])?",
+    ),
+    (Role::Visibility, "visibility|visibleto|可[见見](?:性|[范範][围圍])"),
     (Role::Id, "id|no|nr|num|number|index|序[号號]|[编編][号號]"),
     (
         Role::Title,
@@ -67,4 +76,33 @@ pub fn is_off(value: &str) -> bool {
     const OFF: &str = "0 n no false off disabled inactive draft archived unpublished 否 停用 禁用 关闭 關閉 草稿 未启用 已停用 已禁用 失效 下线";
     let value = text::key(value);
     OFF.split(' ').any(|word| word == value)
+}
+
+/// Whether the value of a column with this role restricts the entry to agents.
+pub fn is_agents_only(role: Role, value: &str) -> bool {
+    static INTERNAL: LazyLock<Regex> = LazyLock::new(|| {
+        regex(
+            "^(?:only)?(?:agents?|staff|internal|private)(?:only)?$|^(?:[仅僅]限?)?(?:客服|坐席|[内內]部|私有)(?:可[见見])?$",
+        )
+    });
+    match role {
+        Role::AgentsOnly => !matches!(value.trim(), "" | "-") && !is_off(value),
+        Role::Visibility => INTERNAL.is_match(&text::key(value)),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn usual_columns_mark_entries_for_agents_only() {
+        let is_internal = |(name, value)| is_agents_only(role(name).unwrap(), value);
+        let internal =
+            [("Visibility", "Agents only"), ("agents_only", "TRUE"), ("Internal", "x"), ("可见性", "仅客服")];
+        assert_eq!(internal.map(is_internal), [true; 4]);
+        let open = [("Visibility", "Bots and agents"), ("agents_only", "false"), ("Internal", ""), ("可见性", "公开")];
+        assert_eq!(open.map(is_internal), [false; 4]);
+    }
 }

@@ -182,7 +182,9 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
     let answer = texts(if has(Role::Answer) { Role::Answer } else { Role::Content }).join("\n\n");
     draft.entry.answer = html::to_answer(&answer, out)?;
     draft.cleared.extend((object.get("public") == Some(&Value::Bool(false))).then(|| "public".to_owned()));
-    draft.entry.agents_only = object.get("agents_only") == Some(&Value::Bool(true));
+    draft.entry.agents_only = [Role::AgentsOnly, Role::Visibility]
+        .into_iter()
+        .any(|role| texts(role).iter().any(|value| columns::is_agents_only(role, value)));
     draft.entry.on = !texts(Role::On).iter().any(|value| columns::is_off(value));
     Ok(Some(draft))
 }

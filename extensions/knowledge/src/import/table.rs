@@ -161,6 +161,9 @@ impl Table {
                     Some(Role::Similar) => similar.extend(text::phrasings(&plain()?).map(String::from)),
                     Some(Role::Answer | Role::Content) => draft.entry.answer = self.answer(row, *column, cell, out)?,
                     Some(Role::On) => draft.entry.on = !columns::is_off(cell),
+                    Some(role @ (Role::AgentsOnly | Role::Visibility)) => {
+                        draft.entry.agents_only |= columns::is_agents_only(role, cell)
+                    }
                     Some(Role::Id) => {}
                     None if header.is_some_and(|header| (1..=*column).contains(&header.width)) => {
                         has_extra_fields = true
@@ -271,7 +274,8 @@ fn layouts(header: &Row) -> Vec<Layout> {
     if (2..=PAIRS_MAX).contains(&answers.len()) && questions.len() == answers.len() {
         let pair = |(at, (question, answer)): (usize, (&usize, &usize))| {
             let own = roles.range(question..questions.get(at + 1).unwrap_or(&usize::MAX));
-            let shared = roles.iter().filter(|it| matches!(it.1, Role::On | Role::Id));
+            let shared =
+                roles.iter().filter(|it| matches!(it.1, Role::On | Role::AgentsOnly | Role::Visibility | Role::Id));
             let others = own.filter(|it| *it.1 == Role::Similar).chain(shared).map(|(column, role)| (*column, *role));
             others.chain([(*question, Role::Question), (*answer, Role::Answer)]).collect()
         };

@@ -129,3 +129,15 @@ fn only_a_complete_run_turns_entries_off_and_they_return() {
     assert!(base["B?"].on);
     assert_eq!(refresh(&mut base, &[], Missing::TurnOffAll), [0, 0, 2, 0]);
 }
+
+#[test]
+fn reworded_heading_stays_for_agents_only() {
+    let mut base = Base::new();
+    refresh(&mut base, &[page("/a", &[("Discount?", "10%"), ("Open?", "Yes")])], Missing::TurnOffAll);
+    base.get_mut("Discount?").unwrap().agents_only = true;
+    let pages = [page("/a", &[("Which discount?", "10%"), ("Open?", "Yes")]), page("/b", &[("Ship?", "Yes")])];
+    for _ in 0..2 {
+        refresh(&mut base, &pages, Missing::TurnOffAll);
+        assert_eq!(["Which discount?", "Open?", "Ship?"].map(|name| base[name].agents_only), [true, false, false]);
+    }
+}

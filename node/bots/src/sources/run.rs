@@ -127,7 +127,9 @@ impl Runner<'_> {
             let is_deleted = |page: &str, key: u32| records.contains(&record_name(&name, page, key));
             merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
                 let mut entries = std::mem::take(&mut merged.entries);
-                for (_, entry) in entries.iter_mut().filter(|(name, _)| !stored.entries.contains_key(name)) {
+                for (_, entry) in
+                    entries.iter_mut().filter(|(name, entry)| !entry.agents_only && !stored.entries.contains_key(name))
+                {
                     entry.set_visibility(visibility);
                 }
                 (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged)
