@@ -199,9 +199,12 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
         checked(caller, details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
     values.retain(|(_, value)| value.is_some());
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
-        // The session ID identifies the customer, so `user` is ignored.
         let session = parse_session_id(session.trim())?;
-        values.retain(|(name, _)| name != "user");
+        // The session ID identifies the customer, so `user` only restores the user ID from which it is derived.
+        let is_own_user = caller.role() >= AgentRole::Supervisor
+            && values.iter().any(|(name, _)| name == "user")
+            && visitor_of(caller.site, &values).is_some_and(|visitor| session_of(caller.site, visitor) == session);
+        values.retain(|(name, _)| is_own_user || name != "user");
         return change_customer(app, caller, session, &values).await.map(|()| Upserted {
             session,
             values,
