@@ -45,7 +45,7 @@ test('an agents-only entry is suggested in the console, but not by the bot', asy
   await desk.getByText('Mia', { exact: true }).first().click()
   const suggestion = desk.getByRole('listbox', { name: 'Suggested replies' }).getByRole('option', { name: ANSWER })
   await suggestion.getByText('Agents only').click()
-  await desk.locator('.replacement').getByText('Agents only').waitFor()
+  expect(await desk.locator('.composer.private textarea').inputValue()).toBe(ANSWER)
 })
 
 test('an exported entry is still agents-only after an import', async () => {

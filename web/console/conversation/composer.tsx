@@ -132,7 +132,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     await conversation.refresh()
   }
   const insertReply = ({ entry, answer, agents_only }: SuggestedReply) => {
-    replacement.replace(toComposerText(answer), [entry], agents_only)
+    if (agents_only) composer.addToNote(toComposerText(answer))
+    else replacement.replace(toComposerText(answer), [entry])
     field.current?.focus()
   }
   /** Returns the focus to the field, for buttons that disappear when they are pressed. */

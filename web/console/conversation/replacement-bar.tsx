@@ -13,8 +13,7 @@ export function ReplacementBar({ replacement, onUndo }: { replacement: Replaceme
     <p class="replacement">
       <span class="spacer" role="status">
         {current.sources.length > 0 ? `${t('composer.sources')} ` : t('composer.replaced')}
-        <EntryLinks entries={current.sources} />{' '}
-        {current.isAgentsOnly && <span class="tag warn">{t('composer.agents_only_warning')}</span>}
+        <EntryLinks entries={current.sources} />
       </span>
       {canUndo && (
         <button type="button" class="btn ghost small" onClick={onUndo}>

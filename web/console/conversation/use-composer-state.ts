@@ -122,6 +122,11 @@ export function useComposerState(conversation: Conversation) {
       else if (field === 'reply') conversation.setTyping(next !== '')
       update(() => next)
     },
+    /** Appends to the note and shows it. The reply is kept. */
+    addToNote(text: string) {
+      drafts.setText(session, 'note', [drafts.get(session).note, text].filter(Boolean).join('\n\n'))
+      setMode('note')
+    },
     selectTarget(next: Target | null) {
       if (next) setMode('reply')
       setTarget(next)

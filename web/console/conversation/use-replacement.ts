@@ -7,7 +7,6 @@ interface Replacement {
   after: string
   /** The entries that the new text is based on. */
   sources: readonly string[]
-  isAgentsOnly: boolean
 }
 
 export type ReplacementState = ReturnType<typeof useReplacement>
@@ -23,9 +22,9 @@ export function useReplacement(composer: ComposerState) {
     /** False once the agent edits the text, because undo would discard those edits. */
     canUndo: current?.after === text,
     /** Applies to the draft that was shown when this function was created, and only if its text is unchanged. */
-    replace(after: string, sources: readonly string[], isAgentsOnly = false) {
+    replace(after: string, sources: readonly string[]) {
       composer.update(latest => (latest === text ? after : latest))
-      setLast({ field, before: text, after, sources, isAgentsOnly })
+      setLast({ field, before: text, after, sources })
     },
     undo() {
       if (current) composer.update(latest => (latest === current.after ? current.before : latest))

@@ -297,7 +297,6 @@ export const consoleEn = {
   'composer.lost_files': 'No longer attached: {names}. Attach again before sending.',
   'composer.dismiss': 'Dismiss',
   'composer.suggested': 'Suggested replies',
-  'composer.agents_only_warning': 'Agents only: rewrite before sending',
   'composer.agents_only': 'Agents only',
   'composer.hide_suggested': 'Hide suggested replies',
   'composer.tab_hint': 'Press Tab to insert.',

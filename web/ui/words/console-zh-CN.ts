@@ -289,7 +289,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'composer.lost_files': '附件已失效：{names}。请重新添加后再发送',
   'composer.dismiss': '知道了',
   'composer.suggested': '推荐回复',
-  'composer.agents_only_warning': '内部资料，请改写后再发送',
   'composer.agents_only': '仅客服可见',
   'composer.hide_suggested': '隐藏推荐回复',
   'composer.tab_hint': '按 Tab 键插入',
