@@ -21,3 +21,8 @@ it('keeps actions without a value, and drops the period when the trigger has non
     actions: [{ spam: true }],
   })
 })
+
+it('limits the silence examples to conversations that wait for the customer', () => {
+  const when = [{ fact: 'state', is: ['waiting_for_customer'] }]
+  expect(examples(key => key).filter(({ trigger }) => trigger === 'visitor_silent')).toMatchObject([{ when }, { when }])
+})

@@ -59,8 +59,8 @@ export const bodyOf = (draft: Draft) => ({
 })
 
 export function examples(t: (key: Parameters<RuleTranslator>[0]) => string): readonly Rule[] {
-  // An agent who snoozes a conversation until a date intends to return to it.
-  const when = [{ fact: 'state', is: ['open', 'waiting_for_customer'] }]
+  // In an open or snoozed conversation, the agent may have promised to write again.
+  const when = [{ fact: 'state', is: ['waiting_for_customer'] }]
   return [
     {
       name: t('automation.example_resolve'),
