@@ -63,7 +63,14 @@ export async function createFirstSite(
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify(setup),
   })
-  return saveLogin(nodes, (await response.json()).token)
+  const account = await saveLogin(nodes, (await response.json()).token)
+  // The setup link is used up, so a refusal must not fail the setup. The routing settings have the switch.
+  await requestAnyNode(nodes, 'rules', {
+    method: 'PUT',
+    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${account.token}` },
+    body: JSON.stringify({ ticket_ownership: true }),
+  }).catch(() => {})
+  return account
 }
 
 /** Matches the URL fragment of a password link, and captures its token. */

@@ -47,7 +47,8 @@ export type ConversationView = SiteResponse<
 export type ChannelLink = SiteSchema<'ChannelLinkView'>
 
 export type TeamView = SiteResponse<'TeamView', 'team' | 'name'>
-export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>
+export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels' | 'out_of_office' | 'tickets'> &
+  Pick<SiteSchema<'SeatView'>, 'out_of_office' | 'tickets'>
 export type DeskView = Override<
   SiteResponse<'DeskView', 'teams' | 'seats' | 'queued' | 'aside'>,
   { teams: readonly TeamView[]; seats: readonly SeatView[] }

@@ -1,4 +1,5 @@
 import { CAPACITY_MAX } from '../../api/people.ts'
+import type { DeskView } from '../../api/types.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import type { Desk } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
@@ -9,7 +10,8 @@ export function EmailCapacity() {
   const t = useChannelWords()
   const site = useSite()
   const { act, problem, state } = useAction()
-  const seats = (useResource<Desk>('desk').value?.seats ?? []).filter(
+  const desk = useResource<Desk & Pick<DeskView, 'rules'>>('desk').value
+  const seats = (desk?.seats ?? []).filter(
     ({ capacity, channels }) =>
       capacity > 1 && capacity < CAPACITY_MAX && channels.every(({ channel }) => channel !== 'email'),
   )
@@ -23,7 +25,7 @@ export function EmailCapacity() {
       await site.load('desk')
     }
   }
-  if (seats.length === 0) return null
+  if (seats.length === 0 || desk?.rules?.ticket_ownership) return null
   return (
     <div>
       <p class="hint">{t('channel_account.limit_email_hint')}</p>

@@ -1,12 +1,15 @@
 import { useState } from 'preact/hooks'
+import type { SiteSchema } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
-import { SelectField } from '../components/form.tsx'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { Sentence } from '../components/sentence.tsx'
 import { replaceAt } from '../list.ts'
 import type { Desk } from '../people/people-data.ts'
+import { useDraft } from '../site/use-draft.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { type AdminTranslator, useWords } from '../words.ts'
 import { DryRunSection } from './dry-run.tsx'
@@ -18,9 +21,13 @@ import { conditionOf, NEW_CONDITION, type Route, type Rules } from './rules.ts'
 
 const PATH = 'rules'
 const MINUTE = 60
+const HOUR = 3600
 const DAY = 86_400
+const TICKETS_MAX = 10_000
 
-/** The routing rules and business hours. Each change is saved immediately. */
+type TicketLimits = SiteSchema<'TicketLimits'>
+
+/** The routing rules and business hours. Changes are saved immediately, except for the ticket limits. */
 export function Routing() {
   const resource = useResource<Rules>(PATH)
   return (
@@ -89,7 +96,7 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
       <div class="switch-row">
         <span>
           <Sentence
-            textKey="routing.requeue"
+            textKey={rules.ticket_ownership ? 'routing.requeue_chats' : 'routing.requeue'}
             values={{
               time: (
                 <SelectField
@@ -109,6 +116,17 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
           />
         </span>
       </div>
+      {typeof rules.ticket_ownership === 'boolean' && (
+        <Switch
+          label={t('routing.ownership')}
+          hint={t('routing.ownership_hint')}
+          isOn={rules.ticket_ownership}
+          onSwitch={ticket_ownership => change({ ticket_ownership })}
+        />
+      )}
+      {rules.ticket_ownership && rules.ticket_limits && (
+        <TicketLimitsForm limits={rules.ticket_limits} save={ticket_limits => write({ ticket_limits })} />
+      )}
       <BusinessHoursSection hours={rules.hours ?? null} save={hours => write({ hours })} />
       {opened && (
         <RouteSheet
@@ -120,6 +138,39 @@ function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
         />
       )}
     </>
+  )
+}
+
+function TicketLimitsForm({ limits, save }: { limits: TicketLimits; save(limits: TicketLimits): Promise<unknown> }) {
+  const t = useWords()
+  const draft = useDraft({ ...limits, capacity: String(limits.capacity) }, value =>
+    save({ ...value, capacity: Number(value.capacity) }),
+  )
+  const timeout = (name: Exclude<keyof TicketLimits, 'capacity'>, presets_s: readonly number[], unit_s = 1) => (
+    <SelectField
+      label={t(`routing.${name}`)}
+      value={String(draft.value[name] * unit_s)}
+      options={durationOptions([0, ...presets_s], limits[name] * unit_s, t, 'routing.off')}
+      onPick={seconds => draft.change({ [name]: Number(seconds) / unit_s })}
+    />
+  )
+  return (
+    <SaveForm draft={draft}>
+      <TextField
+        label={t('routing.ticket_capacity')}
+        hint={t('routing.ticket_capacity_hint')}
+        type="number"
+        required
+        min={1}
+        max={TICKETS_MAX}
+        value={draft.value.capacity}
+        onText={capacity => draft.change({ capacity })}
+      />
+      {timeout('email_requeue_s', [HOUR, 2 * HOUR, 4 * HOUR, 8 * HOUR, 16 * HOUR])}
+      {timeout('messaging_requeue_s', [10 * MINUTE, 30 * MINUTE, HOUR, 4 * HOUR])}
+      <p class="hint">{t('routing.ticket_requeue_hint')}</p>
+      {timeout('absence_days', [DAY, 2 * DAY, 4 * DAY, 7 * DAY, 14 * DAY], DAY)}
+    </SaveForm>
   )
 }
 

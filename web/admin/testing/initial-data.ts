@@ -91,6 +91,8 @@ export const initialData = () => ({
     ],
     sticky_s: 86_400,
     requeue_s: 180,
+    ticket_ownership: false,
+    ticket_limits: { capacity: 5, email_requeue_s: 14_400, messaging_requeue_s: 1800, absence_days: 4 },
     hours: {
       zone: 'Asia/Shanghai',
       week: [

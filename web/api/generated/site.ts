@@ -785,7 +785,13 @@ export interface components {
             readonly address: string;
             readonly name: string;
         };
+        readonly EmailAudience: {
+            readonly cc: readonly string[];
+            readonly offered: readonly string[];
+            readonly to: readonly string[];
+        };
         readonly EmailHeadersView: {
+            readonly reply?: components["schemas"]["EmailAudience"] | null;
             readonly at_ms: number;
             readonly author: string;
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
@@ -1778,12 +1784,16 @@ export interface components {
             readonly requeue_s?: number;
             readonly routes?: readonly components["schemas"]["RouteView"][];
             readonly sticky_s?: number;
+            readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
+            readonly ticket_ownership?: boolean | null;
         };
         readonly RulesBody: {
             readonly hours?: components["schemas"]["HoursView"] | null;
             readonly requeue_s?: number | null;
             readonly routes?: readonly components["schemas"]["RouteView"][] | null;
             readonly sticky_s?: number | null;
+            readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
+            readonly ticket_ownership?: boolean | null;
         };
         readonly SavedEntry: components["schemas"]["NamedEntry"] & {
             readonly similar: readonly components["schemas"]["SimilarPhrasing"][];
@@ -1801,6 +1811,7 @@ export interface components {
             readonly teams?: readonly string[];
         };
         readonly SeatBody: {
+            readonly out_of_office?: boolean | null;
             readonly state: "online" | "busy" | "away";
         };
         readonly SeatChange: {
@@ -1827,8 +1838,10 @@ export interface components {
             readonly agent: string;
             readonly offered: number;
             readonly open: number;
+            readonly out_of_office?: boolean | null;
             readonly reachable?: boolean;
             readonly state: components["schemas"]["SeatState"];
+            readonly tickets?: number | null;
         };
         readonly SecondStep: {
             readonly passkeys: readonly string[];
@@ -2133,7 +2146,17 @@ export interface components {
             readonly partial: boolean;
             readonly tickets: readonly components["schemas"]["TicketView"][];
         };
+        readonly TicketLimits: {
+            readonly absence_days: number;
+            readonly capacity: number;
+            readonly email_requeue_s: number;
+            readonly messaging_requeue_s: number;
+        };
+        readonly TicketTurn: "owed" | "review" | "theirs";
         readonly TicketView: {
+            readonly linked?: readonly string[] | null;
+            readonly side?: boolean | null;
+            readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly conversation: number;
             readonly customer?: string | null;
             readonly number?: number | null;

@@ -309,6 +309,17 @@ export const adminEn = {
   'routing.sticky': 'Assign returning visitors to their previous agent, if available. Time limit: {time}',
   'routing.sticky_time': 'Keep the same agent for visitors who return within',
   'routing.requeue': 'Reassign the conversations of disconnected agents. Timeout: {time}',
+  'routing.requeue_chats': 'Reassign the live chats of disconnected agents. Timeout: {time}',
+  'routing.ownership': 'Agents keep their tickets',
+  'routing.ownership_hint':
+    'Email and messaging conversations use no chat capacity, and stay assigned while their agent is offline.',
+  'routing.ticket_capacity': 'Unanswered tickets per agent',
+  'routing.ticket_capacity_hint': 'This limits only automatic assignment.',
+  'routing.email_requeue_s': 'Requeue unanswered emails after',
+  'routing.messaging_requeue_s': 'Requeue unanswered messaging tickets after',
+  'routing.ticket_requeue_hint':
+    'Both count business hours in which the agent is offline or away and a teammate is online.',
+  'routing.absence_days': 'Requeue all tickets of an absent agent after',
   'routing.requeue_time': 'Timeout for disconnected agents',
   'routing.off': 'Off',
   'routing.conditions': 'Match all of these conditions',
