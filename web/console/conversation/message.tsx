@@ -18,7 +18,7 @@ import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import type { Email } from '../email-cards/emails.ts'
+import { authorOf, type Email } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
 import { DeliveryState, EmailHeader, EmailHtml, Translation, TrimmedContent } from './lazy-parts.ts'
@@ -100,7 +100,7 @@ export const Message = memo((props: MessageProps) => {
       )}
       <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
       {props.isUnencrypted && <p class="meta">{t('e2e.plain')}</p>}
-      <MessageFooter {...props} name={name} at={at} />
+      <MessageFooter {...props} isLast={props.isLast || endsEmail} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
           item={item}
@@ -113,8 +113,8 @@ export const Message = memo((props: MessageProps) => {
   )
 })
 
-function authorName({ item, people, me, visitor }: MessageProps, t: ConsoleTranslator): string {
-  if (item.from === 'visitor') return visitor
+function authorName({ item, people, me, visitor, email }: MessageProps, t: ConsoleTranslator): string {
+  if (item.from === 'visitor') return (email && authorOf(email)) || visitor
   if (item.bot) return `${botName(item.bot)} (${t('chat.bot')})`
   if (item.from === 'system') return sanitizeName(item.name ?? '') || t('conversation.system')
   return item.agent === me ? t('activity.you') : personName(people, item.agent)

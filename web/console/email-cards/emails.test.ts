@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { buildTimeline } from '../desk/timeline.ts'
-import { type EmailPage, emailOf, loadEmails, withoutSubjectLines } from './emails.ts'
+import { authorOf, type EmailPage, emailOf, loadEmails, withoutSubjectLines } from './emails.ts'
 
 const pageOf = (next: number | null, ...ranges: [number, number][]) =>
   ({ emails: ranges.map(([of, last]) => ({ of, last })), next, thread: null }) as unknown as EmailPage
@@ -21,4 +21,13 @@ it('keeps the subject line only for an email without a card', () => {
   const items = buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: 'https://a.example/', visitorRead: 0 })
   expect(withoutSubjectLines(items, pageOf(null, [3, 3])).map(({ seq }) => seq)).toEqual([1, 2, 3])
   expect(withoutSubjectLines(items, null).map(({ seq }) => seq)).toEqual([1, 3])
+})
+
+it("names an email's author, also if a form sent it", () => {
+  const headers = {
+    from: { name: 'Shop', address: 'shop@a.example' },
+    reply_to: [{ name: 'Mia', address: 'mia@a.example' }],
+  }
+  const names = ['shop', 'mia', 'kim'].map(name => authorOf({ ...headers, author: `${name}@a.example` }))
+  expect(names).toEqual(['Shop', 'Mia', 'kim@a.example'])
 })

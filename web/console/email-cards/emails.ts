@@ -1,9 +1,11 @@
 // Loads the headers of a conversation's emails, and matches them with the items of its log.
+
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { findLast } from '../../ui/list.ts'
+import { sanitizeName } from '../../ui/text.ts'
 import type { ConversationState } from '../desk/conversation.ts'
 import type { TimelineItem } from '../desk/timeline.ts'
 
@@ -53,6 +55,11 @@ export function useEmails(api: SiteApi, { session, view, items }: ConversationSt
 
 export const emailOf = (page: EmailPage | null, seq: number | null): Email | undefined =>
   seq === null ? undefined : page?.emails.find(({ of, last }) => of !== null && of <= seq && seq <= (last ?? of))
+
+/** The name or address of the person who wrote the email. A form or a group names them in Reply-To. */
+export function authorOf({ author, from, reply_to }: Pick<Email, 'author' | 'from' | 'reply_to'>): string {
+  return sanitizeName([from, ...reply_to].find(each => each?.address === author)?.name || author)
+}
 
 /** Cards show the subject. Only an email from before 0.4.0, which has no card, keeps the line that sets it. */
 export function withoutSubjectLines(items: readonly TimelineItem[], page: EmailPage | null): TimelineItem[] {
