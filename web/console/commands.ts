@@ -94,7 +94,7 @@ export const TICKET_COMMANDS: readonly Command[] = [
       run: s => s.mark({ priority }),
     }),
   ),
-  { name: 'ticket.wait', icon: clock, group: 'conversation', can: s => s.can('snooze'), run: s => s.waitForCustomer() },
+  { name: 'ticket.wait', icon: clock, group: 'conversation', can: s => s.can('reply'), run: s => s.waitForCustomer() },
   {
     name: 'ticket.mark_unread',
     icon: mail,
@@ -162,7 +162,7 @@ export const COMMANDS: readonly Command[] = [
     icon: pen,
     key: 'r',
     group: 'conversation',
-    can: s => s.can('write'),
+    can: s => s.can('reply'),
     run: s => s.write('reply'),
   },
   {

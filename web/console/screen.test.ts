@@ -182,3 +182,10 @@ test('a key that is pressed right after the advance is ignored', async () => {
     expect(screen.state.activeSession).toBe(session)
   }
 })
+
+test.each([true, false])("setting out of office to %s keeps the agent's status", async out_of_office => {
+  void screen.desk.setSeat('busy')
+  void screen.desk.setOutOfOffice(out_of_office)
+  await vi.advanceTimersByTimeAsync(100)
+  expect(site.requests).toContainEqual({ path: 'me/seat', body: { state: 'busy', out_of_office } })
+})

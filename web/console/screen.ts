@@ -9,6 +9,7 @@ import type { AssistTask } from './conversation/assist-tasks.ts'
 import type { Desk, Recipient } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
 import { type Lists, seqOf } from './desk/lists.ts'
+import { hasOwnership, isClaimable } from './desk/ownership.ts'
 import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
 import { canChange, isSupervisor } from './permissions.ts'
@@ -16,7 +17,16 @@ import { isPage, type Page, type Route } from './route.ts'
 import { isPhone } from './use-screen.ts'
 
 export type Dialog =
-  'palette' | 'shortcuts' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'saveView' | 'account' | BulkDialog
+  | 'palette'
+  | 'shortcuts'
+  | 'transfer'
+  | 'snooze'
+  | 'labels'
+  | 'filter'
+  | 'saveView'
+  | 'account'
+  | 'outOfOffice'
+  | BulkDialog
 export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
 export interface ScreenState {
@@ -38,7 +48,7 @@ export interface ScreenState {
   /** Whether the visitor pane is shown in a window that is wide enough for it. */
   showsVisitorPane: boolean
   /** Why the last action failed. It is shown until the next action. */
-  actionError: 'reassigned' | 'at_capacity' | 'failed' | 'no_bot' | null
+  actionError: 'reassigned' | 'at_capacity' | 'unavailable' | 'failed' | 'no_bot' | null
 }
 
 export interface Undo {
@@ -73,7 +83,7 @@ export interface ComposerHandle {
 
 /** An action on the open conversation. `start` opens a conversation with a visitor who is offline. */
 export type ConversationAction =
-  'invite' | 'start' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
+  'invite' | 'start' | 'write' | 'reply' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
 
 export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
@@ -188,7 +198,7 @@ export class Screen extends Observable<ScreenState> {
     const isOpen = this.#state.activeSession === session && this.composer !== null
     this.select(session, seq)
     if (!isOpen) this.wantsFocus = true
-    else if (this.can('write') || this.can('invite')) this.write()
+    else if (this.can('reply') || this.can('invite')) this.write()
   }
 
   /** Opens the next or previous conversation of the list, or the first if none is open. */
@@ -266,8 +276,10 @@ export class Screen extends Observable<ScreenState> {
     const { agent, role } = this.desk.state.me
     if (!view || role === 'viewer') return false
     const isMine = view.state === 'open' && view.agent === agent
+    if ((action === 'reply' || action === 'resolve') && isClaimable(this.desk.state.site, view)) return true
     switch (action) {
       case 'write':
+      case 'reply':
         return isMine
       case 'snooze':
       case 'resolve':
@@ -318,7 +330,7 @@ export class Screen extends Observable<ScreenState> {
   }
 
   waitForCustomer(): void {
-    this.#actAndAdvance('snooze', 'waiting', session => this.desk.mark(session, { waiting: true }))
+    this.#actAndAdvance('reply', 'waiting', session => this.desk.mark(session, { waiting: true }))
   }
 
   markAsSpam(): void {
@@ -352,7 +364,7 @@ export class Screen extends Observable<ScreenState> {
 
   /** Starts the action, and opens the next conversation without waiting for the result. */
   #actAndAdvance(
-    kind: 'resolve' | 'snooze' | 'transfer',
+    kind: 'reply' | 'resolve' | 'snooze' | 'transfer',
     undo: Undo['outcome'] | null,
     action: (session: string, conversation: number) => Promise<void>,
   ) {
@@ -366,7 +378,8 @@ export class Screen extends Observable<ScreenState> {
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
       this.select(session)
-      this.#set({ actionError: kind === 'transfer' ? 'at_capacity' : 'failed' })
+      const refusal = hasOwnership(this.desk.state.site) ? 'unavailable' : 'at_capacity'
+      this.#set({ actionError: kind === 'transfer' ? refusal : 'failed' })
     })
   }
 
@@ -467,7 +480,19 @@ export class Screen extends Observable<ScreenState> {
     if (isTaken) return this.#openTaken(session, activeSession)
     const { site, me } = this.desk.state
     const seat = site?.seats.find(({ agent }) => agent === me.agent)
-    this.#set({ actionError: seat && seat.open >= seat.capacity ? 'at_capacity' : 'reassigned' })
+    const isFull = !hasOwnership(site) && seat && seat.open >= seat.capacity
+    this.#set({ actionError: isFull ? 'at_capacity' : 'reassigned' })
+  }
+
+  /** Takes a queued ticket in order to answer it. Returns whether this agent got it, and shows the reason if not. */
+  async claim(session: string): Promise<boolean> {
+    const conversation = this.desk.conversation(session)
+    this.#set({ actionError: null })
+    const isTaken = await this.desk.take(session, (await conversation.lastConversation()) ?? 0)
+    const isMine = isTaken ? await conversation.whenMine() : conversation.isMine
+    if (!isMine && this.#state.activeSession === session)
+      this.#set({ actionError: conversation.state.view?.state === 'open' ? 'reassigned' : 'failed' })
+    return isMine
   }
 
   /** Takes the conversation that has waited longest. */

@@ -1,6 +1,6 @@
 import { useWords } from '../ui/console-words.ts'
 import { sanitizeName } from '../ui/text.ts'
-import type { Marks } from './desk/tickets.ts'
+import type { Marks, Ticket } from './desk/tickets.ts'
 
 /** Shows a raised priority, or that the conversation is spam. */
 export function TicketTag({ marks }: { marks: Marks | undefined }) {
@@ -19,6 +19,21 @@ export function UndeliveredTag({ marks }: { marks: Marks | undefined }) {
       {t('ticket.undelivered')}
     </span>
   )
+}
+
+export function ReviewTag({ ticket }: { ticket: Ticket | undefined }) {
+  const t = useWords()
+  if (ticket?.turn !== 'review') return null
+  return (
+    <span class="tag warn" title={t('ticket.review_hint')}>
+      {t('ticket.review')}
+    </span>
+  )
+}
+
+export function SideTag({ ticket }: { ticket: Ticket | undefined }) {
+  const t = useWords()
+  return ticket?.side ? <span class="tag">{t('ticket.side')}</span> : null
 }
 
 export const TicketNumber = ({ number, class: name = '' }: { number: number | null | undefined; class?: string }) =>

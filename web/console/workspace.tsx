@@ -30,6 +30,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   saveView: lazy(() => import('./dialogs/save-view.tsx').then(file => file.SaveView)),
   account: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
   shortcuts: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
+  outOfOffice: lazy(() => import('./dialogs/out-of-office.tsx').then(file => file.OutOfOffice)),
   bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
   bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
   bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),

@@ -1,4 +1,5 @@
 // The dialogs that start a bulk action on the checked conversations.
+
 import { useState } from 'preact/hooks'
 import { plus, tag } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
@@ -7,6 +8,7 @@ import { close } from '../../ui/icons.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { isTicket } from '../desk/ownership.ts'
 import { newLabel } from '../dialogs/labels.tsx'
 import { Modal, Picker } from '../dialogs/picker.tsx'
 import { SnoozePicker } from '../dialogs/snooze.tsx'
@@ -41,8 +43,15 @@ export function BulkResolve() {
 export function BulkAssign() {
   const screen = useScreen()
   const label = useWords()('bulk.confirm_assign', useCount())
+  const areTickets = [...screen.selection.state.sessions].every(session => isTicket(screen.lists.row(session)))
   return (
-    <RecipientPicker label={label} includesMe includesTeams onPick={to => screen.runBulk({ kind: 'transfer', to })} />
+    <RecipientPicker
+      label={label}
+      isTicket={areTickets}
+      includesMe
+      includesTeams
+      onPick={to => screen.runBulk({ kind: 'transfer', to })}
+    />
   )
 }
 

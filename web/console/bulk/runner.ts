@@ -1,5 +1,6 @@
 // Applies one action to many conversations, with one API request for each.
 // Invariant: a conversation is changed only if it still matches the view in which it was selected.
+
 import { isTemporary } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { ApiError, retryAfterMs } from '../../protocol/api.ts'
@@ -7,6 +8,7 @@ import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
 import type { Desk, Recipient } from '../desk/desk.ts'
 import { rowFromView } from '../desk/inbox-row.ts'
+import { isClaimable } from '../desk/ownership.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange } from '../permissions.ts'
 
@@ -129,10 +131,11 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   }
 
   #requestFor(action: BulkAction, line: LineView): [route: string, body: object] | Failure['reason'] {
-    const { me } = this.#desk.state
+    const { me, site } = this.#desk.state
     const { state, conversation } = line
     if (action.kind === 'label') return ['events', { label: { label: action.label, on: action.on } }]
     if (state === 'closed') return 'closed'
+    if (action.kind === 'resolve' && isClaimable(site, line)) return ['close', {}]
     if (!canChange(action.kind, line, me)) {
       const isTaking = action.kind === 'transfer' && action.to.agent === me.agent && state === 'waiting'
       return isTaking ? ['take', { conversation }] : 'not_yours'

@@ -1,4 +1,5 @@
 // Turns messages into a draft: an email that is undone, or messages that are forwarded.
+import type { SiteSchema } from '../../api/schemas.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { Desk } from '../desk/desk.ts'
@@ -21,6 +22,7 @@ export interface ThreadEmails {
     cc: Addresses
     bcc: Addresses
     has_signature: boolean
+    reply?: SiteSchema<'EmailAudience'> | null
   }[]
   thread: { subject: string; to: string; cc: readonly string[]; signature: string | null } | null
 }

@@ -1,10 +1,14 @@
 import { useEffect, useId, useLayoutEffect, useState } from 'preact/hooks'
+import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { Markdown } from '../../ui/markdown.tsx'
 import type { ComposerState } from '../conversation/use-composer-state.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import { type Envelope, envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import { isReplyStarted } from '../desk/drafts.ts'
+import { type Audience, envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
+import { hintsOf, replyOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { ForwardDialog } from './forward-dialog.tsx'
 import { Recipients } from './recipients.tsx'
@@ -23,17 +27,41 @@ interface EmailFieldsProps {
 /** The recipients, subject and signature of a reply. It is outside the composer's form, so Enter never sends. */
 export function EmailFields({ conversation, composer, onType }: EmailFieldsProps) {
   const t = useChannelWords()
-  const { drafts } = useScreen().desk
+  const screen = useScreen()
+  const { drafts } = screen.desk
   const { session } = conversation
   const id = useId()
   const loaded = useThreadEmails(conversation)
   const [showsCopies, setShowsCopies] = useState(false)
   const [isForwarding, setForwarding] = useState(false)
-  const defaults = defaultsOf(loaded, composer.target?.item.seq ?? 0)
+  const draft = drafts.get(session)
+  const reply = loaded ? replyOf(loaded, composer.target?.item.seq ?? 0) : undefined
+  const defaults = reply && { ...(draft.audience ?? reply.audience), bcc: [], subject: reply.subject, signature: true }
+  useLayoutEffect(() => {
+    // Another tab shares the draft, but does not know which email the agent chose here.
+    if (reply && !draft.audience && isReplyStarted(draft) && document.hasFocus())
+      drafts.setAudience(session, reply.audience)
+  })
   useLayoutEffect(() => composer.setEmailDefaults(defaults), [JSON.stringify(defaults)])
-  if (!loaded || !defaults) return null
-  const envelope = { ...defaults, ...composer.envelope }
+  if (!loaded || !reply || !defaults) return null
+  const envelope = { ...defaults, ...draft.envelope }
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
+  const hints = hintsOf(reply, envelope, draft.audience)
+  const offer = (label: string, recipients: Partial<Audience>) => (
+    <button
+      type="button"
+      key={label}
+      class="btn small"
+      onClick={() => {
+        onType()
+        change(recipients)
+        // The button disappears.
+        screen.write()
+      }}
+    >
+      {label}
+    </button>
+  )
   const verified = loaded.emails.flatMap(email => (email.verified ? [email.author] : []))
   const shown = RECIPIENT_FIELDS.filter(field => field === 'to' || showsCopies || envelope[field].length > 0)
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
@@ -53,6 +81,25 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           }}
         />
       ))}
+      <div aria-live="polite">
+        {hints.isOutdated && (
+          <p class="envelope-row envelope-hint">
+            {t('email.outdated', { addresses: [...reply.audience.to, ...reply.audience.cc].join(', ') })}
+            {offer(t('email.use_latest'), reply.audience)}
+          </p>
+        )}
+        {hints.omitsCustomer && (
+          <p class="envelope-row envelope-hint">
+            {t('email.omits_customer')}
+            {offer(t('email.write_to_customer'), reply.customer)}
+          </p>
+        )}
+      </div>
+      {hints.offered.length > 0 && (
+        <p class="envelope-row">
+          {hints.offered.map(address => offer(t('email.add_cc', { address }), { cc: [...envelope.cc, address] }))}
+        </p>
+      )}
       <div class="envelope-row">
         <label for={id}>{t('email.subject')}</label>
         <input
@@ -104,31 +151,29 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   )
 }
 
-/** Null while the node cannot send composed emails. A quote selects the subject of its email. */
-function defaultsOf(loaded: ThreadEmails | null, quoted: number): Envelope | null {
-  const thread = loaded?.thread
-  if (typeof thread?.signature !== 'string') return null
-  const email = loaded?.emails.find(({ of, last }) => of && last && of <= quoted && quoted <= last)
-  return { to: [thread.to], cc: thread.cc, bcc: [], subject: (email ?? thread).subject, signature: true }
-}
-
-/** Loads the thread again after each event. */
-function useThreadEmails({ session, head }: Conversation): ThreadEmails | null {
+/** Loads the emails of the whole log, and again after each event. */
+function useThreadEmails({ session, head, state }: Conversation): ThreadEmails | null {
+  const first = state.items[0]?.seq ?? 1
   const { api } = useScreen().desk
   const [loaded, setLoaded] = useState<{ session: string; emails: ThreadEmails } | null>(null)
   useEffect(() => {
     let isCurrent = true
     const load = () => {
       if (!isCurrent) return
-      api.get<ThreadEmails>(`conversations/${session}/emails`).then(
+      loadEmails(api, session, first).then(
         emails => isCurrent && setLoaded({ session, emails }),
-        () => setTimeout(load, RETRY_MS),
+        error => {
+          // An older node lacks the route, and sends plain messages to the thread.
+          if (error instanceof ApiError && error.status === 404)
+            setLoaded(known => known ?? { session, emails: { emails: [], thread: null } })
+          setTimeout(load, RETRY_MS)
+        },
       )
     }
     load()
     return () => {
       isCurrent = false
     }
-  }, [api, session, head])
+  }, [api, session, head, first])
   return loaded?.session === session ? loaded.emails : null
 }

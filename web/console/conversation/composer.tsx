@@ -62,18 +62,20 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const link = state.view?.link
   const isEmail = !isNote && Boolean(link) && state.view?.channel === 'email'
   const isEditing = composer.field === 'edit'
-  const isOwnReply = composer.field === 'reply' && conversation.isMine
+  const isOwnReply = composer.field === 'reply' && composer.canAnswer
   const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
   const replacement = useReplacement(composer)
   const assist = useComposerAssist(conversation, composer, replacement)
   const isAssisting = assist.call?.status === 'running'
   // The search for suggested replies sends the draft to the node.
-  const canSearch = isOwnReply && state.isEncrypted === false
+  const canSearch = isOwnReply && conversation.isMine && state.isEncrypted === false
   const replies = useSuggestedReplies(state, text, canSearch && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
+  // An email can go to someone other than the customer.
+  const recipient = (isEmail && composer.envelope?.to?.join(', ')) || name
   const label = isNote
     ? t('composer.note_placeholder')
-    : t(canInvite ? 'composer.start_placeholder' : 'composer.reply_placeholder', { name })
+    : t(canInvite ? 'composer.start_placeholder' : 'composer.reply_placeholder', { name: recipient })
   const files = useComposerFiles(conversation, composer, field)
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
@@ -126,10 +128,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const pick = async ({ text, macro, person }: Suggestion) => {
     if (!suggestions) return
     insertText(person ? `@${person.name} ` : macro ? '' : text, suggestions.from, suggestions.to)
-    if (!macro) return
-    const isDone = await screen.desk.replies.runMacro(conversation.session, macro)
-    composer.setProblem(isDone ? null : 'composer.macro_failed')
-    await conversation.refresh()
+    if (macro) await composer.runMacro(macro)
   }
   const insertReply = ({ entry, answer, agents_only }: SuggestedReply) => {
     if (agents_only) composer.addToNote(toComposerText(answer))
@@ -213,7 +212,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           onPreview={setPreview}
         />
       </div>
-      <TargetBar composer={composer} name={name} />
+      <TargetBar composer={composer} name={recipient} />
       <Uploads uploads={uploads} conversation={conversation} previews={files.previews} />
       {pendingSend && (
         <p class="hint" role="status">

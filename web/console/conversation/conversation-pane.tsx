@@ -12,7 +12,7 @@ import { TICKET_COMMANDS } from '../commands.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
 import type { ConversationAction } from '../screen.ts'
-import { TicketNumber, TicketTag } from '../ticket-tags.tsx'
+import { ReviewTag, SideTag, TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
@@ -26,6 +26,7 @@ import type { MessageTarget } from './use-found-message.ts'
 const ACTION_ERRORS: Record<string, ConsoleKey> = {
   reassigned: 'action.reassigned',
   at_capacity: 'action.at_capacity',
+  unavailable: 'action.unavailable',
   failed: 'action.failed',
   no_bot: 'action.not_with_bot',
 }
@@ -98,6 +99,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
         </p>
       )}
       <AssignmentBanner state={state} />
+      <LinkedConversations session={session} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
       {state.isEncrypted === false && device.status !== 'none' && <p class="banner">{t('e2e.plain')}</p>}
       {state.isNotFound ? (
@@ -120,12 +122,32 @@ function TicketTags({ row }: { row: InboxRow }) {
   useEffect(() => {
     tickets.setVisible('conversation', [row])
     return () => tickets.setVisible('conversation', [])
-  }, [row.session, row.state, JSON.stringify(row.marks)])
+  }, [row.session, row.state, row.ticketHead, JSON.stringify(row.marks)])
   return (
     <>
       <TicketNumber number={tickets.get(row.session)?.number} class="wide-only" />
       <TicketTag marks={row.marks} />
+      <ReviewTag ticket={tickets.get(row.session)} />
     </>
+  )
+}
+
+function LinkedConversations({ session }: { session: string }) {
+  const t = useWords()
+  const screen = useScreen()
+  useStore(screen.desk.tickets)
+  const ticket = screen.desk.tickets.get(session)
+  const linked = ticket?.linked ?? []
+  if (!ticket?.side && linked.length === 0) return null
+  return (
+    <p class="banner linked-conversations">
+      <SideTag ticket={ticket} />
+      {linked.map((other, at) => (
+        <button type="button" key={other} class="btn small" onClick={() => screen.select(other)}>
+          {ticket?.side && linked.length === 1 ? t('ticket.original') : t('ticket.linked', { n: at + 1 })}
+        </button>
+      ))}
+    </p>
   )
 }
 

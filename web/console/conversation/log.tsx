@@ -32,7 +32,8 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
   const t = useWords()
   const { me, people, attributes } = useDesk()
   const { items, visitorDraft, botDraft } = state
-  const emails = useEmails(useScreen().desk.api, state)
+  const screen = useScreen()
+  const emails = useEmails(screen.desk.api, state)
   const rows = buildThread(state.view?.channel === 'email' ? withoutSubjectLines(items, emails) : items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
   const last = items.at(-1)
@@ -85,7 +86,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
             quoted={quotedBy(row.item)}
             email={emailOf(emails, row.item.seq)}
             conversation={conversation}
-            canWrite={conversation.isMine}
+            canWrite={conversation.isMine || (Boolean(state.view?.link) && screen.can('reply'))}
             link={state.view?.link}
             isUnencrypted={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
             isHighlighted={row.item.seq === found}

@@ -1,5 +1,7 @@
 // Calls the composer's hook as a function, against an in-memory site.
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { ChannelLink, DeskView, MacroView } from '../../api/types.ts'
 import { memoryStore } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
@@ -65,4 +67,70 @@ test('an agents-only suggestion is added to the note, and keeps the reply', () =
   render().addToNote('Up to 15%.')
   expect(render()).toMatchObject({ field: 'note', text: 'Asked twice.\n\nUp to 15%.' })
   expect(drafts.get('s1').reply).toBe('discount')
+})
+
+const recipients = { to: ['fitter@trade.example'], cc: [], bcc: [] }
+const bodiesOf = (route: string) => site.requests.filter(({ path }) => path.endsWith(route)).map(({ body }) => body)
+
+async function draftInQueue(channel: 'email' | 'web' = 'email', ticket_ownership = true) {
+  site.desk = { ...site.desk, rules: { ticket_ownership } } as DeskView
+  site.add('s1', {}, { channel, link: { account: 'help', queued: [] } as unknown as ChannelLink })
+  site.visitor('s1', 'Hello')
+  screen.select('s1')
+  const send = vi.spyOn(screen.desk.conversation('s1'), 'sendMessage').mockReturnValue(true)
+  void screen.desk.refresh()
+  await settle()
+  screen.desk.drafts.setText('s1', 'reply', 'Hi')
+  render().setEmailDefaults({ ...recipients, subject: 'Price', signature: true })
+  return send
+}
+
+test.each([
+  ['email', true, true],
+  ['email', false, false],
+  ['web', true, false],
+] as const)(
+  'a queued %s conversation with ownership %s can be answered and resolved: %s',
+  async (channel, isOn, can) => {
+    await draftInQueue(channel, isOn)
+    expect([render().canReply, screen.can('resolve')]).toEqual([can, can])
+  },
+)
+
+test('answering a queued ticket takes it, and sends once to the shown recipients', async () => {
+  const send = await draftInQueue()
+  render().send()
+  render().send()
+  await settle()
+  expect(send.mock.calls).toMatchObject([['Hi', { email: recipients }]])
+  expect(screen.can('write')).toBe(true)
+})
+
+test('the draft stays if a teammate took the ticket first', async () => {
+  const send = await draftInQueue()
+  render().send()
+  site.append('s1', { kind: 'assigned', agent: 'a2' })
+  await settle()
+  expect(send).not.toHaveBeenCalled()
+  expect([render().text, screen.state.actionError]).toEqual(['Hi', 'reassigned'])
+})
+
+test('no email is sent before its recipients have loaded', async () => {
+  const send = await draftInQueue()
+  render().setEmailDefaults(undefined)
+  render().send()
+  await settle()
+  expect(send).not.toHaveBeenCalled()
+  expect(render().problem).toBe('composer.no_recipients')
+})
+
+test('a macro names the shown recipients, unless the node cannot send composed emails', async () => {
+  await draftInQueue()
+  const macro = { name: 'thanks', actions: [] } as unknown as MacroView
+  screen.desk.drafts.setEnvelope('s1', { cc: ['kim@a.example'] })
+  void render().runMacro(macro)
+  render().setEmailDefaults(null)
+  void render().runMacro(macro)
+  await settle()
+  expect(bodiesOf('macros/thanks')).toEqual([{ ...recipients, cc: ['kim@a.example'] }, {}])
 })

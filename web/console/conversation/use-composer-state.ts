@@ -1,7 +1,9 @@
 // The composer's state. Two invariants keep a note from reaching the customer:
 // - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
 // - Each send function reads only its own draft and its own uploads. A note is edited in the log, not here.
+
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { MacroView } from '../../api/types.ts'
 import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
@@ -28,17 +30,19 @@ export function useComposerState(conversation: Conversation) {
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
-  const [emailDefaults, setEmailDefaults] = useState<Envelope | null>(null)
+  // Undefined while they load, and null if the node cannot send composed emails.
+  const [emailDefaults, setEmailDefaults] = useState<Envelope | null>()
   const [addressAdders] = useState(() => new Set<() => void>())
   const envelope = envelopeOf(emailDefaults, draft.envelope)
   const isAddressed = !envelope || !envelopeProblem(envelope)
   const canInvite = screen.can('invite')
-  const canReply = conversation.isMine || canInvite
+  const canAnswer = conversation.isMine || screen.can('reply')
+  const canReply = canAnswer || canInvite
   const hasReply = draft.reply !== '' || conversation.state.uploads.reply.length > 0
   const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
   const mode: Mode = draft.isNote || (opensAsNote && claimedSession !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
-  const canAttach = field === 'note' || (field === 'reply' && conversation.isMine)
+  const canAttach = field === 'note' || (field === 'reply' && canAnswer)
   useEffect(() => () => conversation.setTyping(false), [conversation])
 
   const setMode = (next: Mode) => {
@@ -80,17 +84,35 @@ export function useComposerState(conversation: Conversation) {
   const addTypedAddresses = () => {
     for (const add of addressAdders) add()
   }
-  const sendReply = () => {
+  /** Whether the reply may be sent. An email goes only to recipients that are on screen. */
+  const checkRecipients = () => {
     addTypedAddresses()
+    const { view } = conversation.state
+    if (view?.link && view.channel === 'email' && emailDefaults === undefined) {
+      setProblem('composer.no_recipients')
+      return false
+    }
+    return !envelopeProblem({ ...emailDefaults, ...drafts.get(session).envelope })
+  }
+  const sendReply = () => {
+    if (!checkRecipients()) return
     const changes = drafts.get(session).envelope
     const email = envelopeOf(emailDefaults, changes)
     const text = drafts.get(session).reply.trim()
     const files = uploaded('reply')
     const options = { files, replyTo: target?.item.seq ?? undefined, email }
-    if (!conversation.isMine || (email && envelopeProblem(email)) || !conversation.sendMessage(text, options)) return
+    if (!conversation.isMine || !conversation.sendMessage(text, options)) return
     clear('reply')
     if (changes) drafts.setEnvelope(session, undefined)
     setTarget(previous => (previous === target ? null : previous))
+  }
+  /** Takes the queued ticket first, so that the draft stays if another agent was faster. */
+  const claimAndSend = async () => {
+    if (!checkRecipients()) return
+    const { reply, audience } = drafts.get(session)
+    if (!(await screen.claim(session))) return
+    const latest = drafts.get(session)
+    if (latest.reply === reply && latest.audience === audience) sendReply()
   }
 
   return {
@@ -99,13 +121,14 @@ export function useComposerState(conversation: Conversation) {
     text: field === 'edit' ? edit : draft[field],
     target,
     canReply,
+    canAnswer,
     canInvite,
     hasReply,
     envelope,
     isAddressed,
     addressAdders,
     addTypedAddresses,
-    hasEmailDefaults: emailDefaults !== null,
+    hasEmailDefaults: Boolean(emailDefaults),
     setEmailDefaults,
     /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */
     isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
@@ -130,6 +153,8 @@ export function useComposerState(conversation: Conversation) {
     selectTarget(next: Target | null) {
       if (next) setMode('reply')
       setTarget(next)
+      // The chosen email now decides the default recipients.
+      if (next?.kind === 'quote') drafts.setAudience(session, undefined)
       if (next?.kind === 'edit') setEdit(next.item.text)
     },
     /** Returns whether files can be attached now, and shows the reason if not. */
@@ -142,7 +167,17 @@ export function useComposerState(conversation: Conversation) {
       if (field === 'note') sendNote()
       else if (field === 'edit') sendEdit()
       else if (canInvite) void sendInvitation()
-      else sendReply()
+      else if (conversation.isMine) sendReply()
+      else if (canAnswer) void claimAndSend()
+    },
+    async runMacro(macro: MacroView) {
+      if (!checkRecipients()) return
+      const email = emailDefaults ? envelopeOf(emailDefaults, drafts.get(session).envelope) : undefined
+      const isDone = await desk.replies.runMacro(session, macro, email)
+      setProblem(isDone ? null : 'composer.macro_failed')
+      const hasSent = isDone && macro.actions.some(action => 'say' in action)
+      if (email && hasSent && !drafts.get(session).reply) drafts.setEnvelope(session, undefined)
+      await conversation.refresh()
     },
     /** Sends the reply once the conversation is this agent's again, unless they have changed the text by then. */
     async reopenAndSend() {

@@ -418,6 +418,12 @@ export class Desk extends Observable<DeskState> {
     await this.api.writeWithRetry('PUT', 'me/seat', { state })
   }
 
+  /** Turning it on requeues the agent's open tickets. Rejects with `ApiError`. */
+  async setOutOfOffice(out_of_office: boolean): Promise<void> {
+    await this.api.write('PUT', 'me/seat', { state: this.#state.seat, out_of_office })
+    await this.refresh()
+  }
+
   /** Returns false if another agent has the conversation, or if the offer has ended. */
   async accept({ session, offer }: Offer): Promise<boolean> {
     return this.#take('accept', session, { offer })
@@ -513,7 +519,7 @@ export class Desk extends Observable<DeskState> {
 
   /**
    * Undoes a resolve or a snooze. The conversation returns to the queue, is offered to this agent first, and is
-   * accepted automatically. The number 0 opens the session's first conversation.
+   * accepted automatically. The number 0 opens the session's first conversation. A ticket is assigned at once.
    */
   async reopen(session: string, conversationNumber: number): Promise<void> {
     this.#autoAccept.set(session, Date.now() + AUTO_ACCEPT_AFTER_UNDO_MS)

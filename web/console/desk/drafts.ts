@@ -1,8 +1,10 @@
 // An agent's unsent text for each conversation. It is stored on the device and shared by all tabs.
 // Invariant: a reply and a note are separate texts, and nothing here copies one into the other.
+
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../protocol/store.ts'
+import type { Audience } from './envelope.ts'
 
 export type Mode = 'reply' | 'note'
 
@@ -14,15 +16,22 @@ export interface Draft {
   noteFileNames: readonly string[]
   /** The fields of an email that the agent has changed. */
   envelope?: EmailEnvelope | undefined
+  /** The default recipients when the reply was started. Later emails do not change them. */
+  audience?: Audience | undefined
   /** The agent chose the note field or wrote in it. This is per tab, so one tab cannot switch another's field. */
   isNote: boolean
 }
 
-type Change = [session: string, mode: Mode, text: string] | [session: string, 'envelope', EmailEnvelope | undefined]
+type Change =
+  | [session: string, mode: Mode, text: string]
+  | [session: string, 'envelope', EmailEnvelope | undefined]
+  | [session: string, 'audience', Audience | undefined]
 
 const EMPTY: Draft = { reply: '', note: '', fileNames: [], noteFileNames: [], isNote: false }
 const WRITE_AFTER_MS = 300
 export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
+
+export const isReplyStarted = ({ reply, fileNames, envelope }: Draft) => Boolean(reply || fileNames.length || envelope)
 
 export class Drafts extends Observable {
   #store: Store
@@ -72,6 +81,11 @@ export class Drafts extends Observable {
     this.#flush()
   }
 
+  setAudience(session: string, audience: Audience | undefined): void {
+    this.#save(session, { audience })
+    this.#tabs?.postMessage([session, 'audience', audience] satisfies Change)
+  }
+
   setFileNames(session: string, mode: Mode, names: readonly string[]): void {
     this.#save(session, { [FILE_NAMES[mode]]: names })
     this.#flush()
@@ -87,7 +101,9 @@ export class Drafts extends Observable {
   }
 
   #apply(session: string, change: Partial<Draft>) {
-    this.#drafts.set(session, { ...this.get(session), ...change })
+    const draft = { ...this.get(session), ...change }
+    if (!isReplyStarted(draft)) delete draft.audience
+    this.#drafts.set(session, draft)
     this.notify(() => {})
   }
 
@@ -103,8 +119,7 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = ['console draft', this.#account, session]
-      const isEmpty =
-        !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length && !draft.envelope
+      const isEmpty = !isReplyStarted(draft) && !draft.note && !draft.noteFileNames.length
       return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()

@@ -2,6 +2,7 @@
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 
 export type Envelope = Required<EmailEnvelope>
+export type Audience = Pick<Envelope, 'to' | 'cc'>
 export const RECIPIENT_FIELDS = ['to', 'cc', 'bcc'] as const
 const RECIPIENTS_MAX = 50
 const ADDRESS = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*@[a-z\d-]+(\.[a-z\d-]+)+$/
@@ -9,8 +10,10 @@ const ADDRESS = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*@[a-z\d-]+(
 export const isAddress = (text: string) => ADDRESS.test(text)
 
 /** The defaults with the agent's changes. Without either, the reply is a plain message to the thread. */
-export const envelopeOf = (defaults: Envelope | null, changes: EmailEnvelope | undefined): EmailEnvelope | undefined =>
-  defaults || changes ? { ...defaults, ...changes } : undefined
+export const envelopeOf = (
+  defaults: Envelope | null | undefined,
+  changes: EmailEnvelope | undefined,
+): EmailEnvelope | undefined => (defaults || changes ? { ...defaults, ...changes } : undefined)
 
 /** Why the email cannot be sent, or null. The node fills in the fields that are absent. */
 export function envelopeProblem(envelope: EmailEnvelope): 'no_recipient' | 'invalid' | 'too_many' | null {

@@ -3,6 +3,7 @@
 import type { ConversationView } from '../../api/types.ts'
 import type { LineView, SessionState } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
+import { isTicket } from './ownership.ts'
 import { type Marks, marksOf } from './tickets.ts'
 
 export interface InboxRow {
@@ -38,6 +39,8 @@ export interface InboxRow {
   hasLeft: boolean
   /** Only the rows of loaded conversations have these. `Tickets` loads them for the others. */
   marks?: Marks & { conversation: number | null }
+  /** The last event of a loaded ticket. Any event can change its turn or its links. */
+  ticketHead?: number | undefined
 }
 
 /** A conversation that is reopened this soon keeps its waiting time, as on the server. */
@@ -84,6 +87,7 @@ export function rowFromConversation(
   const marks = { ...marksOf(view), conversation: view.conversation }
   return {
     marks,
+    ...(isTicket(view) && { ticketHead: events.at(-1)?.seq }),
     session: view.session,
     visitor: view.visitor,
     name: nameOf(view),

@@ -3,6 +3,7 @@
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CannedView, MacroView, ProfileView } from '../../api/types.ts'
+import type { EmailEnvelope } from '../../protocol/frames.ts'
 
 const FRESH_MS = 60_000
 
@@ -69,8 +70,9 @@ export class Replies {
   }
 
   /** Returns false if the macro stopped before its last step. */
-  runMacro(session: string, { name }: MacroView): Promise<boolean> {
-    return this.#api.writeWithRetry('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`).then(
+  runMacro(session: string, { name }: MacroView, email?: EmailEnvelope): Promise<boolean> {
+    const body = email && { to: email.to, cc: email.cc, bcc: email.bcc }
+    return this.#api.writeWithRetry('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`, body).then(
       () => true,
       () => false,
     )

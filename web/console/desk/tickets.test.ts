@@ -22,7 +22,10 @@ function start() {
     const sessions = path.split('=')[1] ?? ''
     site.requests.push(sessions)
     if (site.isDown) throw new Error('unavailable')
-    return { tickets: sessions.split(',').map(session => ({ ...marks, session, number: 42 })), partial: false }
+    return {
+      tickets: sessions.split(',').map(session => ({ ...marks, session, number: 42, turn: 'owed' })),
+      partial: false,
+    }
   }
   return { site, tickets: new Tickets({ get } as Pick<SiteApi, 'get'>, () => 10) }
 }
@@ -67,4 +70,14 @@ it('retries after an outage', async () => {
   site.isDown = false
   await vi.advanceTimersByTimeAsync(120_000)
   expect([site.requests.length, tickets.get('a')?.number]).toEqual([2, 42])
+})
+
+it('loads the turn and links again after an event in the open ticket', async () => {
+  const { site, tickets } = start()
+  tickets.setVisible('list', [row('a')])
+  for (const ticketHead of [1, 1, 2]) {
+    tickets.setVisible('conversation', [{ ...row('a'), marks, ticketHead }])
+    await vi.advanceTimersByTimeAsync(10_000)
+  }
+  expect(site.requests).toEqual(['a', 'a'])
 })

@@ -1,5 +1,5 @@
 // Loads the numbers, subjects and marks of the visible rows, which inbox rows lack. It never polls: a list that does
-// not change causes no request, and neither do messages in the agent's own conversations.
+// not change causes no request, and neither do messages in the agent's own chats.
 
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
@@ -11,7 +11,7 @@ import { pollInterval, reloadInterval } from './poll-interval.ts'
 
 export type Ticket = SiteResponse<'TicketView'>
 export type Marks = Pick<Ticket, 'subject' | 'priority' | 'waiting' | 'spam' | 'unread' | 'undelivered'>
-type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks'>
+type Row = Pick<InboxRow, 'session' | 'state' | 'at' | 'marks' | 'ticketHead'>
 
 /** Rows that appear together share a request. */
 const SETTLE_MS = 300
@@ -91,6 +91,7 @@ export class Tickets extends Observable<object> {
   #intervalFor(row: Row): number {
     const known = this.#cache.get(row.session)
     if (!known) return NEW_EVERY_MS
+    if (known.ticket?.turn && row.ticketHead && row.ticketHead !== known.row.ticketHead) return NEW_EVERY_MS
     // A row with marks lacks only the number, which changes when a conversation begins.
     const hasBegun = ['closed', 'bot'].includes(known.row.state) || row.state === 'closed'
     const isQueueChange = [known.row.state, row.state].every(state => state === 'open' || state === 'waiting')
@@ -102,7 +103,9 @@ export class Tickets extends Observable<object> {
   /** One row per session. The open conversation's row has marks, so the list's row may need more. */
   get #rows(): Row[] {
     const rows = [...(this.#visible.get('conversation') ?? []), ...(this.#visible.get('list') ?? [])]
-    return [...new Map(rows.map(row => [row.session, row])).values()].slice(0, SESSIONS_MAX)
+    const merged = new Map<string, Row>()
+    for (const row of rows) merged.set(row.session, { ticketHead: merged.get(row.session)?.ticketHead, ...row })
+    return [...merged.values()].slice(0, SESSIONS_MAX)
   }
 
   /** Keeps a request that is due earlier. */

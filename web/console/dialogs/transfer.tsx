@@ -11,6 +11,7 @@ import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Recipient } from '../desk/desk.ts'
+import { canReceive, isFree, isOffline, isPresent, isTicket, seatLoad } from '../desk/ownership.ts'
 import { isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
@@ -33,6 +34,7 @@ function TransferPicker({ session }: { session: string }) {
   return (
     <RecipientPicker
       label={t(conversation.isMine ? 'transfer.title' : 'transfer.assign_title')}
+      isTicket={isTicket(view)}
       includesMe={!conversation.isMine}
       includesTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
@@ -44,6 +46,7 @@ function TransferPicker({ session }: { session: string }) {
 
 interface RecipientPickerProps {
   label: string
+  isTicket: boolean
   includesMe: boolean
   /** Also offers the teams and the queue. The server accepts them only for a conversation that an agent or bot has. */
   includesTeams: boolean
@@ -51,7 +54,14 @@ interface RecipientPickerProps {
   children?: ComponentChildren
 }
 
-export function RecipientPicker({ label, includesMe, includesTeams, onPick, children }: RecipientPickerProps) {
+export function RecipientPicker({
+  label,
+  isTicket,
+  includesMe,
+  includesTeams,
+  onPick,
+  children,
+}: RecipientPickerProps) {
   const t = useWords()
   const screen = useScreen()
   const { site, people, me } = useDesk()
@@ -71,13 +81,14 @@ export function RecipientPicker({ label, includesMe, includesTeams, onPick, chil
     avatar: <AgentAvatar agent={agent} size={20} />,
     pick: () => onPick({ agent, ...(canForce && { force: true }) }),
   })
+  const suspended = new Set(people.filter(each => each.suspended).map(({ agent }) => agent))
   const teammates: Option[] = (site?.seats ?? [])
     .filter(({ agent }) => agent !== me.agent)
     .sort((a, b) => Number(isFree(b)) - Number(isFree(a)))
     .map(seat => ({
       ...person(seat.agent, personName(people, seat.agent)),
       hint: describeCapacity(seat, t),
-      isDisabled: canForce ? isOffline(seat) : !isFree(seat),
+      isDisabled: !canReceive(site, seat, { isTicket, canForce }) || suspended.has(seat.agent),
     }))
   if (includesMe) teammates.unshift(person(me.agent, t('action.assign_to_me')))
   const queue: Option = { key: 'queue', text: t('transfer.return_to_queue'), icon: clock, pick: () => onPick({}) }
@@ -100,12 +111,10 @@ export function RecipientPicker({ label, includesMe, includesTeams, onPick, chil
   )
 }
 
-const isOffline = ({ state, reachable }: SeatView) => state === 'offline' || reachable === false
-const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away'
-const isFree = (seat: SeatView) => isPresent(seat) && seat.open < seat.capacity
-
 function describeCapacity(seat: SeatView, t: ConsoleTranslator): string {
-  const { open, capacity } = seat
+  const { capacity } = seat
+  const open = seatLoad(seat)
+  if (seat.out_of_office) return t('seat.out_of_office')
   if (!isPresent(seat)) return t(isOffline(seat) ? 'transfer.offline' : 'transfer.away')
   if (open >= capacity) return t('transfer.at_capacity')
   return t(capacity === CAPACITY_MAX ? 'seat.count' : 'transfer.capacity', { n: open, all: capacity })

@@ -13,6 +13,7 @@ export function EmptyState() {
   const { site, me, seat: state } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
   const waiting = site?.queued ?? 0
+  if (view === 'mine' && seat?.out_of_office) return <Card title={t('empty.mine')} />
   if (view === 'mine' && state !== 'online') {
     return (
       <Card title={t('empty.mine')}>

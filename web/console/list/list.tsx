@@ -6,6 +6,7 @@ import { lazy } from '../../ui/lazy.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { useStore } from '../../ui/store.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
+import { ownLoad } from '../desk/ownership.ts'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
 import { InstallHint } from '../install-hint.tsx'
 import { ListNotice } from '../outage/list-notice.tsx'
@@ -13,6 +14,7 @@ import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { channelName } from './chips.ts'
 import { FilterBar } from './filter-bar.tsx'
+import { OutOfOfficeBanner } from './out-of-office-banner.tsx'
 import './list.css'
 import { Offer } from './offer.tsx'
 import { Rows } from './rows.tsx'
@@ -33,7 +35,7 @@ export function ConversationList() {
   const { activeSession } = useStore(screen)
   const { offers, site, hasMissedOffer, me, mine } = useDesk()
   const seat = site?.seats.find(({ agent }) => agent === me.agent)
-  const isFull = site && seat && mine.length >= seat.capacity
+  const isFull = site && seat && ownLoad(site, mine) >= seat.capacity
   const title = titleOf(view, t, site?.teams ?? [])
   const filters = filtersOf(view, saved)
   const canOrder = view === 'mine' || (filters !== null && !isSearch(filters) && hasOrder(filters))
@@ -93,6 +95,7 @@ export function ConversationList() {
       </header>
       <FilterBar />
       <ConnectionBanner />
+      {seat?.out_of_office && <OutOfOfficeBanner />}
       <ListNotice />
       <PasswordLinkNotice />
       {hasSiteKeys && <DeviceNotice />}

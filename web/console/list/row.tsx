@@ -13,7 +13,7 @@ import { slaStatus } from '../desk/sla.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
-import { TicketNumber, TicketTag, UndeliveredTag } from '../ticket-tags.tsx'
+import { ReviewTag, SideTag, TicketNumber, TicketTag, UndeliveredTag } from '../ticket-tags.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import type { DisplayedEntry } from './keep-order.ts'
 import { RowDetails } from './row-details.tsx'
@@ -108,7 +108,14 @@ export const Row = memo((props: RowProps) => {
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
         <TicketNumber number={props.ticket?.number} />
         {marks?.undelivered ? <UndeliveredTag marks={marks} /> : <TicketTag marks={marks} />}
-        {row && <ChannelBadge channel={row.channel} />}
+        {/* A row has room for only one of these. */}
+        {props.ticket?.turn === 'review' ? (
+          <ReviewTag ticket={props.ticket} />
+        ) : props.ticket?.side ? (
+          <SideTag ticket={props.ticket} />
+        ) : (
+          row && <ChannelBadge channel={row.channel} />
+        )}
         {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
           <span class="tag">{t('inbox.visitor_left')}</span>
         )}

@@ -22,6 +22,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
 import { type Count, siteCount } from '../desk/counts.ts'
+import { ownLoad } from '../desk/ownership.ts'
 import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
 import { isAdmin, isSupervisor } from '../permissions.ts'
@@ -129,7 +130,7 @@ export function Sidebar() {
           <span class="truncate">{t('action.admin')}</span>
         </a>
       )}
-      {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
+      {seat && <CapacityMeter open={ownLoad(site, mine)} capacity={seat.capacity} />}
     </nav>
   )
 }

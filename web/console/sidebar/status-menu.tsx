@@ -1,4 +1,4 @@
-import { check, down } from '../../ui/action-icons.ts'
+import { check, down, moon, undo } from '../../ui/action-icons.ts'
 import { bell, globe, keys, logout, person, shield, theme } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -18,9 +18,11 @@ const LANGUAGES = Object.entries({ en: 'English', 'zh-CN': '简体中文' })
 export function StatusMenu() {
   const t = useWords()
   const screen = useScreen()
-  const { me, seat } = useDesk()
+  const { me, seat, site } = useDesk()
+  // An older node does not report this, and then the menu does not offer it.
+  const isOut = site?.seats.find(({ agent }) => agent === me.agent)?.out_of_office
   const isViewer = me.role === 'viewer'
-  const state = t(isViewer ? 'seat.viewer' : `seat.${seat}`)
+  const state = t(isViewer ? 'seat.viewer' : isOut ? 'seat.out_of_office' : `seat.${seat}`)
   return (
     <MenuRoot
       class="seat"
@@ -30,7 +32,7 @@ export function StatusMenu() {
         <>
           <span class="user-avatar">
             <AgentAvatar agent={me.agent} size={24} />
-            {!isViewer && <span class={`dot ${seat}`} />}
+            {!isViewer && <span class={`dot ${isOut ? 'away' : seat}`} />}
           </span>
           <span class="truncate" dir="auto">
             {me.name}
@@ -60,6 +62,16 @@ export function StatusMenu() {
                 {each === seat && <Icon path={check} size={16} />}
               </button>
             ))}
+          {!isViewer && isOut === false && (
+            <MenuItem icon={moon} onPick={() => screen.open('outOfOffice')}>
+              {t('seat.out_of_office')}
+            </MenuItem>
+          )}
+          {isOut && (
+            <MenuItem icon={undo} onPick={() => screen.desk.setOutOfOffice(false).catch(() => {})}>
+              {t('seat.back')}
+            </MenuItem>
+          )}
           {!isViewer && <hr />}
           {!isViewer && (
             <MenuItem icon={bell} onPick={() => setSound(!hasSound())}>

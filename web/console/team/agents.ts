@@ -1,7 +1,9 @@
 // The agents of the team view: their status, their order and their totals.
+
 import { CAPACITY_MAX } from '../../api/people.ts'
 import type { Person, SeatView } from '../../api/types.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { seatLoad } from '../desk/ownership.ts'
 
 /** In the order of the list: agents who may need a supervisor's help come first. */
 export const STATUSES = ['unreachable', 'online', 'busy', 'away', 'offline'] as const
@@ -17,8 +19,11 @@ export interface Agent {
   capacity: number
 }
 
-const statusOf = ({ state, reachable }: SeatView): Status =>
-  reachable === false && state !== 'offline' ? 'unreachable' : state
+function statusOf({ state, reachable, out_of_office }: SeatView): Status {
+  if (state === 'offline') return state
+  if (reachable === false) return 'unreachable'
+  return out_of_office ? 'away' : state
+}
 
 /** The members of `team`, or all agents if it is empty. The order ignores load, so that rows rarely move. */
 export function listAgents(
@@ -32,10 +37,10 @@ export function listAgents(
   return seats
     .filter(({ agent, teams, open }) => (!team || teams.includes(team)) && (open > 0 || !byId.get(agent)?.suspended))
     .map(seat => {
-      const { agent, open } = seat
+      const { agent } = seat
       const capacity = seat.capacity < CAPACITY_MAX ? seat.capacity : Number.POSITIVE_INFINITY
       const { name = agent, picture = null } = byId.get(agent) ?? {}
-      return { agent, name: sanitizeName(name), picture, status: statusOf(seat), open, capacity }
+      return { agent, name: sanitizeName(name), picture, status: statusOf(seat), open: seatLoad(seat), capacity }
     })
     .sort((a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status) || compare(a.name, b.name))
 }

@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest'
+import { memoryStore } from '../../protocol/store.ts'
+import { Drafts } from '../desk/drafts.ts'
+import type { Audience } from '../desk/envelope.ts'
+import { hintsOf, replyOf } from './audience.ts'
+
+const both = { to: ['dee'], cc: ['fitter'] }
+const fitter = { to: ['fitter'], cc: [] }
+const thread = { subject: 'Hi', to: 'dee', cc: ['noa'], signature: '' }
+const headers = { author: '', verified: false, subject: 'Hi', to: [], cc: [], bcc: [], has_signature: false }
+const emails = [both, fitter].map((each, at) => ({
+  ...headers,
+  of: at + 1,
+  last: at + 1,
+  reply: { ...each, offered: ['kim'] },
+}))
+
+function hints(shown: Audience, kept?: Audience) {
+  const reply = replyOf({ thread, emails }, 0)
+  return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept)
+}
+
+it('replies to the newest email, or to the chosen one', () => {
+  expect([0, 1].map(quoted => replyOf({ thread, emails }, quoted)?.audience)).toEqual([fitter, both])
+})
+
+it("uses the thread's recipients with an older node", () => {
+  expect(replyOf({ thread, emails: [{ ...headers, of: 1, last: 1 }] }, 0)?.audience).toEqual({
+    to: ['dee'],
+    cc: ['noa'],
+  })
+  expect(replyOf({ thread: { ...thread, signature: null }, emails }, 0)).toBeNull()
+})
+
+it('offers the customer and new addresses only while they are missing', () => {
+  expect(hints(fitter)).toMatchObject({ omitsCustomer: true, offered: ['kim'] })
+  expect(hints({ ...fitter, cc: ['dee', 'kim'] })).toMatchObject({ omitsCustomer: false, offered: [] })
+})
+
+it("offers other recipients after a new email, but not after the agent's own change", () => {
+  expect(hints(both, both)?.isOutdated).toBe(true)
+  expect(hints(both, fitter)?.isOutdated).toBe(false)
+})
+
+it("keeps a draft's recipients across a reload, until the draft is empty", async () => {
+  const store = memoryStore()
+  const before = new Drafts(store, 'fern')
+  before.setText('s1', 'reply', 'Your price is')
+  before.setAudience('s1', fitter)
+  before.stop()
+  const after = new Drafts(store, 'fern')
+  await after.load()
+  expect(after.get('s1').audience).toEqual(fitter)
+  after.setText('s1', 'reply', '')
+  expect(after.get('s1').audience).toBeUndefined()
+  after.stop()
+})

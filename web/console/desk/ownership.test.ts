@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest'
+import type { DeskView, SeatView } from '../../api/types.ts'
+import { canReceive, ownLoad, seatLoad } from './ownership.ts'
+
+const on = { rules: { ticket_ownership: true } } as DeskView
+const full: SeatView = { agent: 'a2', state: 'online', reachable: true, open: 6, offered: 0, capacity: 6, teams: [] }
+
+it('counts only chats toward capacity with ticket ownership', () => {
+  const mine = ['web', 'app', 'email', 'wechat'].map(channel => ({ row: { channel } }))
+  expect([ownLoad(on, mine), ownLoad(null, mine)]).toEqual([2, 4])
+  expect([seatLoad({ ...full, tickets: 4 }), seatLoad(full)]).toEqual([2, 6])
+})
+
+it.each([
+  [{}, true, true],
+  [{ state: 'offline' }, true, false],
+  [{ out_of_office: true }, false, false],
+] as const)('a full seat with %o receives tickets: %s, and chats: %s', (change, ticket, chat) => {
+  const can = (site: DeskView | null, isTicket: boolean) =>
+    canReceive(site, { ...full, ...change }, { isTicket, canForce: false })
+  expect([can(on, true), can(on, false), can(null, true)]).toEqual([ticket, chat, false])
+})

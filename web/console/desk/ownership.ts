@@ -1,0 +1,30 @@
+// The rules that the site's `ticket_ownership` setting changes. The server enforces the same rules.
+import type { DeskView, SeatView } from '../../api/types.ts'
+
+type Row = { channel: string } | null | undefined
+
+export const isTicket = (row: Row) => !!row && row.channel !== 'web' && row.channel !== 'app'
+export const hasOwnership = (site: DeskView | null) => site?.rules?.ticket_ownership === true
+
+/** Any agent can answer or resolve such a ticket, which assigns it to them. */
+export const isClaimable = (site: DeskView | null, row: { channel: string; state: string } | null) =>
+  hasOwnership(site) && isTicket(row) && row?.state === 'waiting'
+
+/** How much of a seat's capacity is in use. */
+export const seatLoad = ({ open, tickets }: SeatView) => open - (tickets ?? 0)
+
+/** The same for this agent, whose conversations are more current than their seat. */
+export const ownLoad = (site: DeskView | null, mine: readonly { row: Row }[]) =>
+  hasOwnership(site) ? mine.filter(({ row }) => row && !isTicket(row)).length : mine.length
+
+export const isOffline = ({ state, reachable }: SeatView) => state === 'offline' || reachable === false
+export const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away' && !seat.out_of_office
+export const isFree = (seat: SeatView) => isPresent(seat) && seatLoad(seat) < seat.capacity
+
+/** Whether a conversation can be transferred to this seat. */
+export function canReceive(site: DeskView | null, seat: SeatView, transfer: { isTicket: boolean; canForce: boolean }) {
+  if (seat.out_of_office) return false
+  if (hasOwnership(site) && transfer.isTicket) return true
+  if (transfer.canForce) return !isOffline(seat)
+  return hasOwnership(site) ? isPresent(seat) : isFree(seat)
+}

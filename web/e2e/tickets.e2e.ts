@@ -1,0 +1,67 @@
+// Ticket ownership and the recipients of a reply, on a real node.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { replyField } from './desk.ts'
+import { SmtpServer } from './smtp.ts'
+import { TestSite, WITHIN_MS } from './test-site.ts'
+
+const MAILBOX = 'help@shop.example'
+const CUSTOMER = 'dee@home.example'
+const FITTER = 'fitter@trade.example'
+const site = new TestSite()
+const smtp = new SmtpServer()
+const poll = <Value>(read: () => Promise<Value>) => expect.poll(read, { timeout: WITHIN_MS })
+
+beforeAll(async () => site.start(1, ['--webhook-allow', '127.0.0.1/32', ...(await smtp.start())]))
+afterAll(async () => {
+  smtp.stop()
+  await site.stop()
+})
+
+async function receive(id: string, from: string, ...more: string[]): Promise<string> {
+  const { key } = await site.api<{ key: string }>('POST', 'keys', { name: id, scopes: ['mail:receive'] })
+  const head = [`From: ${from}`, `To: ${MAILBOX}`, 'Subject: Price', `Message-ID: <${id}@example.org>`, ...more]
+  const headers = { Authorization: `Bearer ${key}`, 'Content-Type': 'message/rfc822' }
+  const body = [...head, '', `Question ${id}`].join('\r\n')
+  const response = await fetch(`${site.base}v1/mail/inbound/mime`, { method: 'POST', headers, body })
+  return ((await response.json()) as { session: string }).session
+}
+
+test('an agent at capacity answers a queued email, and then only the person in Cc', async () => {
+  const admin = await site.logIn('/desk/admin/#routing')
+  await admin.getByRole('switch', { name: 'Agents keep their tickets' }).click()
+  await admin.getByLabel('Unanswered tickets per agent').fill('1')
+  await admin.keyboard.press('Enter')
+  await poll(() => site.api('GET', 'rules')).toMatchObject({ ticket_ownership: true, ticket_limits: { capacity: 1 } })
+  await site.api('PUT', 'channel-accounts/help', {
+    platform: 'email',
+    fields: { address: MAILBOX, threading: 'threads' },
+  })
+  await site.cluster.agent('alder')
+  const { agents } = await site.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+  const alder = agents.find(({ name }) => name === 'alder')?.agent
+  await site.api('PUT', `seats/${alder}`, { capacity: 1, teams: [] })
+  const agent = await site.logIn('/desk/console/', 'alder')
+  const conversation = (session: string) => poll(() => site.api('GET', `conversations/${session}`))
+  await conversation((await site.customer('Mia')).session).toMatchObject({ agent: alder })
+  await conversation(await receive('first', 'kim@home.example')).toMatchObject({ agent: alder })
+  await agent.getByText('1 of 1 conversations').waitFor()
+
+  const session = await receive('queued', CUSTOMER, `Cc: ${FITTER}`)
+  await agent.goto(`${site.base}console/#all/${session}`)
+  const recipients = () => agent.locator('.recipient bdi').allTextContents()
+  await poll(recipients).toEqual([CUSTOMER, FITTER])
+  await conversation(session).toMatchObject({ state: 'waiting' })
+  await replyField(agent).fill('It is 90.')
+  await replyField(agent).press('Control+Enter')
+  await poll(() => site.sentTo(session)).toEqual(['message: It is 90.'])
+  await conversation(session).toMatchObject({ agent: alder })
+
+  await receive('alone', FITTER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
+  await poll(recipients).toEqual([FITTER])
+  await agent.getByRole('button', { name: 'Write to customer' }).waitFor()
+
+  await replyField(agent).fill('Your trade price is 60.')
+  await receive('again', CUSTOMER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
+  await agent.getByRole('button', { name: 'Use these recipients' }).waitFor()
+  expect(await recipients()).toEqual([FITTER])
+})
