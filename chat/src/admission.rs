@@ -95,7 +95,7 @@ impl<'a> Message<'a> {
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } | Command::PruneAudit { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } | Command::ReplaceResources { .. } => None,
-            Command::Ticket { .. } | Command::SetSiteSla { .. } => None,
+            Command::Ticket { .. } | Command::SetSiteSla { .. } | Command::Ownership { .. } => None,
             #[cfg(feature = "next")]
             Command::Tally { .. } => None,
         }
@@ -120,6 +120,7 @@ impl<'a> Message<'a> {
             | ChannelChange::Bounced { .. }
             | ChannelChange::Receipt { .. }
             | ChannelChange::Backdate { .. }
+            | ChannelChange::SentByAgent { .. }
             | ChannelChange::Resend { .. } => None,
         }
     }

@@ -351,6 +351,7 @@ impl Shard {
             Command::SetShardVersion { version } => self.set_version(rows, version),
             Command::PutTeam { site, team, rules } => self.desk_put_team(rows, site, team, rules),
             Command::PutSeat { site, agent, rules } => self.desk_put_seat(rows, site, agent, rules),
+            Command::Ownership { site, change } => self.change_ownership(rows, site, change),
             Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules),
             Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer),
             Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer),
@@ -463,6 +464,7 @@ impl Shard {
                 TimerRow::Bot { .. } => self.bot_due(rows, due.session)?,
                 TimerRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
                 TimerRow::Channel { .. } => {}
+                TimerRow::CheckOwners => self.check_owners(rows, due.site)?,
                 TimerRow::AgentTime => self.agent_time_due(rows, due)?,
                 TimerRow::OfferExpired { .. } | TimerRow::RetryOffer | TimerRow::OfflineTimeout { .. } => {
                     self.desk_due(rows, due, timer)?

@@ -57,6 +57,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuarterHoursRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::thread::ThreadRow,
+        crate::session::ticket_state::TicketRow, crate::desk::ownership::OwnershipRow,
         crate::session::experiments::ExperimentsRow,
         crate::session::encrypted::EncryptedSessionRow,
         crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,

@@ -204,6 +204,14 @@ features! {
 
     /// Entries can be for agents only, and sources have a visibility.
     AgentsOnly = 6,
+    /// Each email has its own audience, and threads can be linked.
+    Audiences = 6,
+    /// One gate decides about all automatic texts.
+    AutomaticGate = 6,
+    /// Owning a ticket is separate from holding a chat slot.
+    Ownership = 6,
+    /// A conversation knows whose turn it is.
+    Turns = 6,
     /// A bot can replace its text `unchanged`.
     UnchangedText = 6,
 }

@@ -15,6 +15,8 @@ use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Mail, TokenHash};
 use proto::model::desk::SeatState;
+use proto::model::ownership::OwnerRequest;
+use proto::version::Feature;
 
 /// A cached agent: the main row and, since version 2, a second row for logins and access.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -231,6 +233,20 @@ impl Shard {
         Ok(())
     }
 
+    /// Applies `Mail::ToAllOwned`.
+    pub(crate) fn agent_request(
+        &mut self,
+        rows: &dyn Rows,
+        id: AgentId,
+        request: OwnerRequest,
+    ) -> Result<(), ApplyError> {
+        let agent = self.load_agent(rows, id)?.filter(|agent| !(agent.online && request == OwnerRequest::RequeueChat));
+        for (session, conversation) in agent.map(|agent| agent.open.clone()).unwrap_or_default() {
+            self.work.mail(Mail::ToOwned { session, conversation, agent: id, request });
+        }
+        Ok(())
+    }
+
     /// Records that a note mentions the agent. Agents of other sites are ignored.
     pub(crate) fn agent_mentioned(
         &mut self,
@@ -291,7 +307,12 @@ impl Shard {
                 agent.open.remove(at);
             }
         }
+        let is_barred = guard.is_access_revoked();
         drop(guard);
+        // A ticket returns to its owner even if they were removed in the meantime.
+        if is_assigned && is_barred && self.work.has(Feature::Ownership) {
+            self.work.mail(Mail::AgentBarred { session, conversation, agent: id });
+        }
         self.record_agent_activity(rows, id)?;
         self.bump_version(rows, id, session, [conversation, u64::from(is_assigned)])
     }

@@ -74,6 +74,14 @@ impl Shard {
             Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
             Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
             Mail::ReviewMerge { site, session } => self.log_merge_review(rows, site, session)?,
+            Mail::Load { site, session, conversation, part, load } => {
+                self.desk_load(rows, site, session, conversation, part, load)?
+            }
+            Mail::ToAllOwned { agent, request } => self.agent_request(rows, agent, request)?,
+            Mail::ToOwned { session, conversation, agent, request } => {
+                self.owner_request(rows, session, conversation, agent, request)?
+            }
+            Mail::Linked { session, site, from, has_email } => self.linked(rows, session, site, from, has_email)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

@@ -2,6 +2,7 @@
 //! Invariant: when a command ends and no `ContinueMatching` mail is in flight, no queued conversation could go to an
 //! agent with spare capacity.
 
+use super::ownership::Attendance;
 use super::{Desk, Lane, Part, Seat};
 use crate::apply::{Shard, Work};
 use crate::desk::queue::{Queue, Waiting};
@@ -225,6 +226,10 @@ impl Shard {
         let previous_ms = ctx.desk.change().change_seat(agent, |seat| {
             let previous_ms = seat.offline_since_ms;
             seat.state = state;
+            if state != SeatState::Offline {
+                seat.attendance =
+                    Attendance { is_out_of_office: seat.attendance.is_out_of_office, ..Attendance::default() };
+            }
             seat.offline_since_ms = match state {
                 SeatState::Offline if previous_ms > 0 => previous_ms,
                 SeatState::Offline => now_ms,
@@ -237,7 +242,10 @@ impl Shard {
             ctx.start_absence_timer(agent);
         }
         match state {
-            SeatState::Online => ctx.serve(agent),
+            SeatState::Online => {
+                ctx.schedule_owner_check();
+                ctx.serve(agent)
+            }
             // The agent usually reconnects within moments, so keep their offers.
             SeatState::Unreachable => Ok(()),
             SeatState::Offline | SeatState::Busy | SeatState::Away => ctx.withdraw_all(agent),
@@ -281,6 +289,7 @@ impl DeskContext<'_> {
     pub(super) fn leave(&mut self, session: SessionId, request: &RequestRow, missed: bool) -> Result<(), ApplyError> {
         let (site, tick) = (self.site, self.work.tick);
         let desk = self.desk.change();
+        desk.put_ticket(session, None);
         match request.place {
             RequestStateRow::Queued { lane } => {
                 desk.take_from(lane, request.ticket)?;
@@ -338,6 +347,9 @@ impl DeskContext<'_> {
     /// Routes an unassigned conversation to the agent that the desk chooses, or queues it.
     fn begin(&mut self, session: SessionId, request: RequestRow, routing: &RoutingRequest) {
         let request = RequestRow { since_ms: self.work.clock_ms, ..request };
+        if let Some(owner) = self.desk.returning_owner(routing, self.work.clock_ms) {
+            return self.assign(session, request, owner, 0);
+        }
         let sticky_agent = self.desk.sticky_agent(routing, self.work.clock_ms);
         // While the desk is draining its queue in batches, new conversations must join the end of the queue.
         if self.desk.scan_pending {
@@ -360,6 +372,7 @@ impl DeskContext<'_> {
             seat.count(request.need.channel, 1);
             seat.last_turn = turn;
         });
+        desk.track(session, &request, agent);
         self.note(session, request.conversation, agent.0);
         self.requests.put((self.site, session), self.work.tick, Some(request));
     }
@@ -373,6 +386,7 @@ impl DeskContext<'_> {
 impl Desk {
     /// Empties the queue, and sets all agents offline without conversations.
     pub(crate) fn clear(&mut self) {
+        self.forget_tickets();
         for agent in self.seats.keys().copied().collect::<Vec<_>>() {
             self.change_seat(agent, Seat::clear);
         }

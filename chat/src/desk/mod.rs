@@ -14,6 +14,8 @@ mod matching;
 pub(crate) mod numbers;
 /// Offers conversations, and waits until an agent accepts.
 mod offers;
+/// Decides who keeps a ticket.
+pub(crate) mod ownership;
 pub(crate) mod queue;
 /// Computes a conversation's position in the queue.
 mod queue_position;
@@ -37,8 +39,10 @@ pub use rules::{invalid_seat_field, invalid_site_field, invalid_team_field, rule
 use crate::limits::{AGENTS_PER_SITE_MAX, OFFERS_PER_SEAT_MAX};
 use crate::state::cache::{DirtyState, MemorySize};
 use crate::state::rows::RequirementsRow;
+use ownership::{Attendance, OwnedTicket, SeatTickets};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
+use proto::model::ownership::OwnershipRules;
 use queue::Waiting;
 use queue_position::{DrainRate, TicketCounts};
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,6 +58,8 @@ pub(crate) struct Desk {
     pub seats: BTreeMap<AgentId, Seat>,
     pub teams: BTreeMap<TeamId, TeamRules>,
     pub rules: SiteRules,
+    pub ownership: OwnershipRules,
+    tickets: BTreeMap<SessionId, OwnedTicket>,
     /// Lanes with waiting conversations.
     pub lanes: BTreeMap<u32, Lane>,
     lane_of: BTreeMap<RequirementsRow, u32>,
@@ -86,6 +92,9 @@ enum Part {
     Seat(AgentId),
     Team(TeamId),
     Lane(u32),
+    Ownership,
+    Attendance(AgentId),
+    Ticket(SessionId),
 }
 
 /// A seat's sort key: its load in millionths of its capacity, the turn of its last conversation, and the agent.
@@ -103,6 +112,8 @@ pub(crate) struct Seat {
     pub offers: BTreeSet<SessionId>,
     /// When the agent went offline in milliseconds since 1970, or 0 if they are not offline.
     offline_since_ms: u64,
+    pub attendance: Attendance,
+    tickets: SeatTickets,
 }
 
 /// Queued conversations with the same requirements. A seat that can take one of them can take any of them.
@@ -122,6 +133,8 @@ impl Seat {
             rules: SEAT_DEFAULT,
             offers: BTreeSet::new(),
             offline_since_ms: 0,
+            attendance: Attendance::default(),
+            tickets: SeatTickets::default(),
         }
     }
 
@@ -134,29 +147,36 @@ impl Seat {
 
     /// True if the agent accepts new conversations.
     fn is_accepting(&self) -> bool {
-        self.state == SeatState::Online && self.open < self.rules.capacity
+        self.is_working() && (self.used_slots() < self.rules.capacity || self.has_ticket_room())
     }
 
     /// True if the seat has room for one more conversation of this channel.
     fn has_room(&self, channel: Channel) -> bool {
         let limit = self.rules.channels.binary_search_by_key(&channel, |(channel, _)| *channel);
-        let open = self.channels.get(&channel).copied().unwrap_or(0);
-        self.open < self.rules.capacity && limit.map_or(true, |at| open < self.rules.channels[at].1)
+        let (has_room, count) = if self.tickets.capacity.is_some() && channel.has_tickets() {
+            (self.has_ticket_room(), self.tickets.active_on(channel))
+        } else {
+            (self.used_slots() < self.rules.capacity, self.channels.get(&channel).copied().unwrap_or(0))
+        };
+        has_room && limit.map_or(true, |at| count < self.rules.channels[at].1)
     }
 
     /// True if the seat has the capacity and skills for `need`. The team is not checked. `is_offer` is true if the
     /// conversation would be offered instead of assigned.
     fn fits(&self, need: &RequirementsRow, is_offer: bool) -> bool {
-        self.has_room(need.channel)
-            && (!is_offer || self.offers.len() < OFFERS_PER_SEAT_MAX)
-            && need.skills.iter().all(|skill| self.rules.skills.binary_search(skill).is_ok())
+        self.has_room(need.channel) && (!is_offer || self.offers.len() < OFFERS_PER_SEAT_MAX) && self.has_skills(need)
+    }
+
+    fn has_skills(&self, need: &RequirementsRow) -> bool {
+        need.skills.iter().all(|skill| self.rules.skills.binary_search(skill).is_ok())
     }
 
     fn turn(&self, agent: AgentId) -> Turn {
         // Add half a conversation to the load. Without it, small seats would get more than their share, and with a
         // whole one, large seats would.
         // Source: the apportionment method of Webster and Sainte-Laguë.
-        let load = (2 * u64::from(self.open) + 1) * 500_000 / u64::from(self.rules.capacity.max(1));
+        let load = (2 * u64::from(self.used_slots() + self.tickets.active()) + 1) * 500_000
+            / u64::from(self.rules.capacity.max(1));
         (load, self.last_turn, agent)
     }
 
@@ -172,7 +192,11 @@ impl Seat {
 
 impl MemorySize for Desk {
     fn bytes(&self) -> usize {
-        size_of::<Desk>() + self.seats.len() * 512 + self.teams.len() * 256 + self.lanes.len() * 512
+        size_of::<Desk>()
+            + self.seats.len() * 512
+            + self.teams.len() * 256
+            + self.lanes.len() * 512
+            + self.tickets.len() * 160
     }
 }
 
@@ -185,7 +209,12 @@ impl Desk {
     fn change_seat<R>(&mut self, agent: AgentId, change: impl FnOnce(&mut Seat) -> R) -> R {
         let mut seat = self.seats.remove(&agent).unwrap_or_else(Seat::new);
         self.set_idle(agent, &seat, false);
+        seat.tickets.capacity = self.ticket_capacity();
+        let attendance = seat.attendance;
         let changed = change(&mut seat);
+        if seat.attendance != attendance {
+            self.touch(Part::Attendance(agent));
+        }
         self.set_idle(agent, &seat, true);
         self.seats.insert(agent, seat);
         self.touch(Part::Seat(agent));
@@ -212,10 +241,11 @@ impl Desk {
         }
     }
 
-    /// Rebuilds the idle lists after team rules have changed.
+    /// Rebuilds the idle lists after the rules have changed.
     fn rebuild_idle(&mut self) {
         self.idle.clear();
-        for (agent, seat) in std::mem::take(&mut self.seats) {
+        for (agent, mut seat) in std::mem::take(&mut self.seats) {
+            seat.tickets.capacity = self.ticket_capacity();
             self.set_idle(agent, &seat, true);
             self.seats.insert(agent, seat);
         }
@@ -231,6 +261,7 @@ impl Desk {
         let free = self.seats.iter().filter(|(_, seat)| is_free(seat));
         let Some((agent, _)) = free.min_by_key(|(agent, seat)| (seat.last_turn, **agent)) else { return false };
         let agent = *agent;
+        self.change_seat(agent, |seat| seat.attendance = Attendance::default());
         self.seats.remove(&agent);
         self.touch(Part::Seat(agent));
         true
@@ -245,7 +276,7 @@ impl crate::Shard {
         let Some(desk) = self.desks.peek(&site) else { return };
         assert_eq!(desk.queued, desk.lanes.values().map(|lane| lane.waiting.queued).sum::<u64>());
         for (agent, seat) in &desk.seats {
-            let is_within = seat.open <= seat.rules.capacity || lowered.contains(agent);
+            let is_within = seat.used_slots() <= seat.rules.capacity || lowered.contains(agent);
             assert!(is_within, "{agent} has {} of {}", seat.open, seat.rules.capacity);
             assert!(seat.offers.len() <= OFFERS_PER_SEAT_MAX);
             for lane in desk.lanes.values() {

@@ -12,6 +12,7 @@ use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::SeatState;
+use proto::model::ownership::OwnerRequest;
 
 impl Shard {
     pub(crate) fn desk_accept(
@@ -213,6 +214,18 @@ impl DeskContext<'_> {
         );
     }
 
+    /// Call this after the rules have changed.
+    pub(super) fn restart_absence_timers(&mut self) {
+        let offline: Vec<AgentId> = self
+            .desk
+            .seats
+            .iter()
+            .filter(|(_, seat)| seat.offline_since_ms > 0 && seat.open > 0)
+            .map(|(agent, _)| *agent)
+            .collect();
+        offline.into_iter().for_each(|agent| self.start_absence_timer(agent));
+    }
+
     /// Starts the absence timer for an agent who got a conversation while offline. They lose it unless they connect in
     /// time.
     pub(super) fn schedule_offline_timeout(&mut self, agent: AgentId) {
@@ -232,14 +245,18 @@ impl DeskContext<'_> {
     /// any conversations, because in-flight assignments can arrive later.
     fn check_absence(&mut self, agent: AgentId, since_ms: u64) {
         let requeue_ms = self.desk.rules.requeue_ms;
-        let is_still_offline =
-            |seat: &Seat| seat.state == SeatState::Offline && seat.offline_since_ms == since_ms && seat.open > 0;
+        let is_still_offline = |seat: &Seat| {
+            seat.state == SeatState::Offline && seat.offline_since_ms == since_ms && seat.used_slots() > 0
+        };
         if requeue_ms == 0 || !self.desk.seats.get(&agent).is_some_and(is_still_offline) {
             return;
         }
         // The site's rules may have changed since the timer was set.
         if self.work.clock_ms.saturating_sub(since_ms) >= requeue_ms {
-            self.work.mail(Mail::OfflineTimeout { agent });
+            self.work.mail(match self.desk.ownership.is_on {
+                true => Mail::ToAllOwned { agent, request: OwnerRequest::RequeueChat },
+                false => Mail::OfflineTimeout { agent },
+            });
         }
         self.start_absence_timer(agent);
     }

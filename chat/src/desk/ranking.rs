@@ -4,10 +4,9 @@
 
 use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat, address};
 use crate::limits::{CHANNEL_MAX, FACTS_MAX, NAME_BYTES_MAX, SKILLS_MAX};
-use crate::outcome::Rejection;
 use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
-use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest, SeatState};
+use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest};
 use proto::version::Feature;
 use std::cmp::Reverse;
 
@@ -94,15 +93,6 @@ impl Desk {
         sticky_agent.or_else(|| first(self.serving_team(need))).or_else(|| first(OVERFLOW_AGENTS))
     }
 
-    /// Returns why an agent cannot manually take another conversation on this channel. Busy and away agents can take
-    /// one.
-    pub(super) fn assignment_rejection(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
-        match self.seats.get(&agent).filter(|seat| seat.state != SeatState::Offline) {
-            None => Some(Rejection::AgentNotOnline),
-            Some(seat) => (!seat.has_room(channel)).then_some(Rejection::SeatFull),
-        }
-    }
-
     /// Returns the preferred agent: the one who snoozed or reopened this conversation, or who recently had the
     /// visitor's last one.
     pub(super) fn sticky_agent(&self, routing: &RoutingRequest, now_ms: u64) -> Option<AgentId> {
@@ -123,7 +113,7 @@ impl Desk {
         (self.is_own(seat, need) || self.helps(seat)) && seat.fits(need, self.accept_ms(need) > 0)
     }
 
-    fn is_own(&self, seat: &Seat, need: &RequirementsRow) -> bool {
+    pub(super) fn is_own(&self, seat: &Seat, need: &RequirementsRow) -> bool {
         let team = self.serving_team(need);
         team == ALL_AGENTS || seat.rules.teams.binary_search(&team).is_ok()
     }

@@ -1,6 +1,7 @@
 //! Loads and saves a desk's rows: one for the desk, and one for each agent (seat), team and queue lane.
 //! Invariant: a checkpoint writes what has changed since the last one, and nothing else.
 
+use super::ownership::OwnershipRow;
 use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat};
 use crate::desk::queue::{Gap, Waiting};
 use crate::desk::queue_position::{DrainRate, TicketCounts};
@@ -10,6 +11,7 @@ use crate::state::keys;
 use crate::state::rows::{self, Changes, DeskRow, LaneRow, Rows, SeatRow, TeamRow, corrupt};
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::desk::SiteRules;
+use proto::model::ownership::OwnershipRules;
 use std::collections::BTreeMap;
 
 impl Desk {
@@ -19,6 +21,8 @@ impl Desk {
             seats: BTreeMap::new(),
             teams: BTreeMap::new(),
             rules: row.rules,
+            ownership: OwnershipRules::default(),
+            tickets: BTreeMap::new(),
             lanes: BTreeMap::new(),
             lane_of: BTreeMap::new(),
             idle: BTreeMap::new(),
@@ -65,8 +69,26 @@ impl Desk {
                 Err(corrupt("lane", "it is a duplicate, is empty, or has inconsistent counts"))
             }
         })?;
+        desk.load_ownership(rows, site)?;
         desk.rebuild_idle();
         Ok(desk)
+    }
+
+    fn load_ownership(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
+        let no_seat = || corrupt("ownership", "its agent has no seat");
+        rows::each(rows, "ownership", &keys::ownership(site, &[]), usize::MAX, |_, row: OwnershipRow| {
+            match row {
+                OwnershipRow::Rules(rules) => self.ownership = rules,
+                OwnershipRow::Attendance(agent, attendance) => {
+                    self.seats.get_mut(&agent).ok_or_else(no_seat)?.attendance = attendance
+                }
+                OwnershipRow::Ticket(session, ticket) => {
+                    self.seats.get_mut(&ticket.agent).ok_or_else(no_seat)?.tickets.count(&ticket, 1);
+                    self.tickets.insert(session, ticket);
+                }
+            }
+            Ok(())
+        })
     }
 
     /// Decodes a desk's row.
@@ -107,7 +129,19 @@ impl Desk {
             if !mark.begin() {
                 continue;
             }
+            let ownership = |id: &[u8], row: Option<OwnershipRow>| {
+                (keys::ownership(site, id), row.as_ref().map(proto::codec::encode))
+            };
             out.push(match part {
+                Part::Ownership => ownership(&[], Some(OwnershipRow::Rules(self.ownership))),
+                Part::Attendance(agent) => {
+                    let row = self.seats.get(agent).map(|seat| OwnershipRow::Attendance(*agent, seat.attendance));
+                    ownership(&agent.0.to_be_bytes(), row)
+                }
+                Part::Ticket(session) => {
+                    let row = self.tickets.get(session).map(|ticket| OwnershipRow::Ticket(*session, ticket.clone()));
+                    ownership(&session.0.to_be_bytes(), row)
+                }
                 Part::Seat(agent) => {
                     (keys::seat(site, *agent), self.seats.get(agent).map(|seat| proto::codec::encode(&seat.row())))
                 }
@@ -141,7 +175,7 @@ impl Seat {
     fn from_row(row: SeatRow) -> Seat {
         let SeatRow { state, open, channels, last_turn, rules, offers, offline_since_ms } = row;
         let (channels, offers) = (channels.into_iter().collect(), offers.into_iter().collect());
-        Seat { state, open, channels, last_turn, rules, offers, offline_since_ms }
+        Seat { state, open, channels, last_turn, rules, offers, offline_since_ms, ..Seat::new() }
     }
 
     fn row(&self) -> SeatRow {

@@ -108,14 +108,7 @@ impl Shard {
         ctx.hash_rules_change(&(2_u8, &rules));
         let has_hours = rules.hours.is_some();
         ctx.desk.change().rules = rules;
-        let offline: Vec<AgentId> = ctx
-            .desk
-            .seats
-            .iter()
-            .filter(|(_, seat)| seat.offline_since_ms > 0 && seat.open > 0)
-            .map(|(agent, _)| *agent)
-            .collect();
-        offline.into_iter().for_each(|agent| ctx.start_absence_timer(agent));
+        ctx.restart_absence_timers();
         // If the site has opening hours, the leader will evaluate them shortly.
         if has_hours { Ok(Reply::Done) } else { ctx.open_or_close(None) }
     }
@@ -145,7 +138,7 @@ impl DeskContext<'_> {
         Ok(Reply::Done)
     }
 
-    fn hash_rules_change(&mut self, rules: &impl bincode::Encode) {
+    pub(super) fn hash_rules_change(&mut self, rules: &impl bincode::Encode) {
         self.work.journal.note_bytes(Note::Rules, u64::from(self.site.0), &proto::codec::encode_bare(rules));
     }
 }

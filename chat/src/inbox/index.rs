@@ -236,7 +236,8 @@ impl Session {
     /// Returns the time (in milliseconds since 1970) when the visitor started waiting for an agent or a reply, or 0 if
     /// they are not waiting.
     pub(crate) fn waits_since_ms(&self, standing: Standing) -> u64 {
-        let (unanswered_since_ms, queued_ms) = self.stats.waits();
+        let unanswered_since_ms = self.turn().ours_since_ms().unwrap_or(0);
+        let queued_ms = self.stats.row().waiting_since_ms;
         match standing {
             Standing::Open => unanswered_since_ms,
             Standing::Waiting if unanswered_since_ms > 0 && queued_ms > 0 => unanswered_since_ms.min(queued_ms),

@@ -92,15 +92,16 @@ impl ConversationStats {
         self.set_departure(None);
     }
 
-    fn change(&mut self) -> &mut StatsRow {
-        self.dirty_state.touch();
-        &mut self.row
+    pub(super) fn end_wait(&mut self) {
+        self.set_departure(None);
+        if let Some(tenure) = &mut self.tenure {
+            tenure.unanswered_ms = 0;
+        }
     }
 
-    /// Returns when the visitor started waiting for a reply and for an agent, in milliseconds since 1970. 0 means not
-    /// waiting.
-    pub(crate) fn waits(&self) -> (u64, u64) {
-        (self.row.unanswered_since_ms, self.row.waiting_since_ms)
+    pub(crate) fn change(&mut self) -> &mut StatsRow {
+        self.dirty_state.touch();
+        &mut self.row
     }
 
     pub(crate) fn has_agent_message(&self) -> bool {
@@ -115,7 +116,7 @@ impl ConversationStats {
 }
 
 impl DurationsRow {
-    fn add(&mut self, ms: u64) {
+    pub(super) fn add(&mut self, ms: u64) {
         self.count += 1;
         self.sum_ms = self.sum_ms.saturating_add(ms);
         self.max_ms = self.max_ms.max(ms);
@@ -126,6 +127,9 @@ impl Session {
     /// Returns the scope for the conversation's team and agent. Without an agent, only the site and the channel are
     /// counted.
     pub(crate) fn scope(&self, agent: Option<AgentId>) -> Scope {
+        if self.is_side() {
+            return Scope::nothing(self.site);
+        }
         Scope::of(self.site, agent.and(self.stats.row.team), agent).in_channel(self.about.channel).by(self.id)
     }
 
@@ -157,51 +161,22 @@ impl Session {
             StatsRow { opened_ms, first_ms: waiting_since_ms, waiting_since_ms, ..StatsRow::default() };
         self.stats.tenure = None;
         self.stats.set_departure(None);
+        self.reset_turn(work);
         work.tally(self.scope(None), Tally::Opened);
     }
 
     /// Counts a message. If the message opened a conversation, the opening was already counted.
     pub(crate) fn count_message(&mut self, work: &mut Work, from: Party) {
-        let now_ms = work.clock_ms;
-        let assignee = self.assignee();
         match from {
             Party::System | Party::Bot(_) => work.tally(self.scope(None), Tally::FromSystem),
             Party::Visitor => {
                 self.count_returned(work);
-                let stats = self.stats.change();
-                stats.from_visitors += 1;
-                if stats.unanswered_since_ms == 0 {
-                    stats.unanswered_since_ms = now_ms;
-                }
-                work.tally(self.scope(assignee), Tally::FromVisitors(1));
+                self.stats.change().from_visitors += 1;
+                work.tally(self.scope(self.assignee()), Tally::FromVisitors(1));
             }
             Party::Agent(agent) => {
-                self.count_sla_reply(work, agent);
-                self.stats.set_departure(None);
-                let scope = self.scope(Some(agent));
-                let tenure = self.stats.tenure();
-                if let Some(tenure) = &mut self.stats.tenure {
-                    tenure.unanswered_ms = 0;
-                }
-                let stats = self.stats.change();
-                stats.from_agents += 1;
-                work.tally(scope, Tally::FromAgents(1));
-                let mut count = |tally: fn(u64) -> Tally, from_ms: u64| {
-                    let own_ms = tenure.map_or(now_ms - from_ms, |tenure| tenure.response_ms(from_ms, now_ms));
-                    for (scope, tally) in scope.split(tally, now_ms - from_ms, own_ms) {
-                        work.tally(scope, tally);
-                    }
-                };
-                let (first_ms, unanswered_since_ms) =
-                    (std::mem::take(&mut stats.first_ms), std::mem::take(&mut stats.unanswered_since_ms));
-                if first_ms > 0 {
-                    stats.first_response_ms = Some(now_ms - first_ms);
-                    count(Tally::FirstResponse, first_ms);
-                }
-                if unanswered_since_ms > 0 {
-                    stats.responses.add(now_ms - unanswered_since_ms);
-                    count(Tally::Response, unanswered_since_ms);
-                }
+                self.stats.change().from_agents += 1;
+                work.tally(self.scope(Some(agent)), Tally::FromAgents(1));
             }
         }
     }
@@ -272,8 +247,9 @@ impl Session {
     /// Records that a bot handed the conversation off. Waiting and response times begin now.
     pub(crate) fn count_handed_off(&mut self, work: &Work) {
         let stats = self.stats.change();
-        (stats.first_ms, stats.unanswered_since_ms, stats.waiting_since_ms) =
-            (work.clock_ms, work.clock_ms, work.clock_ms);
+        stats.first_ms = work.clock_ms;
+        stats.waiting_since_ms = work.clock_ms;
+        self.owe_from_now(work);
     }
 
     /// Whether a reopen by this agent undoes the close of the last conversation.
@@ -306,7 +282,9 @@ impl Session {
         }
         let now_ms = work.clock_ms;
         let stats = self.stats.change();
-        (stats.opened_ms, stats.waiting_since_ms, stats.unanswered_since_ms) = (now_ms, now_ms, 0);
+        stats.opened_ms = now_ms;
+        stats.waiting_since_ms = now_ms;
+        self.reset_turn(work);
         work.tally(self.scope(agent), Tally::Reopened);
     }
 
@@ -362,7 +340,7 @@ impl Session {
                 _ => tallies.push((scope, tally)),
             }
         }
-        for label in &self.labels {
+        for label in self.labels.iter().filter(|_| !self.is_side()) {
             let scope = work.label_scope(self.site, label).by(self.id);
             tallies.extend(common.into_iter().chain(for_labels).flatten().map(|tally| (scope, tally)));
         }
@@ -421,7 +399,10 @@ impl Shard {
         team: TeamId,
     ) -> Result<(), ApplyError> {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
-        if session.open.is_some_and(|open| (open.number, open.part, open.agent) == (conversation, 0, None)) {
+        // A ticket that an agent starts is theirs before the desk has routed it.
+        let is_started = |open: &OpenRow| open.part == 1 && open.agent.is_some() && session.is_ticket(&self.work);
+        let is_new = |open: &OpenRow| (open.part, open.agent) == (0, None) || is_started(open);
+        if session.open.is_some_and(|open| open.number == conversation && is_new(&open)) {
             session.change().record_team(team);
         }
         Ok(())

@@ -5,6 +5,7 @@ pub(crate) mod conversation_stats;
 pub(crate) mod departures;
 pub(crate) mod drilldown;
 pub(crate) mod query;
+pub(crate) mod responses;
 pub(crate) mod rollup;
 pub(crate) mod sla;
 pub(crate) mod tenure;

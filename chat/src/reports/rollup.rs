@@ -179,6 +179,11 @@ impl Scope {
         Scope { site, whole_site: true, team, agent, channel: None, label: None, session: None }
     }
 
+    /// Counts in no report.
+    pub(super) fn nothing(site: SiteId) -> Scope {
+        Scope { whole_site: false, ..Scope::of(site, None, None) }
+    }
+
     /// Counts for the team only.
     pub(crate) fn of_team(site: SiteId, session: SessionId, team: TeamId) -> Scope {
         Scope { whole_site: false, ..Scope::of(site, Some(team), None).by(session) }

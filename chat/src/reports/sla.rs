@@ -5,7 +5,7 @@
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
 use crate::outcome::{ApplyError, Reply};
-use crate::reports::rollup::{Scope, Tally};
+use crate::reports::rollup::Scope;
 use crate::session::Session;
 use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
@@ -76,10 +76,13 @@ impl Work {
 }
 
 impl StatsRow {
+    pub(super) fn sla_target(&self) -> SlaTarget {
+        if self.first_ms > 0 { SlaTarget::FirstResponse } else { SlaTarget::NextResponse }
+    }
+
     /// The deadlines of the visitor's oldest unanswered message.
     pub(crate) fn sla_clock(&self, sla: &SiteSla, team: Option<TeamId>, channel: Channel) -> Option<SlaClock> {
-        let target = if self.first_ms > 0 { SlaTarget::FirstResponse } else { SlaTarget::NextResponse };
-        sla.clock(target, team, channel, Some(self.unanswered_since_ms).filter(|ms| *ms > 0)?)
+        sla.clock(self.sla_target(), team, channel, Some(self.unanswered_since_ms).filter(|ms| *ms > 0)?)
     }
 }
 
@@ -92,17 +95,6 @@ impl Session {
 
     pub(super) fn sla_scope(&self, agent: Option<AgentId>) -> Scope {
         Scope::of(self.site, Some(self.team().unwrap_or(ALL_AGENTS)), agent).by(self.id)
-    }
-
-    /// Counts an agent's reply. A breach is counted at its due time, because reports have shown it at that time since
-    /// it became overdue.
-    pub(super) fn count_sla_reply(&self, work: &mut Work, agent: AgentId) {
-        let Some(SlaClock { target, due_ms, .. }) = self.sla_clock(work) else { return };
-        let (tally, agent) = match work.clock_ms <= due_ms {
-            true => (Tally::SlaMet(target), Some(agent)),
-            false => (Tally::SlaBreached(target), self.agent_at(due_ms, Some(agent))),
-        };
-        work.tally_at(self.sla_scope(agent), work.clock_ms.min(due_ms), tally);
     }
 }
 

@@ -313,14 +313,16 @@ impl Session {
             Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => {
                 self.dequeue(id, work, timers, seq);
+                self.withdraw_answer(work, timers, seq, None);
                 return self.recall(rows, id, seq, work.version);
             }
             Act::Snooze { until_ms, .. } => self.snooze(id, work, timers, until_ms),
             Act::Reopen { conversation } => {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {
                     self.wake(id, work, timers);
+                    self.undo_wait(work);
                     if let (Party::Agent(agent), 4..) = (party, work.version) {
-                        self.assign_to_previous_agent(id, work, agent);
+                        self.assign_directly(id, work, agent);
                     }
                 } else if let Party::Agent(agent) = party {
                     match conversation {
@@ -329,9 +331,10 @@ impl Session {
                     }
                 }
             }
-            Act::Rate { conversation, score, .. } => {
+            Act::Rate { conversation, score, comment } => {
                 self.count_rated(work, score);
                 self.rating = Some(RatingRow { conversation, score });
+                self.review_comment(work, timers, &comment);
             }
             Act::Attribute { whose, name, value } => self.set_attribute(whose, name, value),
             Act::Invite { until_ms, .. } => {

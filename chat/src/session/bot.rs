@@ -9,8 +9,10 @@ use crate::limits::{BOT_ACTS_MAX, BOT_MISSES_MAX, REASON_BYTES_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::rollup::{HELPED, NOT_HELPED, Tally};
 use crate::session::actions::{Author, check_choices};
+use crate::session::automatic::AutomaticText;
 use crate::session::message::check_text;
 use crate::session::snooze::NO_SITE;
+use crate::session::turn::Turn;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -80,7 +82,11 @@ impl BotRow {
 
     /// Whether closing the conversation now counts as resolved by the bot.
     pub(crate) fn is_resolved(&self) -> bool {
-        self.has_answered && self.missed.is_empty() && !self.has_question()
+        self.has_answered && !self.owes_answer()
+    }
+
+    pub(super) fn owes_answer(&self) -> bool {
+        self.has_question() || !self.missed.is_empty()
     }
 
     fn timer(&self, session: SessionId) -> TimerKey {
@@ -231,6 +237,19 @@ impl Session {
         seq
     }
 
+    /// Turns a recorded answer into a handoff if it must not be sent. Nobody rephrases an email, so its first miss is
+    /// handed off too.
+    fn screen_answer(&self, work: &Work, mut answer: BotAnswer) -> BotAnswer {
+        let has_missed = answer.record.handoff.is_none() && self.bot.active().is_some_and(|row| !row.missed.is_empty());
+        if has_missed && self.has_mailbox() && work.has(Feature::Turns)
+            || self.refuses(work, AutomaticText::Bot).is_some()
+        {
+            answer.text.clear();
+            answer.record.handoff.get_or_insert(HandoffReason::LowConfidence);
+        }
+        answer
+    }
+
     /// Updates the bot's row and the reports for an answer.
     fn record_answer(
         &mut self,
@@ -246,7 +265,7 @@ impl Session {
         row.restart_timer(id, work, timers);
         if answer.is_clarification {
             row.has_answered = false;
-        } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin)) {
+        } else if is_answering_step(record.step) {
             (row.has_answered, row.missed, row.entries) = (true, Vec::new(), record.entries.clone());
             work.tally_bot(site, id, row.terms.bot, Tally::FromSystem);
             row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::FromSystem));
@@ -272,6 +291,10 @@ impl Session {
             _ => {}
         }
     }
+}
+
+fn is_answering_step(step: Option<Step>) -> bool {
+    matches!(step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin))
 }
 
 fn check_answer(answer: &BotAnswer) -> Option<Rejection> {
@@ -322,6 +345,8 @@ impl Shard {
         }
         let (session, from) = (guard.change(), Party::Bot(bot));
         session.record_answer(id, work, timers, &answer, dialog.as_ref());
+        let answer = session.screen_answer(work, answer);
+        let is_answer = !answer.is_clarification && is_answering_step(answer.record.step);
         let BotAnswer { text, choices, acts, record, team, close, .. } = answer;
         let has_text = !text.is_empty();
         let act_body = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
@@ -333,8 +358,11 @@ impl Shard {
             } else {
                 act_body(cid, Act::Ask { text, choices })
             };
-            session.append(id, work, timers, body);
+            let seq = session.append(id, work, timers, body);
             session.count_message(work, from);
+            if is_answer {
+                session.remember_answer(work, seq);
+            }
         }
         let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
         for mut act in acts {
@@ -388,8 +416,13 @@ impl Shard {
     /// Runs a bot's timer: hands off a question that has no answer, or closes an idle conversation.
     pub(crate) fn bot_due(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let state = |session: &Session| session.bot.active().map(|row| (row.terms.bot, row.has_question()));
+        let is_owed = |session: &Session| {
+            self.work.has(Feature::Turns) && session.is_reachable() && session.turn() != Turn::Theirs
+        };
+        let is_owed = self.with_session(rows, id, is_owed)? == Some(true);
         match self.with_session(rows, id, state)?.flatten() {
             Some((_, true)) => self.handoff(rows, id, u64::MAX, HandoffReason::Timeout).map(drop),
+            Some(_) if is_owed => self.handoff(rows, id, u64::MAX, HandoffReason::LowConfidence).map(drop),
             Some((bot, false)) => self.close(rows, id, Party::Bot(bot), IDLE_REASON.to_owned()).map(drop),
             None => Ok(()),
         }

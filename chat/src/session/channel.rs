@@ -6,9 +6,11 @@ use crate::apply::{Shard, Work};
 use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
+use crate::session::automatic::Withheld;
 use crate::session::message::{SendContent, Sender};
 use crate::session::replies::EmailWork;
 use crate::session::thread::{EmailLink, ThreadRow};
+use crate::session::ticket_state::{TicketRow, TicketState};
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
@@ -23,7 +25,7 @@ use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{
     ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend, FailureReason,
-    QueuedSend, ReplyAddress,
+    QueuedSend, RATING_CHOICES, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
@@ -53,6 +55,7 @@ pub(crate) struct LinkState {
     row: Option<Box<ChannelRow>>,
     /// Set only together with `row`.
     email: Option<Box<EmailLink>>,
+    ticket: Option<Box<TicketState>>,
     dirty_state: DirtyState,
 }
 
@@ -65,6 +68,8 @@ pub struct ChannelWork {
     pub email: Option<EmailWork>,
     /// The event is `None` if the message is archived.
     pub messages: Vec<(QueuedSend, Option<Arc<Event>>)>,
+    /// Set if the first message is an automatic text that must not be sent.
+    pub withheld: Option<Withheld>,
 }
 
 /// The kinds of work that the leader does for a linked session.
@@ -80,13 +85,27 @@ impl LinkState {
             return Ok(LinkState::default());
         }
         let Some(bytes) = rows.get(&keys::channel(session))? else { return Ok(LinkState::default()) };
-        let (row, email) = if bytes.first() == Some(&ThreadRow::TAG) {
-            let ThreadRow { link, email } = rows::decode("channel", &bytes)?;
-            (ChannelRow { link }, Some(Box::new(email)))
-        } else {
-            (rows::decode::<ChannelRow>("channel", &bytes)?, None)
+        let (link, email, ticket) = match bytes.first().copied() {
+            Some(TicketRow::TAG) => {
+                rows::decode("channel", &bytes).map(|row: TicketRow| (row.link, row.email, Some(row.ticket)))?
+            }
+            Some(ThreadRow::TAG) => {
+                rows::decode("channel", &bytes).map(|row: ThreadRow| (row.link, Some(row.email), None))?
+            }
+            _ => (rows::decode::<ChannelRow>("channel", &bytes)?.link, None, None),
         };
-        Ok(LinkState { row: Some(Box::new(row)), email, dirty_state: DirtyState::Clean })
+        let row = Some(Box::new(ChannelRow { link }));
+        Ok(LinkState { row, email: email.map(Box::new), ticket: ticket.map(Box::new), dirty_state: DirtyState::Clean })
+    }
+
+    pub(crate) fn ticket(&self) -> Option<&TicketState> {
+        self.ticket.as_deref()
+    }
+
+    /// The session must have a link.
+    pub(super) fn change_ticket(&mut self, new: impl FnOnce() -> TicketState) -> &mut TicketState {
+        self.dirty_state.touch();
+        self.ticket.get_or_insert_with(|| Box::new(new()))
     }
 
     pub(crate) fn email(&self) -> Option<&EmailLink> {
@@ -132,9 +151,10 @@ impl LinkState {
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.dirty_state.begin() {
-            let encode = |row: &ChannelRow| match self.email() {
-                Some(email) => proto::codec::encode(&ThreadRow { link: row.link.clone(), email: email.clone() }),
-                None => proto::codec::encode(row),
+            let encode = |row: &ChannelRow| match (self.email().cloned(), self.ticket().cloned()) {
+                (email, Some(ticket)) => proto::codec::encode(&TicketRow { link: row.link.clone(), email, ticket }),
+                (Some(email), None) => proto::codec::encode(&ThreadRow { link: row.link.clone(), email }),
+                (None, None) => proto::codec::encode(row),
             };
             out.push((keys::channel(session), self.row.as_deref().map(encode)));
         }
@@ -149,7 +169,8 @@ impl LinkState {
         let downloads: usize = link.downloads.iter().map(|file| 144 + file.id.len() + file.name.len()).sum();
         let choices: usize = link.choices.iter().map(|choice| 24 + choice.len()).sum();
         let lists = size_of_val(&*link.queue) + size_of_val(&*link.failures) + self.email().map_or(0, EmailLink::bytes);
-        size_of::<ChannelRow>() + link.to.address.len() + link.to.thread.len() + downloads + choices + lists
+        let ticket = self.ticket().map_or(0, TicketState::bytes);
+        size_of::<ChannelRow>() + ticket + link.to.address.len() + link.to.thread.len() + downloads + choices + lists
     }
 }
 
@@ -196,11 +217,12 @@ impl Session {
     }
 
     /// If a visitor replies with the number of a choice, replaces the number with that choice's text.
-    fn with_choice(&self, from: Party, mut content: SendContent) -> SendContent {
-        if let (Party::Visitor, SendContent::Message { text, .. }) = (from, &mut content)
-            && let Some(choice) = self.numbered_choice(text)
+    fn with_choice(&self, author: Author, mut content: SendContent) -> SendContent {
+        if let (Party::Visitor, SendContent::Message { text, .. }) = (author.party, &mut content)
+            && let (number, rest) = self.split_choice(author, text)
+            && let Some(choice) = self.numbered_choice(number)
         {
-            *text = choice.into();
+            *text = format!("{choice}{rest}").into();
         }
         content
     }
@@ -225,7 +247,7 @@ impl Session {
         if self.awaits_rating(author) {
             return self.with_rating(rows, id, author, content);
         }
-        Ok(self.with_choice(author.party, content))
+        Ok(self.with_choice(author, content))
     }
 
     /// Whether the visitor may have a message after the seq `after` whose cid is not in `cids`.
@@ -251,6 +273,14 @@ impl Session {
         Ok(false)
     }
 
+    /// Splits a reply into what may be a choice, and the rest. An email usually continues with a sign-off.
+    pub(super) fn split_choice<'a>(&self, author: Author, text: &'a str) -> (&'a str, &'a str) {
+        let text = text.trim();
+        let end = text.find('\n').filter(|_| self.has_mailbox() && Feature::AutomaticGate.is_in(author.version));
+        let (first, rest) = text.split_at(end.unwrap_or(text.len()));
+        (first.trim_end(), rest)
+    }
+
     fn numbered_choice(&self, text: &str) -> Option<&str> {
         let choices = &self.link.get()?.choices;
         choices.get(text.trim().parse::<usize>().ok()?.checked_sub(1)?).map(String::as_str)
@@ -260,6 +290,7 @@ impl Session {
     pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
         if self.link.row.take().is_some() {
             self.link.email = None;
+            self.link.ticket = None;
             self.link.dirty_state.touch();
             self.track_pending_work(id, work, timers);
         }
@@ -293,6 +324,10 @@ impl Session {
         link.queue[0].parts_sent += 1;
         let done: Vec<QueuedSend> = link.queue.drain(..link.queue.len().min(completes as usize)).collect();
         let Some(platform_id) = platform_id else { return };
+        if link.choices == RATING_CHOICES {
+            let conversation = self.conversations;
+            self.change_ticket(work).into_iter().for_each(|ticket| ticket.rating_requested = conversation);
+        }
         for one in done {
             let sent = Delivery {
                 platform_id: platform_id.clone(),
@@ -440,19 +475,18 @@ impl Shard {
     fn change_work(&mut self, rows: &dyn Rows, id: SessionId, change: ChannelChange) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
-        let is_by_agent = match &change {
-            ChannelChange::Failed { seq, .. }
-            | ChannelChange::Bounced { seq, .. }
-            | ChannelChange::SentToSome { queued_send: QueuedSend { seq, .. }, .. }
-                if work.has(Feature::Tickets) =>
-            {
-                guard.is_agent_message(rows, id, *seq)?
+        // A rule's text often follows a rating request, whose choices must still work.
+        let keeps_choices = match &change {
+            ChannelChange::Sent { queued_send, choices, .. } if choices.is_empty() => {
+                work.has(Feature::AutomaticGate) && guard.is_rule_text(rows, queued_send.seq)?
             }
             _ => false,
         };
+        let failure = guard.failure_in(rows, work, &change)?;
         let session = guard.change();
         let Some(link) = session.link.change() else { return Ok(Reply::Done) };
-        let (mut refusal, mut failed_for) = (None, None);
+        let mut refusal = None;
+        let mut failed_for = None;
         match change {
             ChannelChange::QueueDownload(file) if link.downloads.iter().any(|known| known.cid == file.cid) => {}
             ChannelChange::QueueDownload(_) if link.downloads.len() >= PENDING_MAX => {
@@ -463,7 +497,9 @@ impl Shard {
             ChannelChange::Sent { queued_send, completes, platform_id, choices }
                 if link.queue.first() == Some(&queued_send) =>
             {
-                link.choices = choices;
+                if !keeps_choices {
+                    link.choices = choices;
+                }
                 session.record_sent(id, work, completes, platform_id, "");
             }
             ChannelChange::SentToSome { queued_send, completes, platform_id, choices, recipients, detail }
@@ -473,7 +509,7 @@ impl Shard {
                 session.record_sent(id, work, completes, Some(platform_id), &detail);
                 failed_for = Some(recipients);
             }
-            ChannelChange::Start { sends } => refusal = session.start_email(rows, id, sends)?,
+            ChannelChange::Start { sends } => refusal = session.start_email(rows, id, work, sends)?,
             ChannelChange::Failed { seq, attempt, reason, detail } => {
                 failed_for = session.fail_send(id, work, (seq, attempt), reason, detail).then(String::new);
             }
@@ -487,11 +523,18 @@ impl Shard {
                     link.inbound_ms = link.inbound_ms.min(inbound_ms);
                 }
             }
-            ChannelChange::Resend { seq } => refusal = session.resend(id, work, seq),
+            ChannelChange::Resend { seq } => {
+                let has_failed = session.has_failed(seq);
+                refusal = session.resend(id, work, seq);
+                if has_failed && refusal.is_none() {
+                    session.on_resent(rows, work, seq)?;
+                }
+            }
+            ChannelChange::SentByAgent { seq, agent } => session.on_template(work, &mut self.timers, seq, agent),
             _ => {}
         }
-        if let Some(recipients) = failed_for.filter(|_| is_by_agent) {
-            session.return_undelivered(id, work, &mut self.timers, &recipients);
+        if let Some((failure, recipients)) = failure.zip(failed_for) {
+            session.on_failure(work, &mut self.timers, &failure, &recipients);
         }
         session.track_pending_work(id, work, &mut self.timers);
         Ok(refusal.map_or(Reply::Done, Reply::Rejected))

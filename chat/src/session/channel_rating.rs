@@ -19,6 +19,11 @@ use std::sync::Arc;
 const NUMBER_ANSWERS_MS: u64 = 86_400_000;
 /// How many of the newest events are searched for the close.
 const SCAN_MAX: usize = 32;
+/// How much text may follow an emailed score. It becomes the comment.
+const SIGN_OFF_BYTES_MAX: usize = 200;
+const SIGN_OFF_LINE_BYTES_MAX: usize = 32;
+/// How sign-offs begin. Replicas compare comments with these, so they change only with a format version.
+const SIGN_OFFS: &str = "best,cheers,kind regards,many thanks,regards,sent from,sincerely,thank,谢谢,多谢,此致,祝,发自";
 
 impl Session {
     /// Publishes a close event. On a messaging platform, the event is sent as the account's rating request, unless the
@@ -51,10 +56,14 @@ impl Session {
         author: Author,
         content: SendContent,
     ) -> Result<SendContent, ApplyError> {
-        let text = match &content {
-            SendContent::Message { text, attachments, .. } if attachments.is_empty() => text.trim(),
+        let (text, rest) = match &content {
+            SendContent::Message { text, attachments, .. } if attachments.is_empty() => self.split_choice(author, text),
             _ => return Ok(content),
         };
+        // More than a sign-off or a remark may be a new question, which an agent must see.
+        if rest.len() > SIGN_OFF_BYTES_MAX || rest.contains(['?', '？']) {
+            return Ok(content);
+        }
         let is_asked = self.link.get().is_some_and(|link| link.choices == RATING_CHOICES);
         let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text).map(|(score, _)| score);
         let score = match (tapped, text.parse::<u8>()) {
@@ -62,7 +71,19 @@ impl Session {
             (_, Ok(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
             _ => return Ok(content),
         };
-        Ok(SendContent::Act(Act::Rate { conversation: self.conversations, score, comment: String::new() }))
+        Ok(SendContent::Act(Act::Rate { conversation: self.conversations, score, comment: rest.trim().to_owned() }))
+    }
+
+    /// Shows agents an emailed comment that is more than a sign-off, because it may be a request.
+    pub(super) fn review_comment(&mut self, work: &mut Work, timers: &mut TimerQueue, comment: &str) {
+        let Some(first) = comment.lines().next().filter(|_| self.has_mailbox() && work.has(Feature::Turns)) else {
+            return;
+        };
+        let is_greeting = SIGN_OFFS.split(',').any(|start| first.to_ascii_lowercase().starts_with(start));
+        if !is_greeting || comment.lines().any(|line| line.len() > SIGN_OFF_LINE_BYTES_MAX) {
+            self.return_to_agents(work, timers);
+            self.require_review(work);
+        }
     }
 
     fn has_closed_recently(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<bool, ApplyError> {

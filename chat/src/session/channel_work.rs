@@ -6,7 +6,10 @@ use crate::session::Session;
 use crate::session::channel::{ChannelTask, ChannelWork, PARKED_MS, PENDING_MAX};
 use crate::state::rows::{Rows, TimerRow};
 use proto::ids::SessionId;
+use proto::log::command::Event;
+use proto::model::channel::QueuedSend;
 use proto::version::Feature;
+use std::sync::Arc;
 
 impl Shard {
     /// Returns the pending work for messaging platforms. It is empty until the first `Tick` has loaded the timers.
@@ -30,9 +33,17 @@ impl Shard {
                 let is_archived = queued.seq <= session.log.archived.last();
                 messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
             }
+            let check = |(queued, event): &(QueuedSend, Option<Arc<Event>>)| {
+                session.withholds_queued(&self.work, queued, event.as_deref())
+            };
+            let withheld = messages.first().and_then(check);
+            // A withheld text must not be sent together with an earlier message.
+            if let Some(at) = messages.iter().position(|message| check(message).is_some()) {
+                messages.truncate(at.max(1));
+            }
             let has_email = self.work.has(Feature::Threads) && session.has_mailbox();
             let email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
-            Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages }))
+            Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages, withheld }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
     }

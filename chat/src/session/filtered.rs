@@ -157,6 +157,8 @@ impl Session {
             return None;
         }
         let email = self.email_state().unwrap_or_else(|| EmailState {
+            is_side: false,
+            owner: None,
             site: self.site,
             visitor: self.visitor,
             account: String::new(),

@@ -9,6 +9,7 @@ use crate::limits::{
     EMAIL_ADDRESS_BYTES_MAX, EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::audience::is_on;
 use crate::session::message::check_text;
 use crate::session::visitor_facts::is_well_formed;
 use crate::session::{self, Session};
@@ -26,6 +27,7 @@ use proto::model::import::{
 };
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailHeaders, EmailThread, HeadersEvent};
 use proto::model::ticket::PRIORITY;
+use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
@@ -233,7 +235,7 @@ impl Shard {
             remember(session, &cid);
             if let Some(headers) = headers {
                 if !is_note {
-                    session.follow_imported(from, &headers, seq == 1);
+                    session.follow_imported(work, from, &headers, seq == 1);
                 }
                 let event =
                     HeadersEvent { from, of: seq, last: seq, headers, files: Vec::new(), preview: String::new() };
@@ -242,6 +244,7 @@ impl Shard {
         }
         if let Some(end) = part.end.filter(|_| session.log.head() > 0) {
             session.end_imported(id, work, end);
+            session.set_imported_turn(rows, work)?;
             let cid = ended_cid(session.log.head());
             remember(session, &cid);
         }
@@ -298,7 +301,7 @@ impl Session {
 
     /// Adds the people of an email to the participants. As in a live thread, a customer's email adds its recipients only
     /// if it is the first or verified, and a `To` without the mailbox is an alias or a group.
-    fn follow_imported(&mut self, from: Party, headers: &EmailHeaders, is_first: bool) {
+    fn follow_imported(&mut self, work: &Work, from: Party, headers: &EmailHeaders, is_first: bool) {
         if self.link.thread().is_none() {
             return;
         }
@@ -309,6 +312,23 @@ impl Session {
         let has_to = is_ours || to.iter().chain(cc).any(|one| one.address == thread.mailbox);
         let recipients = to.iter().filter(|_| has_to).chain(cc).filter(|_| may_add).map(|one| &one.address);
         add_participants(thread, (!is_ours).then_some(author).into_iter().chain(recipients));
+        if work.has(Feature::Audiences) && thread.participants.first().is_some_and(|customer| is_on(headers, customer))
+        {
+            let is_named =
+                |address: &&String| *address == author || to.iter().chain(cc).any(|one| one.address == **address);
+            thread.cc = thread.participants.iter().skip(1).filter(is_named).cloned().collect();
+        }
+    }
+
+    /// A reopened thread whose customer wrote last is owed an answer from now on.
+    fn set_imported_turn(&mut self, rows: &dyn Rows, work: &Work) -> Result<(), ApplyError> {
+        if self.open.is_some() && work.has(Feature::Turns) {
+            let events = self.events_after(rows, self.id, 0)?;
+            if events.iter().rev().find_map(|event| event.body.message_author()) == Some(Party::Visitor) {
+                self.owe_from_now(work);
+            }
+        }
+        Ok(())
     }
 
     /// Completes the imported messages as a conversation, which then appears in the inbox lists.

@@ -9,6 +9,8 @@ use crate::desk::matches_all;
 use crate::limits::{CID_BYTES_MAX, DEVICE_BYTES_MAX, DEVICES_PER_SESSION_MAX, TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
+use crate::session::audience::People;
+use crate::session::automatic::AutomaticText;
 use crate::session::dedup::Devices;
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows, SentRow, corrupt};
@@ -138,7 +140,7 @@ impl Shard {
         if matches!(data, SendContent::Message { .. }) && self.is_outdated_email(rows, id, &sender)? {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
-        self.append_send(rows, id, sender, data)
+        self.append_send(rows, id, sender, data, None)
     }
 
     /// Whether a new message from a platform has lost its sender. Only erasure removes a link.
@@ -153,12 +155,14 @@ impl Shard {
             && self.find_sent(rows, id, sender.from, &sender.device, sender.n, sender.cid.as_str())?.is_none())
     }
 
+    /// `named` has the author of an incoming email, or the recipients of an outgoing one.
     pub(super) fn append_send(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         sender: Sender,
         data: SendContent,
+        named: Option<&[String]>,
     ) -> Result<Reply, ApplyError> {
         let Sender { from, site, device, n, cid } = sender;
         let work = &mut self.work;
@@ -180,8 +184,16 @@ impl Shard {
             Dedup::New => {}
         }
         let author = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let data = session.for_channel(rows, id, author, session.private_if_about_note(rows, id, author, data)?)?;
+        let people = named.filter(|_| work.has(Feature::Audiences)).map(|addresses| session.people(addresses));
+        let mut data = session.private_if_about_note(rows, id, author, data)?;
+        // Only the customer was offered the choices.
+        if people.as_ref().is_none_or(|people| people.has_customer) {
+            data = session.for_channel(rows, id, author, data)?;
+        }
         let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, author, &data)? {
+            Ok(_) if people.is_none() && session.has_unknown_audience(author, &data) => {
+                (Some(Rejection::TargetInvalid), Vec::new())
+            }
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
         };
@@ -208,6 +220,14 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::Blocked));
         };
         let is_private = matches!(body, EventBody::Private(_));
+        let people = match people {
+            Some(people) => people,
+            None => session.default_people(rows, work, sent.seq, &body)?,
+        };
+        // The state must exist before the message is counted.
+        if session.change_ticket(work).is_some() && people.has_customer && is_from_integration(&body) {
+            session.remember_answer(work, sent.seq);
+        }
         let event = session.log.append(sent.ts_ms, body);
         assert_eq!(event.seq, sent.seq, "the stored reply has the seq of the appended event");
         session.publish(id, work, timers, event);
@@ -217,6 +237,11 @@ impl Shard {
             Some(act) => session.apply_act(rows, id, work, timers, (from, sent.seq), act)?,
             None => {
                 session.on_message(id, work, timers, (from, sent.seq), &opening, is_encrypted);
+                match from {
+                    Party::Visitor => session.on_incoming(work, &people),
+                    Party::Agent(agent) => session.on_answer(work, agent, sent.seq, &people),
+                    Party::System | Party::Bot(_) => {}
+                }
                 Vec::new()
             }
         };
@@ -248,6 +273,29 @@ impl Session {
         }
         self.link.change_or_create().downloads.push(file);
         Ok(())
+    }
+
+    /// Whether a reply quotes an archived email, which may have been a third party's.
+    fn has_unknown_audience(&self, author: Author, content: &SendContent) -> bool {
+        matches!(content, SendContent::Message { reply_to: Some(seq), .. } if *seq <= self.log.archived.last())
+            && author.party != Party::Visitor
+            && Feature::Audiences.is_in(author.version)
+            && self.link.thread().is_some_and(|thread| thread.participants.len() > 1)
+    }
+
+    fn default_people(
+        &mut self,
+        rows: &dyn Rows,
+        work: &Work,
+        seq: u64,
+        body: &EventBody,
+    ) -> Result<People, ApplyError> {
+        match body {
+            EventBody::Message { from, reply_to, .. } if *from != Party::Visitor => {
+                self.address_reply(rows, work, seq, *reply_to)
+            }
+            _ => Ok(People::CUSTOMER),
+        }
     }
 
     /// Handles a newly appended message. A visitor's message opens a conversation if none is open.
@@ -291,7 +339,12 @@ impl Session {
         let last = self.last_agent.map(|agent| (agent, self.closed_ms));
         let mut request = Box::new(self.base_routing_request(last));
         let answered = if by.is_none() { self.answer_outreach(work, &mut request) } else { None };
-        request.preferred_agent = by.or(request.preferred_agent);
+        let expected_agent = self.change_ticket(work).and_then(|ticket| {
+            ticket.answers.clear();
+            ticket.last_wait = None;
+            ticket.expected_agent.take()
+        });
+        request.preferred_agent = by.or(request.preferred_agent).or(expected_agent);
         let assignments =
             opening.assignments.iter().filter(|assignment| matches_all(&assignment.when, &request, work.version));
         let assignments: Vec<_> = assignments.collect();
@@ -310,10 +363,17 @@ impl Session {
         };
         self.open = Some(open);
         self.count_opened(work, by);
-        if !self.start_bot(id, work, &request, bots) {
+        if self.is_side() {
+            // The desk would count a new request in its team's report.
+            work.mail(Mail::Requeued { site: self.site, session: id, conversation, part: 0, request });
+        } else if !self.start_bot(id, work, &request, bots) {
             work.mail(Mail::RequestAssignment { site: self.site, session: id, conversation, request });
         }
         self.start_experiments(id, work, &assignments);
+        if let Some(agent) = by.filter(|_| self.is_ticket(work)) {
+            self.assign_directly(id, work, agent);
+            self.notify_original(work, false);
+        }
     }
 
     /// Visitors and the system may always write. An agent may write only in an open conversation that is assigned to
@@ -326,6 +386,11 @@ impl Session {
             Some(_) => None,
         }
     }
+}
+
+/// Whether an API key, or staff in a platform's own app, wrote this message.
+fn is_from_integration(body: &EventBody) -> bool {
+    matches!(body, EventBody::Message { from: Party::System, .. }) && AutomaticText::of(body).is_none()
 }
 
 /// Validates a send, and returns the attachments that it refers to.

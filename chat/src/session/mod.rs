@@ -2,6 +2,8 @@
 //! Invariant: at most one conversation is open, with at most one agent.
 
 pub(crate) mod actions;
+pub(crate) mod audience;
+pub(crate) mod automatic;
 pub(crate) mod bot;
 pub(crate) mod channel;
 mod channel_rating;
@@ -20,10 +22,12 @@ pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod inherited;
+mod linked;
 pub(crate) mod marks;
 pub(crate) mod merge;
 pub(crate) mod message;
 pub(crate) mod notes;
+mod ownership;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
 pub(crate) mod replies;
@@ -34,6 +38,8 @@ pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;
 pub(crate) mod ticket;
+pub(crate) mod ticket_state;
+pub(crate) mod turn;
 mod undelivered;
 pub(crate) mod visitor_facts;
 
@@ -340,6 +346,7 @@ impl Shard {
         }
         session.assign_to(work, id, open, agent, part);
         work.mail(Mail::Reassigned { site, session: id, conversation, part, agent });
+        session.report_load(work);
         Ok(Reply::Done)
     }
 
@@ -364,6 +371,7 @@ impl Shard {
                 let session = session.change();
                 team.into_iter().for_each(|team| session.record_team(team));
                 session.assign_to(work, id, open, agent, part);
+                session.report_load(work);
             }
             None => work.mail(Mail::AssignmentRejected { site: session.site, session: id, turn }),
         }

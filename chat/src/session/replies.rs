@@ -6,6 +6,8 @@ use crate::apply::{Shard, Work};
 use crate::limits::EMAIL_HEADERS_BYTES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
+use crate::session::audience::{Audience, addresses};
+use crate::session::automatic::{AutomaticText, Withheld};
 use crate::session::message::{SendContent, Sender};
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
@@ -15,7 +17,8 @@ use proto::codec::encode_bare;
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody};
 use proto::model::channel::QueuedSend;
-use proto::model::thread::{EMAIL_ADDRESSES_MAX, EMAIL_WAIT_MS, EmailAddress, EmailHeaders, EmailSend, HeadersEvent};
+use proto::model::thread::{EMAIL_WAIT_MS, EmailHeaders, EmailSend, HeadersEvent};
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// How many events after a visitor's message are searched for its headers.
@@ -93,7 +96,8 @@ impl Shard {
         }
         let sender = Sender { from, site: None, device: device.into(), n: 0, cid: part.cid.into() };
         let content = SendContent::Message { text: part.text.into(), reply_to, attachments: part.attachments, opening };
-        let reply = self.append_send(rows, id, sender, content)?;
+        let recipients: Vec<String> = addresses(&headers.to).chain(addresses(&headers.cc)).cloned().collect();
+        let reply = self.append_send(rows, id, sender, content, Some(&recipients))?;
         let Reply::Sent { seq, dup: false, .. } = reply else { return Ok(reply) };
         if let Some(mut guard) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
             let session = guard.change();
@@ -104,12 +108,15 @@ impl Shard {
                 headers.subject = subject;
             }
             headers.references = lines.collect();
-            session.keep_defaults();
-            let email = session.link.change_email();
-            email.replies.next_defaults = seq;
-            // A removed recipient is gone at once. An added one waits for `Start`, so that an undo leaves no trace.
-            if let Some(thread) = &mut email.thread {
-                thread.cc.retain(|known| headers.to.iter().chain(&headers.cc).any(|one| one.address == *known));
+            // An email to others must not change the subject or Cc of the next one to the customer.
+            if session.people(&recipients).has_customer || !self.work.has(Feature::Audiences) {
+                session.keep_defaults();
+                let email = session.link.change_email();
+                email.replies.next_defaults = seq;
+                // A removed recipient is gone at once. An added one waits for `Start`, so that an undo leaves no trace.
+                if let Some(thread) = &mut email.thread {
+                    thread.cc.retain(|known| recipients.contains(known));
+                }
             }
         }
         let event = HeadersEvent { from, of: seq, last: seq, headers, files: Vec::new(), preview: String::new() };
@@ -139,21 +146,29 @@ impl Session {
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
+        work: &Work,
         sends: Vec<QueuedSend>,
     ) -> Result<Option<Rejection>, ApplyError> {
         let is_next = self.has_mailbox() && self.link.get().is_some_and(|link| link.queue.starts_with(&sends));
         let Some(seq) = sends.first().filter(|_| is_next).map(|first| first.seq) else {
             return Ok(Some(Rejection::Changed));
         };
+        if work.has(Feature::AutomaticGate) {
+            for queued in sends.iter().filter(|queued| queued.seq > self.log.archived.last()) {
+                if self.withholds_queued(work, queued, self.log.find(rows, id, queued.seq)?.as_deref()).is_some() {
+                    return Ok(Some(Rejection::Changed));
+                }
+            }
+        }
         self.link.change_email().replies.started = sends;
         if let Some(headers) = self.headers_of(rows, id, seq, OWN_HEADERS_SCAN_MAX)? {
-            self.add_recipients(seq, &headers);
+            self.add_recipients(work, seq, &headers);
         }
         Ok(None)
     }
 
     /// Lets the recipients of an email that starts answer it, except those in Bcc.
-    fn add_recipients(&mut self, seq: u64, headers: &EmailHeaders) {
+    fn add_recipients(&mut self, work: &Work, seq: u64, headers: &EmailHeaders) {
         let is_newest = self.link.thread().is_some() && self.link.change_email().replies.next_defaults == seq;
         if is_newest {
             self.keep_defaults();
@@ -161,18 +176,15 @@ impl Session {
             let end = stored.find('\n').unwrap_or(stored.len());
             stored.replace_range(..end, &headers.subject);
         }
-        let Some(thread) = &mut self.link.change_email().thread else { return };
-        let mut cc = Vec::new();
-        for EmailAddress { address, .. } in headers.to.iter().chain(&headers.cc) {
-            if !thread.participants.contains(address) && thread.participants.len() < EMAIL_ADDRESSES_MAX {
-                thread.participants.push(address.clone());
-            }
-            if thread.participants.iter().skip(1).any(|known| known == address) {
-                cc.push(address.clone());
-            }
+        let recipients = || addresses(&headers.to).chain(addresses(&headers.cc));
+        for address in recipients() {
+            self.add_participant(work, address, true);
         }
-        if is_newest {
-            thread.cc = cc;
+        if let Some(thread) = self.link.change_email().thread.as_mut().filter(|_| is_newest) {
+            thread.cc = recipients()
+                .filter(|address| thread.participants.iter().skip(1).any(|known| known == *address))
+                .cloned()
+                .collect();
         }
     }
 
@@ -220,25 +232,32 @@ impl Session {
         if started > 0 {
             messages.truncate(started);
         }
-        let addresses = |all: &[EmailAddress]| all.iter().map(|one| one.address.clone()).collect::<Vec<String>>();
-        let mut headers = Vec::new();
-        for (queued, event) in &*messages {
-            let reply_to = match event.as_deref() {
+        let headers = messages.iter().map(|(queued, event)| self.reply_headers(rows, id, queued.seq, event.as_deref()));
+        let headers = headers.collect::<Result<_, _>>()?;
+        Ok(EmailWork { is_thread: self.link.thread().is_some(), has_started: started > 0, headers })
+    }
+
+    pub(super) fn reply_headers(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seq: u64,
+        event: Option<&Event>,
+    ) -> Result<ReplyHeaders, ApplyError> {
+        let Some(own) = self.headers_of(rows, id, seq, OWN_HEADERS_SCAN_MAX)? else {
+            let reply_to = match event {
                 Some(Event { body: EventBody::Message { reply_to, .. }, .. }) => *reply_to,
                 _ => None,
             };
-            headers.push(match self.headers_of(rows, id, queued.seq, OWN_HEADERS_SCAN_MAX)? {
-                Some(own) => ReplyHeaders {
-                    to: addresses(&own.to),
-                    cc: addresses(&own.cc),
-                    bcc: addresses(&own.bcc),
-                    thread: thread_of(&own),
-                    signature: Some(own.signature),
-                },
-                None => self.default_headers(rows, id, queued.seq, reply_to)?,
-            });
-        }
-        Ok(EmailWork { is_thread: self.link.thread().is_some(), has_started: started > 0, headers })
+            return self.default_headers(rows, id, seq, reply_to);
+        };
+        let [to, cc, bcc] = [&own.to, &own.cc, &own.bcc].map(|list| addresses(list).cloned().collect());
+        Ok(ReplyHeaders { to, cc, bcc, thread: thread_of(&own), signature: Some(own.signature) })
+    }
+
+    /// Applies the gate to a queued message, unless a mail server may already have it.
+    pub(super) fn withholds_queued(&self, work: &Work, queued: &QueuedSend, event: Option<&Event>) -> Option<Withheld> {
+        self.withholds(work, AutomaticText::of(&event?.body)?).filter(|_| !self.has_started(queued))
     }
 
     fn has_started(&self, queued: &QueuedSend) -> bool {
@@ -264,6 +283,9 @@ impl Session {
         {
             thread = thread_of(&headers);
         }
+        if let Some(Audience { to, cc, .. }) = self.stored_audience(seq).cloned() {
+            return Ok(ReplyHeaders { to, cc, thread, ..ReplyHeaders::default() });
+        }
         Ok(ReplyHeaders { to: vec![link.to.address.clone()], cc, thread, ..ReplyHeaders::default() })
     }
 
@@ -275,6 +297,21 @@ impl Session {
         seq: u64,
         events: u64,
     ) -> Result<Option<EmailHeaders>, ApplyError> {
+        Ok(self.find_email(rows, id, seq, events)?.map(|email| email.headers))
+    }
+
+    /// The email to which the message at `seq` belongs.
+    pub(super) fn email_at(&self, rows: &dyn Rows, seq: u64) -> Result<Option<HeadersEvent>, ApplyError> {
+        self.find_email(rows, self.id, seq, HEADERS_SCAN_MAX)
+    }
+
+    fn find_email(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seq: u64,
+        events: u64,
+    ) -> Result<Option<HeadersEvent>, ApplyError> {
         if seq <= self.log.archived.last() {
             return Ok(None);
         }
@@ -283,7 +320,7 @@ impl Session {
                 && let EventBody::Headers(found) = &event.body
             {
                 let is_kept = (found.of..=found.last).contains(&seq) && found.headers != EmailHeaders::default();
-                return Ok(is_kept.then(|| found.headers.clone()));
+                return Ok(is_kept.then(|| HeadersEvent::clone(found)));
             }
         }
         Ok(None)

@@ -71,7 +71,8 @@ impl Shard {
         for file in files {
             self.attachments.remove(rows, work, timers, &mut self.objects, (id, file))?;
         }
-        work.journal.end();
+        self.roll_up(rows)?;
+        self.work.journal.end();
         Ok(true)
     }
 

@@ -75,6 +75,11 @@ impl RuleContext {
     }
 
     pub fn matches(&self, conditions: &[RuleCondition]) -> bool {
+        // Only a rule that names the state applies to spam.
+        let is_spam = self.own_facts.iter().any(|(name, value)| *name == "state" && value == "spam");
+        if is_spam && conditions.iter().all(|one| one.condition.fact != "state") {
+            return false;
+        }
         conditions.iter().all(|RuleCondition { condition: Condition { fact, test }, is_own }| match *is_own {
             true => {
                 self.own_facts.iter().any(|(name, value)| *name == fact.as_str() && matches_value(test, value, false))
@@ -115,6 +120,7 @@ impl Shard {
         anchor: Option<u64>,
     ) -> Result<Option<RuleContext>, ApplyError> {
         let read = |session: &Session| match anchor {
+            _ if session.is_side() => Ok(None),
             Some(seq) => session.event_context(rows, id, seq),
             None => session.time_context(&self.work, rows, id),
         };
@@ -169,22 +175,31 @@ impl Session {
             return Ok(None);
         }
         // Reopening or waking restarts the period. Otherwise a rule would resolve the conversation as it returns.
-        let (mut reopened_ms, mut returned_ms) = (0_u64, 0_u64);
+        let mut reopened_ms = 0_u64;
+        let mut returned_ms = 0_u64;
+        let mut snoozed_ms = 0_u64;
         let last = self.find_last(rows, id, self.log.head(), |event| {
             match event.body {
                 EventBody::Act { act: Act::Reopen { .. }, .. } => reopened_ms = reopened_ms.max(event.ts_ms),
                 EventBody::Queued { .. } | EventBody::Assigned { .. } => returned_ms = event.ts_ms,
-                EventBody::Act { act: Act::Snooze { .. }, .. } => reopened_ms = reopened_ms.max(returned_ms),
+                EventBody::Act { act: Act::Snooze { .. }, .. } => {
+                    reopened_ms = reopened_ms.max(returned_ms);
+                    snoozed_ms = snoozed_ms.max(event.ts_ms);
+                }
                 _ => {}
             }
             is_from_person(event)
         })?;
         let Some(anchor) = last else { return Ok(None) };
-        let silent = match anchor.body.message_author() {
-            Some(Party::Visitor) if self.bot.active().is_none() => Trigger::AgentSilent,
-            _ => Trigger::VisitorSilent,
-        };
-        let mut triggers = vec![(silent, anchor.ts_ms.max(reopened_ms))];
+        let since_ms = anchor.ts_ms.max(reopened_ms);
+        let mut triggers = Vec::new();
+        if self.is_customer_silent() {
+            // If the customer wrote last, their turn began when an agent chose to wait for them.
+            let is_theirs = anchor.body.message_author() == Some(Party::Visitor);
+            triggers.push((Trigger::VisitorSilent, if is_theirs { since_ms.max(snoozed_ms) } else { since_ms }));
+        } else if let Some(ours_ms) = self.turn().ours_since_ms().filter(|_| self.bot.active().is_none()) {
+            triggers.push((Trigger::AgentSilent, since_ms.max(ours_ms)));
+        }
         triggers.extend(self.sla_clock(work).map(|clock| (Trigger::SlaBreached, clock.due_ms.saturating_add(1))));
         Ok(Some(self.context_at(&anchor, triggers)))
     }

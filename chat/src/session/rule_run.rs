@@ -2,39 +2,34 @@
 //! Invariant: a rule runs at most once per anchor, which is the visitor or agent event that triggered it. A refusal is
 //! not stored, so the leader can evaluate the rule again.
 
-use crate::apply::Shard;
-use crate::limits::{
-    ATTRIBUTE_BYTES_MAX, DEVICES_PER_SESSION_MAX, PRECONDITION_SCAN_MAX, RULE_ACTIONS_MAX, RULE_MESSAGES_PER_HOUR_MAX,
-};
+use crate::apply::{Shard, Work};
+use crate::limits::{ATTRIBUTE_BYTES_MAX, DEVICES_PER_SESSION_MAX, RULE_ACTIONS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::automatic::{RULE_DEVICE_PREFIX, Withheld};
 use crate::session::message::{SendContent, Sender};
 use crate::session::preconditions::is_open_after;
-use crate::session::rule_context::{is_from_person, possible_triggers};
+use crate::session::rule_context::possible_triggers;
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows, SentRow};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::log::command::{Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::automation::{RULE, RuleAction, RuleRun, SKIPPED};
-use proto::model::channel::DEVICE;
-use proto::model::desk::Channel;
 use proto::model::experiment::Opening;
 use proto::model::ticket::TicketChange;
-
-/// The start of the device name under which a rule writes.
-const DEVICE_PREFIX: &str = "rule:";
-const HOUR_MS: u64 = 3_600_000;
+use proto::version::Feature;
 
 /// Which actions a run may take.
 #[derive(Clone, Copy)]
 struct Permits {
-    may_say: bool,
+    /// Why no text may be sent.
+    withheld: Option<Withheld>,
     /// False if the visitor wrote after the anchor. Resolving or snoozing would hide that message.
     may_dismiss: bool,
 }
 
 fn device_of(rule: &str) -> String {
-    format!("{DEVICE_PREFIX}{:016x}", xxhash_rust::xxh3::xxh3_64(rule.as_bytes()))
+    format!("{RULE_DEVICE_PREFIX}{:016x}", xxhash_rust::xxh3::xxh3_64(rule.as_bytes()))
 }
 
 impl Shard {
@@ -58,7 +53,7 @@ impl Shard {
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let permits = match guard.check_run(rows, (id, site), &run, work.clock_ms)? {
+        let permits = match guard.check_run(rows, (id, site), &run, work)? {
             Ok(permits) => permits,
             Err(refusal) => return Ok(Reply::Rejected(refusal)),
         };
@@ -84,6 +79,10 @@ impl Shard {
             && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
         {
             session.change().log_act(id, &mut self.work, Party::System, attribute(SKIPPED, skipped.join(",")));
+            if let Some(withheld) = permits.withheld.filter(|_| self.work.has(Feature::AutomaticGate)) {
+                let text = format!("The rule's message was not sent: {}.", withheld.reason());
+                session.change().log_act(id, &mut self.work, Party::System, Act::Note { text, mentions: Vec::new() });
+            }
         }
         Ok(Reply::Done)
     }
@@ -101,7 +100,7 @@ impl Shard {
             self.with_session(rows, id, |session| (session.open.map(|open| open.number), session.log.head()))?;
         let ((open, seen), by) = (state.unwrap_or_default(), (site, Party::System));
         let reply = match action {
-            RuleAction::Say(_) if !permits.may_say => return Ok(false),
+            RuleAction::Say(_) if permits.withheld.is_some() => return Ok(false),
             RuleAction::Snooze { .. } | RuleAction::Wait | RuleAction::Close(_) if !permits.may_dismiss => {
                 return Ok(false);
             }
@@ -144,7 +143,7 @@ impl Shard {
         let (session, open) = (guard.change(), OpenRow { team: team.or(open.team), ..open });
         session.open = Some(open);
         if open.snoozed.is_some() {
-            session.wake(id, work, &mut self.timers);
+            session.wake_for(id, work, &mut self.timers, !work.has(Feature::Ownership));
         } else if let Some(new_team) = team {
             session.record_team(new_team);
             let request = Box::new(session.routing_request(&open));
@@ -160,7 +159,7 @@ impl Session {
         rows: &dyn Rows,
         (id, site): (SessionId, SiteId),
         run: &RuleRun,
-        now_ms: u64,
+        work: &Work,
     ) -> Result<Result<Permits, Rejection>, ApplyError> {
         if self.site != site {
             return Ok(Err(Rejection::NotYours));
@@ -174,31 +173,21 @@ impl Session {
             return Ok(Err(Rejection::TargetInvalid));
         };
         let is_change = |body: &EventBody| body.message_author().is_some() || is_open_after(body).is_some();
-        if later.iter().any(|event| event.seq > run.seen && is_change(&event.body)) {
+        // These can make it our turn without a message.
+        let is_return = |body: &EventBody| match body {
+            EventBody::Act { from: Party::System, act: Act::Note { .. }, .. } | EventBody::Delivery(_) => true,
+            body => matches!(body, EventBody::Act { act: Act::Recall { .. }, .. }),
+        };
+        let mut unseen = later.iter().filter(|event| event.seq > run.seen);
+        if unseen.any(|event| is_change(&event.body) || self.is_ticket(work) && is_return(&event.body)) {
             return Ok(Err(Rejection::Changed));
         }
         let has_reply = later
             .iter()
             .any(|event| event.body.message_author() == Some(Party::Visitor) && !self.is_same_email(anchor, event));
         let has_say = run.actions.iter().any(|action| matches!(action, RuleAction::Say(_)));
-        Ok(Ok(Permits { may_say: has_say && self.may_say(rows, id, now_ms)?, may_dismiss: !has_reply }))
-    }
-
-    /// Whether a rule may send a message now. This prevents endless loops with a visitor's auto-responder.
-    fn may_say(&self, rows: &dyn Rows, id: SessionId, now_ms: u64) -> Result<bool, ApplyError> {
-        let events = self.events_after(rows, id, 0)?;
-        // Intake uses `DEVICE` only for a verified person who is within their hourly limit.
-        let last = events.iter().rev().find(|event| is_from_person(event)).and_then(|event| event.body.sent_by());
-        if self.about.channel == Channel::EMAIL && matches!(last, Some((Party::Visitor, device, _)) if device != DEVICE)
-        {
-            return Ok(false);
-        }
-        let recent = &events[events.partition_point(|event| event.ts_ms + HOUR_MS <= now_ms)..];
-        let said = recent.iter().filter(|event| {
-            matches!(&event.body, EventBody::Message { from: Party::System, device, .. } if device.starts_with(DEVICE_PREFIX))
-        });
-        // If the hour has more events than were read, the count would be too low.
-        Ok(said.count() < RULE_MESSAGES_PER_HOUR_MAX && (recent.len() as u64) < PRECONDITION_SCAN_MAX)
+        let withheld = if has_say { self.refuses_rule_text(rows, work)? } else { None };
+        Ok(Ok(Permits { withheld, may_dismiss: !has_reply }))
     }
 }
 

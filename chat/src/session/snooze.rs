@@ -50,6 +50,10 @@ impl Session {
 
     /// Returns a snoozed conversation to the queue. The agent who snoozed it is preferred.
     pub(crate) fn wake(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue) {
+        self.wake_for(id, work, timers, true);
+    }
+
+    pub(super) fn wake_for(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, prefers_owner: bool) {
         let Some(agent) = self.unsnooze(id, work, timers) else { return };
         let Some(open) = self.open else { return };
         let (conversation, by) = (open.number, Party::System);
@@ -57,7 +61,12 @@ impl Session {
         let first_seq = event.seq;
         self.start_waiting(work);
         work.event(self.site, id, event);
-        self.requeue_snoozed(id, work, OpenRow { first_seq, part: open.part + 1, ..open }, agent);
+        self.requeue_snoozed(
+            id,
+            work,
+            OpenRow { first_seq, part: open.part + 1, ..open },
+            prefers_owner.then_some(agent),
+        );
     }
 
     /// Reopens the last conversation with the event at `first_seq`.
@@ -70,20 +79,21 @@ impl Session {
             id,
             work,
             OpenRow { number, first_seq, agent: None, is_requeued: true, part, snoozed: None, team: None },
-            agent,
+            Some(agent),
         );
-        if is_undo {
-            self.assign_to_previous_agent(id, work, agent);
+        if is_undo || self.is_ticket(work) {
+            self.assign_directly(id, work, agent);
         }
     }
 
-    /// Assigns a conversation that was just queued to the agent who undid its close or snooze. This ignores their
-    /// capacity, because another conversation may have taken its slot in the meantime.
-    pub(crate) fn assign_to_previous_agent(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
+    /// Assigns a conversation that was just queued to the agent who started it, or undid its close or snooze. This
+    /// ignores their capacity.
+    pub(crate) fn assign_directly(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
         let Some(open) = self.open else { return };
         let (conversation, part) = (open.number, open.part + 1);
         self.assign_to(work, id, open, agent, part);
         work.mail(Mail::Reassigned { site: self.site, session: id, conversation, part, agent });
+        self.report_load(work);
     }
 
     /// Builds the routing request for a conversation that returns to the desk.
@@ -91,11 +101,10 @@ impl Session {
         RoutingRequest { team: open.team.or(self.about.team), ..self.base_routing_request(None) }
     }
 
-    fn requeue_snoozed(&mut self, id: SessionId, work: &mut Work, open: OpenRow, preferred_agent: AgentId) {
+    fn requeue_snoozed(&mut self, id: SessionId, work: &mut Work, open: OpenRow, preferred_agent: Option<AgentId>) {
         let OpenRow { number: conversation, part, .. } = open;
         self.open = Some(OpenRow { agent: None, is_requeued: true, ..open });
-        let request =
-            Box::new(RoutingRequest { preferred_agent: Some(preferred_agent), ..self.routing_request(&open) });
+        let request = Box::new(RoutingRequest { preferred_agent, ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, request });
     }
 }

@@ -1,5 +1,5 @@
 //! Stores emails with their headers, and keeps the participants of a thread.
-//! Invariant: a thread's contact never changes. After its first email, an unverified email adds no recipient.
+//! Invariant: a thread's contact never changes. After its first email, an unverified email adds no participant.
 
 use crate::apply::{Shard, Work};
 use crate::attachments::attachment_bytes;
@@ -18,9 +18,7 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddress};
 use proto::model::desk::{About, Channel, RoutingRequest};
 use proto::model::experiment::Opening;
-use proto::model::thread::{
-    EMAIL_ADDRESSES_MAX, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange,
-};
+use proto::model::thread::{EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange};
 use proto::model::ticket::STATUS;
 use proto::version::Feature;
 
@@ -78,6 +76,7 @@ impl Shard {
             ThreadChange::Open(new) => self.open_thread(rows, (id, site), new),
             _ if is_linked != Some(true) => Ok(Reply::Rejected(Rejection::UnknownSession)),
             ThreadChange::Filter(email) => self.filter_email(rows, id, *email),
+            ThreadChange::Link(origin) => self.link_thread(rows, id, origin),
             ThreadChange::DropOriginal => self.drop_original(rows, id),
             ThreadChange::Discard => self.discard_filtered(rows, (id, site)),
             ThreadChange::AlwaysAllow { on } => {
@@ -159,8 +158,13 @@ impl Shard {
             let (device, cid) = (email.device.as_str().into(), part.cid.into());
             let (text, opening) = (part.text.into(), std::mem::take(&mut email.opening));
             let content = SendContent::Message { text, reply_to: None, attachments: part.attachments, opening };
-            let reply =
-                self.append_send(rows, id, Sender { from: email.from, site: None, device, n: 0, cid }, content)?;
+            let reply = self.append_send(
+                rows,
+                id,
+                Sender { from: email.from, site: None, device, n: 0, cid },
+                content,
+                Some(std::slice::from_ref(&email.headers.author)),
+            )?;
             let stored = if let Reply::Sent { seq, .. } = reply { Some(seq) } else { None };
             first.get_or_insert(reply);
             let Some(seq) = stored else { break };
@@ -226,7 +230,10 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let files = self.attachments.resolve(rows, id, email.from, email.html.as_slice())?.unwrap_or_default();
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
-            session.change().follow_email(&email, of == 1);
+            session.change().follow_email(&self.work, &email, of == 1);
+            if of == 1 || session.is_side() {
+                session.notify_original(&mut self.work, true);
+            }
         }
         let event = HeadersEvent { from: email.from, of, last, headers: email.headers, files, preview: String::new() };
         self.append_headers_event(rows, id, event).map(drop)
@@ -277,13 +284,15 @@ impl Session {
             contact: link.to.address.clone(),
             subject: link.to.thread.lines().next().unwrap_or_default().to_owned(),
             thread: self.link.thread().cloned(),
+            is_side: self.is_side(),
+            owner: self.last_agent,
             is_always_allowed: self.link.email().is_some_and(|email| email.is_always_allowed),
         })
     }
 
     /// Makes the thread's next reply an answer to this email. Like "Reply all", it omits participants who are not on
     /// this email.
-    fn follow_email(&mut self, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
+    fn follow_email(&mut self, work: &Work, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
         self.keep_defaults();
         if self.link.thread().is_none() {
             return;
@@ -293,20 +302,8 @@ impl Session {
         let ids = headers.references.iter().chain(Some(&headers.message_id).filter(|id| !id.is_empty()));
         to.thread = ids.fold(subject.to_owned(), |all, id| format!("{all}\n{id}"));
         to.is_verified = headers.is_verified && headers.author == to.address;
-        let contact = to.address.clone();
+        self.follow_audience(work, headers, recipients, is_first);
         let Some(thread) = &mut self.link.change_email().thread else { return };
-        let may_add = headers.is_verified || is_first;
-        let mut cc = Vec::new();
-        for address in [&headers.author].into_iter().chain(recipients) {
-            if may_add && !thread.participants.contains(address) && thread.participants.len() < EMAIL_ADDRESSES_MAX {
-                thread.participants.push(address.clone());
-            }
-            let allowed = if may_add { &thread.participants } else { &thread.cc };
-            if allowed.contains(address) && *address != contact && !cc.contains(address) {
-                cc.push(address.clone());
-            }
-        }
-        thread.cc = cc;
         thread.pins.retain(|known| !pins.contains(known));
         thread.pins.extend(pins);
         thread.pins.drain(..thread.pins.len().saturating_sub(THREAD_PINS_MAX));
@@ -315,7 +312,8 @@ impl Session {
     /// Reopens the last conversation of a thread with its labels and number. Returns false if a new one must begin: a
     /// bot may take a thread that no agent has had, unless it was imported.
     pub(super) fn resume_thread(&mut self, id: SessionId, work: &mut Work, first_seq: u64, opening: &Opening) -> bool {
-        let is_for_agents = self.last_agent.is_some() || self.is_imported() || *opening == Opening::default();
+        let is_for_agents =
+            self.last_agent.is_some() || self.is_imported() || self.is_side() || *opening == Opening::default();
         if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
             return false;
         }

@@ -8,6 +8,7 @@ use crate::limits::{PRECONDITION_SCAN_MAX, SNOOZE_MS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::history::{self, HistoryRange};
+use crate::session::turn::Turn;
 use crate::session::{self, Session};
 use crate::state::rows::{Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
@@ -32,6 +33,9 @@ pub struct Ticket {
     pub is_unread: bool,
     /// The recipient of an agent's message that failed.
     pub undelivered: Option<String>,
+    pub turn: Turn,
+    pub is_side: bool,
+    pub linked: Vec<SessionId>,
 }
 
 impl Shard {
@@ -46,6 +50,9 @@ impl Shard {
                 priority: session.priority(),
                 is_waiting: session.has_status(WAITING),
                 is_spam: session.has_status(SPAM),
+                turn: session.turn(),
+                is_side: session.is_side(),
+                linked: session.linked_sessions(),
                 is_unread: session.is_marked_unread(),
                 undelivered: session.undelivered().map(str::to_owned),
             })
@@ -92,6 +99,7 @@ impl Shard {
             TicketChange::Wait { .. } => {
                 let until_ms = work.clock_ms + SNOOZE_MS_MAX;
                 session.log_act(id, work, by, Act::Snooze { conversation, until_ms });
+                session.wait_for_customer(work);
                 session.snooze(id, work, &mut self.timers, until_ms);
             }
             TicketChange::Spam(true) => {

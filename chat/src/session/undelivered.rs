@@ -6,19 +6,133 @@ use crate::apply::Work;
 use crate::limits::ATTRIBUTE_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::audience::People;
 use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
-use proto::ids::SessionId;
+use proto::ids::{AgentId, SessionId};
 use proto::log::command::Party;
 use proto::model::action::{Act, Whose};
 use proto::model::bot::HandoffReason;
+use proto::model::channel::{ChannelChange, FailureReason};
 use proto::model::desk::Channel;
 use proto::model::ticket::{SPAM, UNDELIVERED};
+use proto::testing::mutants::Mutant;
 use proto::version::Feature;
 
+/// The messages that a change reports as not delivered.
+pub(super) struct Failure {
+    seqs: Vec<u64>,
+    /// Whether an agent must learn of it.
+    needs_agent: bool,
+    is_unreachable: bool,
+}
+
 impl Session {
+    pub(super) fn failure_in(
+        &self,
+        rows: &dyn Rows,
+        work: &Work,
+        change: &ChannelChange,
+    ) -> Result<Option<Failure>, ApplyError> {
+        let (seq, count, is_unreachable) = match change {
+            _ if !work.has(Feature::Tickets) => return Ok(None),
+            ChannelChange::Failed { seq, reason, .. } => (*seq, 1, *reason == FailureReason::Unreachable),
+            ChannelChange::Bounced { seq, .. } => (*seq, 1, true),
+            ChannelChange::SentToSome { queued_send, completes, .. } => (queued_send.seq, *completes as usize, true),
+            _ => return Ok(None),
+        };
+        let joined = self.link.get().into_iter().flat_map(|link| &link.queue).take(count).skip(1);
+        let seqs = [seq].into_iter().chain(joined.map(|queued| queued.seq)).collect();
+        let needs_agent = self.is_agent_message(rows, self.id, seq)?
+            || self.template_author(seq).is_some()
+            || self.is_bot_answer(rows, seq)?;
+        Ok(Some(Failure { seqs, needs_agent, is_unreachable }))
+    }
+
+    /// `recipients` are separated by commas, and empty if the messages reached nobody.
+    pub(super) fn on_failure(&mut self, work: &mut Work, timers: &mut TimerQueue, failure: &Failure, recipients: &str) {
+        if Mutant::FailureHidden.is_on() {
+            return;
+        }
+        let missed = (!recipients.is_empty()).then(|| self.people(recipients.split(',').map(str::trim)));
+        if let Some(ticket) = self.change_ticket(work).filter(|_| failure.is_unreachable) {
+            ticket.is_bouncing |= missed.as_ref().map_or(!ticket.omits_customer, |people| people.has_customer);
+        }
+        // A template can be the first message, before any conversation.
+        if let Some(agent) = self.template_author(failure.seqs[0]).filter(|_| self.conversations == 0) {
+            self.log_act(self.id, work, Party::System, Act::Reopen { conversation: 0 });
+            self.begin(self.id, work, self.log.head(), Some(agent), &Default::default());
+        }
+        if failure.needs_agent {
+            self.return_undelivered(self.id, work, timers, recipients);
+        }
+        for seq in &failure.seqs {
+            self.withdraw_answer(work, timers, *seq, missed.as_ref());
+        }
+    }
+
+    /// Whether the message has failed, and was not sent again.
+    pub(super) fn has_failed(&self, seq: u64) -> bool {
+        self.link.get().is_some_and(|link| link.failures.iter().any(|known| known.seq == seq && !known.is_resent))
+    }
+
+    /// Counts an agent's message as an answer again.
+    pub(super) fn on_resent(&mut self, rows: &dyn Rows, work: &mut Work, seq: u64) -> Result<(), ApplyError> {
+        if !work.has(Feature::Turns) || self.open.is_none() || seq <= self.log.archived.last() {
+            return Ok(());
+        }
+        let event = self.log.find(rows, self.id, seq)?;
+        let agent = match event.as_ref().and_then(|event| event.body.message_author()) {
+            Some(Party::Agent(agent)) => Some(agent),
+            _ => self.template_author(seq),
+        };
+        let mut recipients = People::CUSTOMER;
+        if self.has_mailbox() {
+            let headers = self.reply_headers(rows, self.id, seq, event.as_deref())?;
+            recipients = self.people(headers.to.iter().chain(&headers.cc));
+        }
+        // The message cannot answer what arrived after it was written.
+        let is_current = event.zip(self.link.get()).is_some_and(|(event, link)| link.inbound_ms <= event.ts_ms);
+        match agent {
+            Some(agent) if is_current => self.on_answer(work, agent, seq, &recipients),
+            Some(_) if recipients.has_customer => self.remember_answer(work, seq),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Applies `ChannelChange::SentByAgent`.
+    pub(super) fn on_template(&mut self, work: &mut Work, timers: &mut TimerQueue, seq: u64, agent: AgentId) {
+        let Some(ticket) = self.change_ticket(work).filter(|ticket| ticket.template.is_none_or(|last| last.0 < seq))
+        else {
+            return;
+        };
+        ticket.template = Some((seq, agent));
+        ticket.expected_agent = Some(agent);
+        if self.has_failed(seq) {
+            self.on_failure(work, timers, &Failure { seqs: vec![seq], needs_agent: true, is_unreachable: false }, "");
+        } else if self.open.is_some() {
+            self.hand_off(self.id, work, timers, HandoffReason::TakenOver, None);
+            self.on_answer(work, agent, seq, &People::CUSTOMER);
+        }
+    }
+
+    fn template_author(&self, seq: u64) -> Option<AgentId> {
+        self.link.ticket()?.template.filter(|(known, _)| *known == seq).map(|(_, agent)| agent)
+    }
+
+    fn is_bot_answer(&self, rows: &dyn Rows, seq: u64) -> Result<bool, ApplyError> {
+        if seq <= self.log.archived.last() || self.link.ticket().is_none_or(|ticket| !ticket.answers.contains(&seq)) {
+            return Ok(false);
+        }
+        Ok(self
+            .log
+            .find(rows, self.id, seq)?
+            .is_some_and(|event| matches!(event.body.sent_by(), Some((Party::Bot(_), ..)))))
+    }
+
     /// Whether an agent wrote the message. An archived one is assumed to be theirs, so that no command waits for it.
-    pub(super) fn is_agent_message(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
+    fn is_agent_message(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
         if seq <= self.log.archived.last() {
             return Ok(self.last_agent.is_some());
         }
@@ -40,13 +154,8 @@ impl Session {
         let name = if recipients.is_empty() { self.recipient() } else { recipients };
         let name = name[..name.floor_char_boundary(ATTRIBUTE_BYTES_MAX)].to_owned();
         self.set_undelivered(id, work, Some(name));
-        if self.open.is_none() {
-            self.log_act(id, work, Party::System, Act::Reopen { conversation: self.conversations });
-            self.resume(id, work, self.log.head());
-        } else {
-            self.wake(id, work, timers);
-            self.hand_off(id, work, timers, HandoffReason::LowConfidence, None);
-        }
+        self.return_to_agents(work, timers);
+        self.require_review(work);
     }
 
     /// Sets or removes `$undelivered`, with an event if that changes it.

@@ -225,7 +225,7 @@ pub(crate) fn bot(session: SessionId) -> Vec<u8> {
     key(Kind::Bot, &[&session.0.to_be_bytes()])
 }
 
-/// A session's link to a messaging platform: `ChannelRow` or `ThreadRow`.
+/// A session's link to a messaging platform: `ChannelRow`, `ThreadRow` or `TicketRow`.
 pub(crate) fn channel(session: SessionId) -> Vec<u8> {
     key(Kind::Channel, &[&session.0.to_be_bytes()])
 }
@@ -396,6 +396,11 @@ pub(crate) fn lanes(site: SiteId) -> Vec<u8> {
 
 /// The prefix of all seats' rows.
 pub(crate) const SEATS: &[u8] = &[Kind::Seat as u8];
+
+/// `OwnershipRow`: a site's rules if `id` is empty, or else the row of an agent or a session.
+pub(crate) fn ownership(site: SiteId, id: &[u8]) -> Vec<u8> {
+    key(Kind::Ownership, &[&site.0.to_be_bytes(), id])
+}
 
 /// A site's rules and counters: `DeskRow`.
 pub(crate) fn desk(site: SiteId) -> Vec<u8> {

@@ -45,6 +45,7 @@ crate::row_kinds! {
     Desk = b'K': erase Site, restore Copied;
     Team = b'G': erase Site, restore Copied;
     Seat = b'R': erase Never, restore Copied;
+    Ownership = b'o': erase Never, restore Copied;
     Lane = b'L': erase Never, restore Copied;
     Queued = b'Q': erase Never, restore Rebuilt;
     Request = b'W': erase Never, restore Rebuilt;

@@ -20,6 +20,7 @@ use proto::model::channel::{
 };
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
 use proto::model::identity::SignedIdentity;
+use proto::model::ownership::OwnershipRules;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 
@@ -152,6 +153,7 @@ pub struct DeskView {
     /// unknown.
     pub closed: Option<u64>,
     pub rules: SiteRules,
+    pub ownership: OwnershipRules,
 }
 
 /// An agent at a site's desk.
@@ -163,6 +165,9 @@ pub struct SeatView {
     pub open: u32,
     /// How many of them are only offered.
     pub offered: usize,
+    /// How many of them are tickets that use no chat slot.
+    pub tickets: u32,
+    pub is_out_of_office: bool,
     pub rules: SeatRules,
 }
 
@@ -332,6 +337,8 @@ impl Shard {
             state: seat.state,
             open: seat.open,
             offered: seat.offers.len(),
+            tickets: seat.owned(),
+            is_out_of_office: seat.attendance.is_out_of_office,
             rules: seat.rules.clone(),
         };
         let view = |desk: &Desk| DeskView {
@@ -344,6 +351,7 @@ impl Shard {
             aside: desk.aside,
             closed: desk.closed,
             rules: desk.rules.clone(),
+            ownership: desk.ownership,
         };
         self.read_desk(rows, site, |desk| Ok(view(desk)))
     }

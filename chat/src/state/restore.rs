@@ -403,6 +403,10 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Identifiers { .. } | Mail::Block { .. } | Mail::Thread { .. } => {}
         // The session has the priority, and spam is closed.
         Mail::Reroute { .. } | Mail::Discarded { .. } => {}
+        // The desk requests all loads again, and repeats its checks of absent owners.
+        Mail::Load { .. } | Mail::ToAllOwned { .. } | Mail::ToOwned { .. } => {}
+        // The linked thread is open itself, and names its original.
+        Mail::Linked { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

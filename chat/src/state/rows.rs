@@ -359,6 +359,8 @@ pub(crate) enum TimerRow {
     BotRestored,
     /// Never fires. It lists a session with pending work for a messaging platform. Added in version 4.
     Channel { has_sends: bool, has_downloads: bool },
+    /// Checks for tickets whose owner is absent. Added in version 6.
+    CheckOwners,
 }
 
 /// A resource of a site.

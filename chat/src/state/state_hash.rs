@@ -211,6 +211,10 @@ impl Journal {
             | Mail::Routed { .. }
             | Mail::Reroute { .. }
             | Mail::Discarded { .. }
+            | Mail::Load { .. }
+            | Mail::ToAllOwned { .. }
+            | Mail::ToOwned { .. }
+            | Mail::Linked { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::ReviewMerge { .. }
@@ -260,6 +264,10 @@ impl Journal {
             | Mail::Routed { .. }
             | Mail::Reroute { .. }
             | Mail::Discarded { .. }
+            | Mail::Load { .. }
+            | Mail::ToAllOwned { .. }
+            | Mail::ToOwned { .. }
+            | Mail::Linked { .. }
             | Mail::Encrypted { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }

@@ -35,6 +35,7 @@ mod mails;
 mod merge;
 mod messages;
 mod notes;
+mod ownership;
 mod proactive;
 mod queue_position;
 mod reconcile;

@@ -10,6 +10,8 @@ mod context;
 mod describe;
 mod event;
 pub mod files;
+/// Automatic texts that must not be sent.
+pub mod gate;
 /// Messages that wait in their session.
 pub mod held;
 /// From a platform to a conversation.

@@ -22,7 +22,13 @@ fn work(quota_used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork
         (QueuedSend { seq, attempt: 0, parts_sent, since_ms: 0 }, Some(Arc::new(Event { seq, ts_ms: 0, body })))
     };
     let link = ChannelLink { quota_used, ..ChannelLink::default() };
-    ChannelWork { site: SiteId(1), link, email: None, messages: (1..).zip(bodies).map(message).collect() }
+    ChannelWork {
+        site: SiteId(1),
+        link,
+        withheld: None,
+        email: None,
+        messages: (1..).zip(bodies).map(message).collect(),
+    }
 }
 
 fn step(platform: &str, work: &ChannelWork, now_ms: u64) -> Step {
@@ -231,4 +237,23 @@ fn a_prompt_with_the_most_and_longest_choices_is_one_message_everywhere() {
             assert_eq!([buttons, numbered].concat(), choices, "{platform}");
         }
     }
+}
+
+#[test]
+fn rules_leave_the_last_two_wechat_messages_to_agents() {
+    let account = Fixture::new("wechat", &[]).account;
+    let quota = account.platform.spec().quota.unwrap();
+    let is_sent = |device: &str, left: u32| {
+        let body = EventBody::Message {
+            from: Party::System,
+            device: device.into(),
+            n: 0,
+            cid: "c".into(),
+            text: "Hello".into(),
+            reply_to: None,
+            attachments: Vec::new(),
+        };
+        crate::gate::check(Some(&account), &work(quota - left, 0, vec![body]), 0, 0) == crate::gate::Verdict::Send
+    };
+    assert_eq!([is_sent("rule:1", 3), is_sent("rule:1", 2), is_sent("rest", 1)], [true, false, true]);
 }

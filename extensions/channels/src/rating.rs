@@ -18,12 +18,12 @@ pub(crate) fn is_request(event: &Event) -> bool {
 }
 
 /// The first queued message, if it is a rating request.
-pub fn next_request(work: &ChannelWork) -> Option<&Event> {
+fn next_request(work: &ChannelWork) -> Option<&Event> {
     work.messages.first().and_then(|(_, event)| event.as_deref()).filter(|event| is_request(event))
 }
 
 /// Whether the first queued message is a rating request that must not be sent. `account` is `None` if it is off.
-pub fn must_skip(account: Option<&Account>, work: &ChannelWork, now_ms: u64) -> bool {
+pub(crate) fn must_skip(account: Option<&Account>, work: &ChannelWork, now_ms: u64) -> bool {
     next_request(work)
         .is_some_and(|request| !account.is_some_and(|account| is_due(account, &work.link, request, now_ms)))
 }

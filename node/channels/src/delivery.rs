@@ -8,6 +8,7 @@ use super::receive::{count, record};
 use super::transfers::Transfers;
 use super::{email, status};
 use actix_web::web::Data;
+use channels::gate::{self, Verdict};
 use channels::inbound::Outcome;
 use channels::outbound::{Piece, Step, add_quote, next_step, quoted_seq};
 use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
@@ -39,13 +40,17 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a message or file is retried, in milliseconds.
 const GIVE_UP_MS: u64 = 86_400_000;
+const MINUTES_PER_DAY: u32 = 1_440;
 
-/// Runs a task for each shard that this node leads.
-pub async fn watch(weak: Weak<App>) {
+/// Runs a task for each shard that this node leads. `day` is the length of a day.
+pub async fn watch(weak: Weak<App>, day: Duration) {
+    let rating_delay_ms = (day / MINUTES_PER_DAY).as_millis() as u64;
     let mut tasks = LeaderTasks::new("channel-queue");
     while let Some(app) = weak.upgrade() {
         if !isolation::is_active() {
-            tasks.update(&app.hub.handle, &weak, run_shard);
+            tasks.update(&app.hub.handle, &(weak.clone(), rating_delay_ms), |(app, delay_ms), shard, epoch| {
+                run_shard(app, shard, epoch, delay_ms)
+            });
         }
         drop(app);
         tokio::time::sleep(IDLE_INTERVAL / 2).await;
@@ -53,7 +58,7 @@ pub async fn watch(weak: Weak<App>) {
 }
 
 /// Runs a worker for each waiting task, so that a session that is being retried delays no other.
-async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
+async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch, rating_delay_ms: u64) {
     let mut running: BTreeMap<(SessionId, ChannelTask), AbortOnDropHandle<()>> = BTreeMap::new();
     // The first tasks of an epoch were left by an earlier leader.
     let mut is_inherited = true;
@@ -66,6 +71,7 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
                     shard: shard.clone(),
                     epoch,
                     clock: Clock::SYSTEM,
+                    rating_delay_ms,
                     session,
                     transfers: Transfers::start(),
                     sent_quote: Mutex::default(),
@@ -82,12 +88,6 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch) {
     }
 }
 
-/// Removes the first message from the queue without sending it.
-fn skipped(work: &ChannelWork) -> ChannelChange {
-    let (queued_send, choices) = (work.messages[0].0, work.link.choices.clone());
-    ChannelChange::Sent { queued_send, completes: 1, platform_id: None, choices }
-}
-
 /// What a worker does after a step.
 enum Next {
     Continue,
@@ -101,6 +101,8 @@ struct Worker {
     shard: Arc<Shard>,
     epoch: Epoch,
     clock: Clock,
+    /// How long a conversation must stay resolved before a rating is requested: one minute.
+    rating_delay_ms: u64,
     session: SessionId,
     transfers: Transfers,
     /// The part whose quote was last sent on its own, so that a retry of the part does not repeat the quote.
@@ -191,21 +193,20 @@ impl Worker {
         }
     }
 
-    fn is_spam(&self, work: &ChannelWork) -> bool {
-        let ticket = self.shard.peek(|state, rows| state.ticket(rows, work.site, self.session));
-        ticket.ok().flatten().is_some_and(|ticket| ticket.is_spam)
-    }
-
     /// Handles the next part of the first message.
     /// # Errors
     /// The message must be tried again.
     async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<Next, Failure> {
         let queued_send = work.messages[0].0;
-        let result = match account {
-            _ if channels::rating::must_skip(account.map(|live| &**live), work, self.clock.now_ms()) => {
-                Ok(Some(skipped(work)))
+        match gate::check(account.map(|live| &**live), work, self.clock.now_ms(), self.rating_delay_ms) {
+            Verdict::Send => {}
+            Verdict::Wait => return Ok(Next::Wait(BATCH_CHECK_INTERVAL)),
+            Verdict::Remove(change) => {
+                self.log(work, change).await;
+                return Ok(Next::Continue);
             }
-            _ if channels::rating::next_request(work).is_some() && self.is_spam(work) => Ok(Some(skipped(work))),
+        }
+        let result = match account {
             None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
             Some(account) if account.platform.spec().name == "email" => {
                 Box::pin(email::send(&self.app, account, (&self.shard, self.session), work, self.clock.now_ms())).await
@@ -247,7 +248,7 @@ impl Worker {
         let (mut piece, completes, choices) = match next_step(account, work, self.clock.now_ms()) {
             Step::Send { piece, completes, numbered } => (piece, completes, numbered),
             Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
-            Step::Skip => return Ok(skipped(work)),
+            Step::Skip => return Ok(gate::skipped(work)),
         };
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
         let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);

@@ -27,7 +27,7 @@ use std::time::Duration;
 pub fn start(app: &Data<App>, day: Duration) {
     email::provide_tokens(app);
     let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
-    app.hub.supervise("channels", weak.clone(), delivery::watch);
+    app.hub.supervise("channels", weak.clone(), move |app| delivery::watch(app, day));
     app.hub.supervise("channel-expiry", weak.clone(), move |app| expiry::watch(app, day));
     app.hub.supervise("channel-polling", weak, polling::watch);
 }

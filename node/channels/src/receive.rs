@@ -123,7 +123,8 @@ async fn send_away_text(app: &Data<App>, account: &LiveAccount, session: Session
     if view.conversation.is_none() || view.bot.is_some() || view.agent.is_some() || !view.identified {
         return Ok(());
     }
-    let (from, device, cid) = (Party::System, "away".into(), format!("{}-{opens_ms}", view.conversations).into());
+    let (from, device, cid) =
+        (Party::System, chat::AWAY_DEVICE.into(), format!("{}-{opens_ms}", view.conversations).into());
     let send =
         Command::Send { session, from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: vec![] };
     host.call(Target::Session(session), ShardCall::Propose(send)).await.map(drop)

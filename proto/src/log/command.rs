@@ -21,6 +21,7 @@ use crate::model::expiry::ExpiryKind;
 use crate::model::identity::SignedIdentity;
 use crate::model::import::ImportChange;
 use crate::model::notice::Notice;
+use crate::model::ownership::OwnershipChange;
 use crate::model::resources::ItemKind;
 use crate::model::sla::{SiteSla, SlaSchedule};
 use crate::model::thread::{EmailSend, ThreadChange};
@@ -287,6 +288,8 @@ pub enum Command {
     Import { session: SessionId, site: SiteId, change: Box<ImportChange> },
     /// Deletes some of an audit chain's oldest entries, up to the seq `upto`. Repeat it until it is done. Version 5.
     PruneAudit { site: SiteId, upto: u64 },
+    /// Changes how a site's agents keep their tickets. Idempotent. Version 6.
+    Ownership { site: SiteId, change: OwnershipChange },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -300,6 +303,11 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 7,
+            Command::Ownership { .. } => Feature::Ownership.since(),
+            Command::Thread { change, .. } if matches!(**change, ThreadChange::Link(_)) => Feature::Audiences.since(),
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::SentByAgent { .. }) => {
+                Feature::Turns.since()
+            }
             Command::QueuedAudit { .. } => Feature::AuditQueue.since(),
             Command::PruneAudit { .. } => Feature::AuditPruning.since(),
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => Feature::LargeFiles.since(),
@@ -438,6 +446,7 @@ impl Command {
             | Command::DismissMention { agent, .. } => Some(Target::Agent(*agent)),
             Command::PutTeam { site, .. }
             | Command::PutSeat { site, .. }
+            | Command::Ownership { site, .. }
             | Command::PutSite { site, .. }
             | Command::PutSiteIfUnchanged { site, .. }
             | Command::SetOpenState { site, .. }

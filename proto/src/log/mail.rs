@@ -4,6 +4,7 @@
 use crate::ids::{AgentId, SessionId, SiteId, TeamId};
 use crate::model::desk::{About, RoutingRequest, SeatState};
 use crate::model::directory::Identifiers;
+use crate::model::ownership::{Load, OwnerRequest};
 use crate::placement::Target;
 use bincode::{Decode, Encode};
 
@@ -81,6 +82,14 @@ pub enum Mail {
     Discarded { site: SiteId, session: SessionId, conversation: u64 },
     /// To the site's audit log: this session may still have details of an erased visitor. Since version 5.
     ReviewMerge { site: SiteId, session: SessionId },
+    /// Session to desk: whether an assigned ticket waits for its owner. Since version 6.
+    Load { site: SiteId, session: SessionId, conversation: u64, part: u64, load: Load },
+    /// Desk to agent: pass this request to all your conversations. Since version 6.
+    ToAllOwned { agent: AgentId, request: OwnerRequest },
+    /// To a session, which ignores it unless this agent has the conversation. Since version 6.
+    ToOwned { session: SessionId, conversation: u64, agent: AgentId, request: OwnerRequest },
+    /// Linked thread to its original: it was created, or has received an email. Since version 6.
+    Linked { session: SessionId, site: SiteId, from: SessionId, has_email: bool },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -146,6 +155,7 @@ impl Mail {
             | Mail::Reroute { site, .. }
             | Mail::Discarded { site, .. }
             | Mail::ReviewMerge { site, .. }
+            | Mail::Load { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
@@ -154,6 +164,8 @@ impl Mail {
             | Mail::AgentBarred { session, .. }
             | Mail::Routed { session, .. }
             | Mail::Block { session, .. }
+            | Mail::ToOwned { session, .. }
+            | Mail::Linked { session, .. }
             | Mail::Encrypted { session, .. }
             | Mail::MergeErased { session, .. }
             | Mail::ScanMerges { after: session }
@@ -164,6 +176,7 @@ impl Mail {
             | Mail::Offered { agent, .. }
             | Mail::OfferWithdrawn { agent, .. }
             | Mail::OfflineTimeout { agent }
+            | Mail::ToAllOwned { agent, .. }
             | Mail::Mentioned { agent, .. } => Target::Agent(*agent),
         }
     }

@@ -2,7 +2,7 @@
 //! These types require cluster format version 4 or later.
 //! Invariant: enums grow only at their end, structs never change.
 
-use crate::ids::VisitorId;
+use crate::ids::{AgentId, VisitorId};
 use crate::model::desk::Channel;
 use crate::model::thread::EmailState;
 use crate::version::Feature;
@@ -202,6 +202,11 @@ pub enum ChannelChange {
         choices: Vec<String>,
         recipients: String,
         detail: String,
+    },
+    /// Counts a template, which is stored as a system message, as this agent's answer. Version 6.
+    SentByAgent {
+        seq: u64,
+        agent: AgentId,
     },
 }
 

@@ -30,6 +30,11 @@ impl Channel {
         if self.0 > 6 { 4 } else { 1 }
     }
 
+    /// Whether its conversations are tickets, whose customers get replies without keeping a page open.
+    pub fn has_tickets(self) -> bool {
+        !self.is_visitor_selectable()
+    }
+
     /// True for the channels that visitors may claim themselves. Only integrations may set the others.
     pub fn is_visitor_selectable(self) -> bool {
         self == Channel::WEB || self == Channel::APP

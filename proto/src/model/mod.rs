@@ -20,6 +20,7 @@ pub mod expiry;
 pub mod identity;
 pub mod import;
 pub mod notice;
+pub mod ownership;
 pub mod resources;
 pub mod restore_record;
 pub mod sign_in;

@@ -1,7 +1,7 @@
 //! Email threads, the headers of emails, and the emails that were filtered out. All of this is format version 5.
 //! Invariant: enums grow only at their end, structs never change.
 
-use crate::ids::{AttachmentId, SessionId, SiteId, VisitorId};
+use crate::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
 use crate::log::command::Party;
 use crate::model::attachment::Attachment;
 use crate::model::experiment::Opening;
@@ -122,6 +122,17 @@ pub enum ThreadChange {
     Discard,
     /// Sets whether the automatic emails of this sender open conversations.
     AlwaysAllow { on: bool },
+    /// Links a thread without messages to the conversation from which it arose. Version 6.
+    Link(ThreadOrigin),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ThreadOrigin {
+    pub original: SessionId,
+    /// Whether the thread is a side conversation, which is outside rules, SLA and reports.
+    pub is_side: bool,
+    /// The agent who should get the thread.
+    pub owner: Option<AgentId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -194,6 +205,11 @@ pub struct EmailState {
     /// `None` in a sender's session.
     pub thread: Option<EmailThread>,
     pub is_always_allowed: bool,
+    #[serde(default)]
+    pub is_side: bool,
+    /// The agent who has the conversation, or had it last.
+    #[serde(default)]
+    pub owner: Option<AgentId>,
 }
 
 /// An entry of a site's Filtered list.

@@ -238,6 +238,7 @@ impl Metrics {
     /// Removes figures that a close or a departure has added.
     pub fn subtract(&mut self, other: &Metrics) {
         for (count, less) in [
+            (&mut self.opened, other.opened),
             (&mut self.closed, other.closed),
             (&mut self.abandoned, other.abandoned),
             (&mut self.unanswered, other.unanswered),

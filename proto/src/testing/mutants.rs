@@ -51,10 +51,22 @@ pub enum Mutant {
     HealthIgnoresLag,
     /// A node starts although its watermarks are gone.
     StartsWithoutWatermarks,
+    /// A third party's email needs no review.
+    ReviewForgotten,
+    /// An agent who disconnects loses their tickets.
+    TicketsLikeChats,
+    /// A failed delivery does not return to an agent.
+    FailureHidden,
+    /// Every reply also goes to the customer.
+    ReplyAddsCustomer,
+    /// The wait starts again when an answer is undone.
+    WaitRestarts,
+    /// Automatic texts go to spam and side conversations.
+    GateOpen,
 }
 
 impl Mutant {
-    pub const ALL: [(&'static str, Mutant); 22] = [
+    pub const ALL: [(&'static str, Mutant); 28] = [
         ("ack-before-commit", Mutant::AckBeforeCommit),
         ("no-fsync", Mutant::NoFsync),
         ("vote-not-synced", Mutant::VoteNotSynced),
@@ -77,6 +89,12 @@ impl Mutant {
         ("purge-ignores-members", Mutant::PurgeIgnoresMembers),
         ("health-ignores-lag", Mutant::HealthIgnoresLag),
         ("starts-without-watermarks", Mutant::StartsWithoutWatermarks),
+        ("review-forgotten", Mutant::ReviewForgotten),
+        ("tickets-like-chats", Mutant::TicketsLikeChats),
+        ("failure-hidden", Mutant::FailureHidden),
+        ("reply-adds-customer", Mutant::ReplyAddsCustomer),
+        ("wait-restarts", Mutant::WaitRestarts),
+        ("gate-open", Mutant::GateOpen),
     ];
 
     /// Whether this bug is switched on.
@@ -94,7 +112,7 @@ impl Mutant {
 }
 
 #[cfg(feature = "mutants")]
-pub use on::switch_on;
+pub use on::{switch_off, switch_on};
 
 #[cfg(feature = "mutants")]
 mod on {
@@ -110,5 +128,9 @@ mod on {
             MUTANT.store(*mutant as u8, Ordering::Relaxed);
         }
         found.is_some()
+    }
+
+    pub fn switch_off() {
+        MUTANT.store(0, Ordering::Relaxed);
     }
 }

@@ -48,7 +48,8 @@ fn every_variant_has_its_golden_bytes() {
         + emails::command_samples().len()
         + accounts::agent_commands().len()
         + super::customers::changes().len()
-        + super::channels::changes().len()
+        + variants_of::<proto::model::channel::ChannelChange>()
+        + (variants_of::<proto::model::ownership::OwnershipChange>() - 1)
         + super::extensions::command_samples().len()
         + variants_of::<proto::model::expiry::ExpiryKind>()
         + (variants_of::<proto::model::thread::ThreadChange>() - 1)
@@ -62,7 +63,6 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(emails::command_samples().len(), variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());
-    assert_eq!(super::channels::changes().len(), variants_of::<proto::model::channel::ChannelChange>());
     assert_eq!(samples::mails().len(), variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());
     // The samples have one body per act, but all acts share one variant of `EventBody`.

@@ -28,6 +28,7 @@ mod extensions;
 mod handshake;
 mod import;
 mod meta;
+mod ownership;
 mod report;
 mod resources;
 mod round_trips;

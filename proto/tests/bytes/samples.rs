@@ -105,6 +105,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.push(super::tickets::run_rule());
     commands.extend(super::import::command_samples());
     commands.push(audit::prune_sample());
+    commands.extend(super::ownership::command_samples());
     commands
 }
 
@@ -253,6 +254,9 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         super::directory::block_mail(),
         super::threads::mail_sample(),
     ]
+    .into_iter()
+    .chain(super::ownership::mail_samples())
+    .collect()
 }
 
 pub fn bodies() -> Vec<(&'static str, EventBody)> {

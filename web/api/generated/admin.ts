@@ -579,12 +579,16 @@ export interface components {
             requeue_s?: number;
             routes?: components["schemas"]["RouteView"][];
             sticky_s?: number;
+            ticket_limits?: components["schemas"]["TicketLimits"] | null;
+            ticket_ownership?: boolean | null;
         };
         RulesBody: {
             hours?: components["schemas"]["HoursView"] | null;
             requeue_s?: number | null;
             routes?: components["schemas"]["RouteView"][] | null;
             sticky_s?: number | null;
+            ticket_limits?: components["schemas"]["TicketLimits"] | null;
+            ticket_ownership?: boolean | null;
         };
         Seat: {
             capacity: number;
@@ -602,8 +606,10 @@ export interface components {
             agent: string;
             offered: number;
             open: number;
+            out_of_office?: boolean | null;
             reachable?: boolean;
             state: components["schemas"]["SeatState"];
+            tickets?: number;
         };
         SessionLine: {
             agent?: string | null;
@@ -747,6 +753,12 @@ export interface components {
             shares?: boolean;
         } & {
             team: string;
+        };
+        TicketLimits: {
+            absence_days: number;
+            capacity: number;
+            email_requeue_s: number;
+            messaging_requeue_s: number;
         };
         Tokens: {
             tokens: components["schemas"]["TokenView"][];

@@ -791,7 +791,6 @@ export interface components {
             readonly to: readonly string[];
         };
         readonly EmailHeadersView: {
-            readonly reply?: components["schemas"]["EmailAudience"] | null;
             readonly at_ms: number;
             readonly author: string;
             readonly bcc: readonly components["schemas"]["EmailAddressView"][];
@@ -805,11 +804,17 @@ export interface components {
             readonly original_urls: readonly string[];
             readonly preview: string;
             readonly references: readonly string[];
+            readonly reply?: components["schemas"]["EmailAudience"] | null;
             readonly reply_to: readonly components["schemas"]["EmailAddressView"][];
             readonly session: string;
             readonly subject: string;
             readonly to: readonly components["schemas"]["EmailAddressView"][];
             readonly verified: boolean;
+        };
+        readonly EmailRecipients: {
+            readonly bcc?: readonly string[];
+            readonly cc?: readonly string[];
+            readonly to: readonly string[];
         };
         readonly EmailThreadView: {
             readonly always_allowed: boolean;
@@ -1841,7 +1846,7 @@ export interface components {
             readonly out_of_office?: boolean | null;
             readonly reachable?: boolean;
             readonly state: components["schemas"]["SeatState"];
-            readonly tickets?: number | null;
+            readonly tickets?: number;
         };
         readonly SecondStep: {
             readonly passkeys: readonly string[];
@@ -2141,29 +2146,29 @@ export interface components {
         readonly TicketBody: {
             readonly ticket: string;
         };
-        readonly TicketPriority: "normal" | "high" | "urgent";
-        readonly Tickets: {
-            readonly partial: boolean;
-            readonly tickets: readonly components["schemas"]["TicketView"][];
-        };
         readonly TicketLimits: {
             readonly absence_days: number;
             readonly capacity: number;
             readonly email_requeue_s: number;
             readonly messaging_requeue_s: number;
         };
+        readonly TicketPriority: "normal" | "high" | "urgent";
+        readonly Tickets: {
+            readonly partial: boolean;
+            readonly tickets: readonly components["schemas"]["TicketView"][];
+        };
         readonly TicketTurn: "owed" | "review" | "theirs";
         readonly TicketView: {
-            readonly linked?: readonly string[] | null;
-            readonly side?: boolean | null;
-            readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly conversation: number;
             readonly customer?: string | null;
+            readonly linked?: readonly string[];
             readonly number?: number | null;
             readonly priority: components["schemas"]["TicketPriority"];
             readonly session: string;
+            readonly side?: boolean;
             readonly spam: boolean;
             readonly subject?: string | null;
+            readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly undelivered?: string | null;
             readonly unread: boolean;
             readonly waiting: boolean;

@@ -72,7 +72,8 @@ export class Replies {
   /** Returns false if the macro stopped before its last step. */
   runMacro(session: string, { name }: MacroView, email?: EmailEnvelope): Promise<boolean> {
     const body = email && { to: email.to, cc: email.cc, bcc: email.bcc }
-    return this.#api.writeWithRetry('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`, body).then(
+    const path = `conversations/${session}/${email ? 'emails/' : ''}macros/${encodeURIComponent(name)}`
+    return this.#api.writeWithRetry('POST', path, body).then(
       () => true,
       () => false,
     )

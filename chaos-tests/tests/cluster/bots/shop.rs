@@ -43,7 +43,11 @@ pub struct Outcome {
 impl Shop {
     /// Starts a cluster with the site and its entries, but no bot.
     pub async fn start(nodes: usize) -> anyhow::Result<Shop> {
-        let cluster = Cluster::start_with(nodes, &NODE_ARGS).await?;
+        Shop::with_flags(nodes, &[]).await
+    }
+
+    pub async fn with_flags(nodes: usize, flags: &[&str]) -> anyhow::Result<Shop> {
+        let cluster = Cluster::start_with(nodes, &[&NODE_ARGS[..], flags].concat()).await?;
         admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": SITE })).await?;
         let shop = Shop::on(cluster, SITE).await?;
         shop.add_entries().await?;

@@ -4,7 +4,8 @@ use super::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn ratings_and_filled_templates_reach_the_platforms() -> anyhow::Result<()> {
-    let inbox = Inbox::start(1).await?;
+    // A rating request then waits for a second instead of a minute.
+    let inbox = Inbox::of(Shop::with_flags(1, &["--retention-day-s", "1440"]).await?).await?;
     try_join_all(inbox.users(1).map(|user| Box::pin(check_rating(user)))).await?;
     Box::pin(check_writing_first(&inbox)).await
 }
@@ -15,6 +16,7 @@ async fn check_rating(user: User<'_>) -> anyhow::Result<()> {
     Box::pin(close_without_rating(user)).await?;
     user.write(1, "Hello").await?;
     user.has_written(&["Hello"]).await?;
+    call_ok(&shop.cluster, key, "POST", &user.path("/events"), Some(json!({ "text": "Done" }))).await?;
     call_ok(&shop.cluster, key, "POST", &user.path("/close"), Some(json!({}))).await?;
     let is_request = |request: &String| request.contains("Happy?") && request.contains("★★★★☆");
     user.mock.wait("the rating request", |state| state.requests.iter().any(is_request)).await?;

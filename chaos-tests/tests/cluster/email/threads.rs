@@ -130,7 +130,7 @@ async fn erased_thread_takes_no_old_reply_after_a_restore(mut mail: MailSite, be
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
+async fn unanswered_spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
     mail.call_ok("PUT", ACCOUNT, Some(json!({ "rating_text": "Happy?" }))).await?;
@@ -146,9 +146,6 @@ async fn spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
     mail.call_ok("PUT", &format!("{spam}/ticket"), Some(json!({ "spam": true }))).await?;
     let queued =
         async |path: &str| Some(mail.call_ok("GET", path, None).await.ok()?["link"]["queued"].as_array()?.len());
-    // A request that is wanted stays in the queue for 30 s.
-    ensure!(queued(resolved.as_str()).await == Some(1));
-    mail.call_ok("PUT", &format!("{resolved}/ticket"), Some(json!({ "spam": true }))).await?;
     for path in [spam.as_str(), erased.as_str(), resolved.as_str()] {
         wait::until("the request is skipped", DEFAULT_TIMEOUT, async || (queued(path).await? == 0).then_some(()))
             .await?;

@@ -7,6 +7,7 @@ use super::envelope::Envelope;
 use super::headers::address;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
+use super::placement::session_in;
 use super::reply::{automatic, automatic_reply_or_bulk, recipients, reply_address};
 use super::reply_address::{Signed, is_same_mailbox};
 use super::report::Report;
@@ -21,6 +22,7 @@ use sha2::{Digest, Sha256};
 const TOPMOST: &str = "topmost";
 /// Bytes of a header that are read if the whole email cannot be.
 const PARTIAL_BYTES_MAX: usize = 64 << 10;
+const ABSENCE_SUBJECTS: [&str; 5] = ["auto:", "out of the office", "out of office", "automatic reply", "自动回复"];
 const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
 /// An email whose body has not been parsed yet.
@@ -78,6 +80,12 @@ impl Incoming {
         let is_ours =
             suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
         let thread = Thread::from_email(&email);
+        // Ticket systems mark a person's answer in the same way, so the subject must show an absence too.
+        let subject = thread.subject.to_lowercase();
+        let is_absence = ABSENCE_SUBJECTS.iter().any(|words| subject.contains(words));
+        let answers_us = email.headers.in_reply_to().as_text().and_then(session_in).is_some();
+        let generated_answer =
+            automatic(&email).filter(|header| answers_us && is_absence && *header == "Auto-Submitted");
         Ok(Incoming {
             has_reply_address: reply_address(&email).is_some(),
             skip_reason: None,
@@ -94,7 +102,7 @@ impl Incoming {
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
             envelope: Envelope::read(&email, &thread),
             thread,
-            automatic: automatic_reply_or_bulk(&email).or(is_report.then_some("From")),
+            automatic: automatic_reply_or_bulk(&email).or(generated_answer).or(is_report.then_some("From")),
             report,
             raw: raw.clone(),
             original: raw.clone(),
@@ -183,6 +191,16 @@ impl Incoming {
     /// The session whose email this one reports as undeliverable.
     pub fn bounced_session(&self) -> Option<SessionId> {
         if let Some(Report::Bounce(bounce)) = &self.report { Some(bounce.session) } else { None }
+    }
+
+    /// Whether the topmost `Authentication-Results` header reports a DMARC failure. It needs no trusted server, because
+    /// a sender gains nothing by forging it.
+    pub(super) fn fails_dmarc(&self) -> bool {
+        let Ok(email) = Part::parse_email_header(&self.raw) else { return false };
+        let topmost = email.fields().find(|(name, _)| name.eq_ignore_ascii_case("Authentication-Results"));
+        topmost.is_some_and(|(_, value)| {
+            without_comments(&value).split(';').any(|result| result.trim().starts_with("dmarc=fail"))
+        })
     }
 
     /// Whether the server `authserv` reports a DMARC pass for the sender's domain. Source: RFC 8601, RFC 7489.

@@ -258,7 +258,7 @@ impl<H: Host> Intake<'_, H> {
         let is_contact = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
         let is_trusted = headers.is_verified && is_contact;
         let may_be_answered = is_exempt || host.takeover(session).follows(email.received_ms);
-        let is_for_bots = is_trusted && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
+        let mut is_for_bots = is_trusted && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
@@ -266,6 +266,7 @@ impl<H: Host> Intake<'_, H> {
             if place.state.is_erased || !Box::pin(opened).await? {
                 return Ok(known_arrival(&place, &cid));
             }
+            is_for_bots &= !Box::pin(placement.link_to_cited(host, &place)).await?;
             if !is_for_bots {
                 let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
                 inbound::propose(host, session, handoff).await?;
@@ -282,7 +283,7 @@ impl<H: Host> Intake<'_, H> {
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
         set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
-        if !is_from || !is_verified && !authserv.is_empty() {
+        if !is_from || !is_verified && (!authserv.is_empty() || email.fails_dmarc()) {
             let (key, text) = (format!("{id}\nunverified"), unverified_text(&email, is_from));
             add_note(host, account.site, session, &key, text).await?;
         }
@@ -348,12 +349,15 @@ impl<H: Host> Intake<'_, H> {
     ) -> Box<EmailSend> {
         let mailboxes = email.mailboxes.iter().map(String::as_str);
         let own: Vec<&str> = mailboxes.chain([self.account.get("address"), self.sent_from]).collect();
+        // Otherwise anyone could name a customer as the sender, and get a copy of the reply.
+        let names_recipients =
+            headers.is_verified || email.from.as_ref() == Some(&headers.author) && !email.fails_dmarc();
         Box::new(EmailSend {
             reply_to: None,
             from: Party::Visitor,
             device: device.to_owned(),
             parts: Vec::new(),
-            recipients: email.envelope.recipients(&headers.author, &own),
+            recipients: if names_recipients { email.envelope.recipients(&headers.author, &own) } else { Vec::new() },
             headers,
             html: None,
             pins: placement.pins.to_vec(),

@@ -72,6 +72,7 @@ fn work(messages: &[(Party, u64, &str)]) -> ChannelWork {
         (queued, Some(Arc::new(message(seq, *from, ("console", "c"), text))))
     });
     ChannelWork {
+        withheld: None,
         site: fixture().account.site,
         link: ChannelLink { to, ..ChannelLink::default() },
         email: None,

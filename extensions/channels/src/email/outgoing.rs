@@ -8,7 +8,7 @@ use super::safe_html::escape;
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
 use crate::{Account, Body, Failure, OutboundFile, Part};
-use chat::{ChannelWork, ReplyHeaders};
+use chat::{AutomaticText, ChannelWork, ReplyHeaders};
 use host::Host;
 use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use lettre::message::header::ContentTransferEncoding::Base64;
@@ -33,7 +33,7 @@ pub struct Batch {
     /// The first message.
     pub queued_send: QueuedSend,
     pub completes: u32,
-    /// The choices of the last message, which are sent as numbered lines.
+    /// The choices of the last message that is not a rule's, which are sent as numbered lines.
     pub choices: Vec<String>,
     pub files: Vec<Attachment>,
     /// The agent whose signature the caller must set, because the messages have none.
@@ -95,7 +95,10 @@ impl Batch {
                 batch.is_automatic = false;
                 batch.signer = composed.is_none().then_some(*from);
             }
-            (batch.choices, batch.completes) = (choices.to_vec(), batch.completes + 1);
+            if !choices.is_empty() || AutomaticText::of(&event.body) != Some(AutomaticText::Rule) {
+                batch.choices = choices.to_vec();
+            }
+            batch.completes += 1;
         }
         match (batch.completes, &work.messages[0].1) {
             (0, None) => Err(Failure::Refused(FailureReason::Expired, "the message is in the archive".into())),
@@ -119,10 +122,16 @@ impl Batch {
     ) -> Result<Vec<String>, Failure> {
         let Some(headers) = &mut self.headers else { return Ok(Vec::new()) };
         let chosen_ms = work.messages[0].1.as_ref().filter(|_| headers.signature.is_some()).map(|event| event.ts_ms);
+        // A quoted email may be older than an erasure.
+        let has_quote = matches!(
+            work.messages[0].1.as_deref(),
+            Some(Event { body: EventBody::Message { reply_to: Some(_), .. }, .. })
+        );
+        let default_ms = if has_quote { 0 } else { work.link.inbound_ms };
         let mut erased = Vec::new();
         for one in headers.to.iter().chain(&headers.cc).chain(&headers.bcc) {
             // The contact is filled in by default, so their address does not show that the author chose them again.
-            let named_ms = if *one == work.link.to.address { 0 } else { chosen_ms.unwrap_or(work.link.inbound_ms) };
+            let named_ms = if *one == work.link.to.address { 0 } else { chosen_ms.unwrap_or(default_ms) };
             if is_erased_since(host, account, one, named_ms).await.map_err(|error| Failure::retry(error.detail))? {
                 erased.push(one.clone());
             }

@@ -15,8 +15,9 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::channel::InboundState;
 use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota, Tree};
-use proto::model::thread::{EmailAddress, EmailThread, NewThread, ThreadChange};
+use proto::model::thread::{EmailAddress, EmailThread, NewThread, ThreadChange, ThreadOrigin};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// How many emails per hour bots answer for one sender. Further ones go to agents, which ends a loop with an
@@ -166,6 +167,22 @@ impl<'a> Placement<'a> {
         Ok(Place { visitor: Visitor { session, id, ..own }, state, is_thread: true, is_pinned: true })
     }
 
+    /// Links a new thread to the conversation whose email it answers, although its author is no participant there.
+    /// Returns whether there is one.
+    pub async fn link_to_cited(&self, host: &impl Host, place: &Place) -> Result<bool, Error> {
+        let Visitor { site, session, .. } = place.visitor;
+        let is_new = place.is_thread && place.state.head == 0 && Feature::Audiences.is_in(host.version());
+        let Some(original) = self.references.iter().find_map(|id| session_in(id)).filter(|_| is_new) else {
+            return Ok(false);
+        };
+        let Some(cited) = host.find_message(original, "").await?.email.filter(|email| email.site == site) else {
+            return Ok(false);
+        };
+        let change =
+            Box::new(ThreadChange::Link(ThreadOrigin { original, is_side: cited.is_side, owner: cited.owner }));
+        propose(host, session, Command::Thread { session, site, change }).await.map(|_| true)
+    }
+
     async fn is_senders_email(&self, host: &impl Host, id: &str) -> Result<bool, Error> {
         let Place { visitor, state, .. } = &self.sender;
         Ok(state.is_linked && host.find_message(visitor.session, &message_cid(id, 0)).await?.earlier.is_some())
@@ -192,6 +209,22 @@ pub async fn start_thread(
         true => Ok(visitor.session),
         false => Err(Error::new(409, "the recipient was erased: send the request again with a new key")),
     }
+}
+
+/// Makes a new thread a side conversation of `original`. It stays an ordinary thread before version 6.
+/// # Errors
+/// The shard has no leader.
+pub async fn mark_as_side(
+    host: &impl Host,
+    site: SiteId,
+    session: SessionId,
+    original: SessionId,
+) -> Result<(), Error> {
+    if Feature::Audiences.is_in(host.version()) {
+        let change = Box::new(ThreadChange::Link(ThreadOrigin { original, is_side: true, owner: None }));
+        propose(host, session, Command::Thread { session, site, change }).await?;
+    }
+    Ok(())
 }
 
 /// Creates a thread if it does not exist. Returns false if it was erased.
@@ -333,6 +366,6 @@ fn mailbox_of(account: &Account) -> String {
 }
 
 /// The session that one of our own Message-IDs names.
-fn session_in(message_id: &str) -> Option<SessionId> {
+pub(super) fn session_in(message_id: &str) -> Option<SessionId> {
     Reference::parse(message_id.split('@').next()?.rsplit_once('.')?.0)?.session
 }

@@ -1,7 +1,7 @@
 //! The routes with which agents contact a visitor first: a new email, and a WhatsApp template after the reply window.
 //! Invariant: a repeated request sends nothing twice, and never changes the thread of an open conversation.
 
-use actix_web::web::{Data, Json, Path};
+use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::{Sender, email, inbound, outbound};
 use chat::text::is_same;
@@ -14,14 +14,17 @@ use node_channels::email::filtered::email_state;
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::Caller;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
+use node_sockets::calls::sessions::{self, SessionPath, SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::peer::ShardCall;
+use proto::log::command::{Command, Party};
+use proto::model::channel::ChannelChange;
+use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -53,7 +56,7 @@ pub struct NewEmailBody {
     /// Whether the email starts a thread with a session of its own. Default: false, which uses the recipient's session.
     #[serde(default)]
     new_thread: bool,
-    /// The session of an email conversation that you forward. The email then starts a thread that belongs to the same
+    /// The session of an email conversation that you forward. The email then starts a side conversation of the same
     /// customer, who gets none of its emails.
     #[schema(value_type = Option<String>)]
     forward_of: Option<SessionId>,
@@ -62,7 +65,7 @@ pub struct NewEmailBody {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct NewEmail {
     /// Messages in this session are sent to the recipient. If no conversation is open, an agent must first send
-    /// `reopen` and be assigned.
+    /// `reopen`.
     #[schema(value_type = String)]
     session: SessionId,
 }
@@ -124,9 +127,11 @@ pub async fn new_email(
         let random = mint_plain_token("thread").map_err(|_| Problem::fault("failed to generate a random number"))?;
         let key = idempotency::key_of(request.headers())?.unwrap_or(random.expose());
         let key = format!("{key}\n{typed}\n{}", parent.unwrap_or(session));
-        return Ok(Json(NewEmail {
-            session: Box::pin(email::start_thread(&host, &account, (&to, &subject), &key, parent)).await?,
-        }));
+        let session = Box::pin(email::start_thread(&host, &account, (&to, &subject), &key, parent)).await?;
+        if let Some(original) = body.forward_of {
+            Box::pin(email::mark_as_side(&host, site, session, original)).await?;
+        }
+        return Ok(Json(NewEmail { session }));
     }
     if known.as_ref().is_none_or(|view| view.conversation.is_none() || view.link.is_none()) {
         let mut recipient = Sender { facts: vec![("email", to.clone())], ..Sender::new(to) };
@@ -139,6 +144,7 @@ pub async fn new_email(
 pub async fn send_template(
     app: Data<App>,
     Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<SessionPath>,
 ) -> Result<HttpResponse, Problem> {
     let view = read_site_session(&app, site, &path.session).await?;
@@ -146,7 +152,26 @@ pub async fn send_template(
     let account = view.link.as_ref().and_then(|link| accounts::find(&app, site, &link.account));
     let message = account.and_then(|account| outbound::template_message(&account, view.session, now_ms()));
     let message = message.ok_or_else(|| Problem::refused("the visitor's channel has no message template"))?;
-    call_session(&app, view.session, ShardCall::Propose(message)).await?;
+    queue_template(&app, &caller, &view, message).await
+}
+
+/// Queues a template. An agent's counts as their answer, and returns to them if it fails.
+pub(super) async fn queue_template(
+    app: &App,
+    caller: &Caller,
+    view: &SessionView,
+    message: Command,
+) -> Result<HttpResponse, Problem> {
+    let session = view.session;
+    if let ShardReply::Sent { seq, .. } | ShardReply::Rewritten { seq, .. } =
+        call_session(app, session, ShardCall::Propose(message)).await?
+        && let Party::Agent(agent) = caller.party()
+        && let Some(link) = view.link.as_ref().filter(|_| app.cluster.has(Feature::Turns))
+    {
+        let change = Box::new(ChannelChange::SentByAgent { seq, agent });
+        let command = Command::Channel { session, site: caller.site, account: link.account.clone(), change };
+        call_session(app, session, ShardCall::Propose(command)).await?;
+    }
     Ok(HttpResponse::NoContent().finish())
 }
 

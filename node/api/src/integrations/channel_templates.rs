@@ -1,7 +1,8 @@
 //! The routes with which agents send WhatsApp templates with variables, also to a number that has never written.
 //! Invariant: only a template that WhatsApp lists as approved is queued, with a value for each of its variables.
 
-use actix_web::web::{Data, Json, Path};
+use super::channel_outreach::queue_template;
+use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::templates::Template;
 use channels::{Failure, Sender, inbound};
@@ -12,13 +13,12 @@ use node_channels::accounts::{self, LiveAccount};
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::Caller;
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
-use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -125,6 +125,7 @@ pub async fn open(
 pub async fn send(
     app: Data<App>,
     Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     path: Path<SessionPath>,
     request: HttpRequest,
     Json(body): Json<WhatsappTemplateBody>,
@@ -142,8 +143,7 @@ pub async fn send(
     let key = request.headers().get("idempotency-key").and_then(|key| key.to_str().ok());
     let key = key.map_or_else(|| now_ms().to_string(), str::to_owned);
     let message = template.ok_or_else(unknown)?.message(session, &body.variables, &key).map_err(Problem::refused)?;
-    call_session(&app, session, ShardCall::Propose(message)).await?;
-    Ok(HttpResponse::NoContent().finish())
+    queue_template(&app, &caller, &view, message).await
 }
 
 async fn approved(app: &Data<App>, account: &LiveAccount, name: &str) -> Result<Vec<Template>, Problem> {

@@ -19,6 +19,7 @@ use node_sockets::push::Hub;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
+use proto::model::desk::Channel;
 use proto::model::email::{
     AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailRules,
     EmailStage, EmailStep,
@@ -422,6 +423,10 @@ impl EmailWorker {
             let Some(last) = page.last() else { break };
             next = last.seq + 1;
             events.extend(page);
+        }
+        if let Some(link) = view.link.as_ref().filter(|_| view.channel == Channel::EMAIL) {
+            let hidden = chat::hidden_messages(&events, &email.to, &link.to.address);
+            events.retain(|event| !hidden.contains(&event.seq));
         }
         // A visitor who replies has read the earlier messages, even if their page closed before it reported that.
         let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);

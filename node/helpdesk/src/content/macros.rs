@@ -3,6 +3,7 @@
 //! Invariant: a retry with the same `Idempotency-Key` runs only the actions that have not run yet.
 
 use super::canned;
+use crate::conversations::emails::send::EmailRecipients;
 use crate::conversations::writes::{SessionWriter, WriteKind};
 use crate::names::Named;
 use crate::tenant::Tenant;
@@ -183,13 +184,36 @@ pub async fn run(
     path: Path<SessionMacroPath>,
     request: HttpRequest,
 ) -> Answer<MacroResult> {
-    let all: Vec<(String, MacroBody)> = resources::all(&app, caller.site, ItemKind::Macro).await?;
+    run_actions(&app, &caller, &path, &request, None).await
+}
+
+pub async fn run_with_recipients(
+    app: Data<App>,
+    caller: ReqData<Caller>,
+    path: Path<SessionMacroPath>,
+    request: HttpRequest,
+    Json(recipients): Json<EmailRecipients>,
+) -> Answer<MacroResult> {
+    run_actions(&app, &caller, &path, &request, Some(&recipients)).await
+}
+
+async fn run_actions(
+    app: &Data<App>,
+    caller: &Caller,
+    path: &SessionMacroPath,
+    request: &HttpRequest,
+    recipients: Option<&EmailRecipients>,
+) -> Answer<MacroResult> {
+    let all: Vec<(String, MacroBody)> = resources::all(app, caller.site, ItemKind::Macro).await?;
     let known = text::find_name(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
     let found = all.iter().find(|(name, _)| known == Some(name));
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
-    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let mut writer = SessionWriter::begin(app, caller, &path.session, request).await?;
+    if body.actions.iter().any(|action| action.is_last() || matches!(action, Action::Say(_))) {
+        writer.take_if_queued(None).await?;
+    }
     for (index, action) in body.actions.iter().enumerate() {
-        let done = run_action(&app, &caller, &mut writer, &format!("m{index}."), action).await;
+        let done = run_action(app, caller, &mut writer, &format!("m{index}."), action, recipients).await;
         done.map_err(|problem| Problem {
             detail: format!("action {} ({}): {}", index + 1, action.name(), problem.detail),
             ..problem
@@ -205,12 +229,19 @@ async fn run_action(
     writer: &mut SessionWriter<'_>,
     part: &str,
     action: &Action,
+    recipients: Option<&EmailRecipients>,
 ) -> Result<(), Problem> {
     let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
         Action::Say(text) => {
             let text = canned::fill(app, caller, &writer.view, text)?;
-            writer.write_event(part, WriteKind::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
+            let message = match recipients {
+                Some(recipients) => {
+                    Box::pin(recipients.clone().compose(app, caller, writer.view.session, text)).await?
+                }
+                None => WriteKind::Text { text, reply_to: None, attachments: Vec::new() },
+            };
+            writer.write_event(part, message).await.map(drop)
         }
         Action::Note(text) => {
             let text = canned::fill(app, caller, &writer.view, text)?;

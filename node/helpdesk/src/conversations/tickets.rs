@@ -130,7 +130,7 @@ async fn mark(
     request: HttpRequest,
     Json(body): Json<MarkBody>,
 ) -> Answer<Conversation> {
-    let writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     let change = match (body.priority, body.waiting, body.spam, body.unread) {
         (Some(priority), None, None, None) => TicketChange::Priority(priority.into()),
         (None, Some(true), None, None) => TicketChange::Wait { seen: body.seen.unwrap_or(writer.view.head) },
@@ -140,7 +140,11 @@ async fn mark(
         _ => return Err(Problem::refused("set exactly one of priority, waiting, spam and unread")),
     };
     app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
-    let (session, open) = (writer.view.session, writer.view.conversation);
+    if matches!(change, TicketChange::Wait { .. } | TicketChange::Spam(true)) {
+        writer.take_if_queued(None).await?;
+    }
+    let session = writer.view.session;
+    let open = writer.view.conversation;
     let needs_assignee = open.is_some() && body.priority.is_none();
     let by = closed_by(caller.party(), writer.view.agent, needs_assignee && caller.role() >= AgentRole::Supervisor);
     let command = Command::Ticket { session, site: caller.site, by, open, change };

@@ -5,6 +5,7 @@ use super::event_writer::EventWriter;
 pub use super::event_writer::SentView;
 pub use super::send_body::{SendBody, WriteKind};
 use crate::names::Named;
+use crate::routing::desk::read_desk;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;
@@ -17,7 +18,7 @@ use node_services::http::redaction::conversation_for;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{
-    Conversation, SessionPath, SessionView, closed, parse_session_id, read_session, read_site_session,
+    Conversation, SessionPath, SessionState, SessionView, closed, parse_session_id, read_session, read_site_session,
 };
 use node_sockets::calls::shards::{call_session, done};
 use proto::ids::{AgentId, SessionId, TeamId};
@@ -95,6 +96,31 @@ impl<'a> SessionWriter<'a> {
         let sent = self.events.write(self.view.session, part, kind).await?;
         self.last_written = self.last_written.max(Some(sent.seq));
         Ok(sent)
+    }
+
+    /// Assigns a queued ticket to the agent who is about to work on it, if the site has ticket ownership. `seen` is the
+    /// latest event that they have seen. Returns the value to use instead of it.
+    /// # Errors
+    /// Someone else has just taken the ticket.
+    pub async fn take_if_queued(&mut self, seen: Option<u64>) -> Result<u64, Problem> {
+        let seen = seen.unwrap_or(self.view.head);
+        if let Party::Agent(agent) = self.caller.party()
+            && self.view.state == SessionState::Waiting
+            && self.view.channel.channel().has_tickets()
+            // Without the desk, supervisors can still work on the ticket.
+            && let Ok(desk) = read_desk(self.app, self.caller.site, Some(agent)).await
+            && desk.rules.ticket_ownership == Some(true)
+        {
+            let session = self.view.session;
+            let take = Command::ReassignIfUnchanged { session, agent, seen };
+            call_session(self.app, session, ShardCall::Propose(take)).await?;
+            self.view = read_session(self.app, session).await?;
+            // A retry succeeds without taking anything, and must not affect a later conversation.
+            if self.is_own() {
+                return Ok(self.view.head);
+            }
+        }
+        Ok(seen)
     }
 
     fn is_own(&self) -> bool {
@@ -218,7 +244,10 @@ pub async fn send(
     // Without an idempotency key, a retry is unsafe, so the read also checks that the session's leader responds.
     let has_key = idempotency::key_of(request.headers())?.is_some();
     if !(has_key && is_known_assignee(&app, &caller, session)) {
-        read_site_session(&app, caller.site, &path.session).await?;
+        let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+        if matches!(kind, WriteKind::Text { .. }) {
+            Box::pin(writer.take_if_queued(None)).await?;
+        }
     }
     // A different text with the same key is a different message.
     let part = format!("say {}", kind.name());
@@ -262,8 +291,9 @@ pub async fn close(
     body: Json<CloseBody>,
 ) -> Answer<Conversation> {
     let CloseBody { reason, seen } = body.into_inner();
-    let writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
-    writer.close(reason, seen.unwrap_or(writer.view.head)).await?;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let seen = writer.take_if_queued(seen).await?;
+    writer.close(reason, seen).await?;
     Ok(Json(conversation_for(&caller, writer.end().await)))
 }
 

@@ -84,7 +84,7 @@ pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
     read_desk(app, site, None).await
 }
 
-async fn read_desk(app: &App, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
+pub(crate) async fn read_desk(app: &App, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     ask(app, leader, &DeskRequest { site, only_seat }).await
 }

@@ -8,6 +8,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{ETAG, IF_MATCH};
 use actix_web::web::Data;
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use chat::limits::OPEN_MAX_PER_AGENT;
 use chat::{invalid_site_field, rules_hash};
 use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
@@ -15,9 +16,10 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::site::hours::HoursView;
-use node_sockets::site::routing::{ConditionView, RouteView, Rules};
+use node_sockets::site::routing::{ConditionView, RouteView, Rules, TicketLimits};
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
+use proto::model::ownership::OwnershipChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Deserialize;
@@ -26,7 +28,8 @@ use utoipa::ToSchema;
 /// How many times a change is attempted when it conflicts with concurrent changes.
 const ATTEMPTS_MAX: usize = 5;
 
-/// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults.
+/// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults,
+/// except for the ticket settings.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RulesBody {
@@ -45,6 +48,12 @@ pub struct RulesBody {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<HoursView>)]
     pub hours: Option<Option<HoursView>>,
+    /// Whether agents keep their tickets: conversations by email or on a messaging channel. Tickets then use no chat
+    /// slot, and stay with an agent who disconnects. Default: false. Requires format version 6.
+    #[serde(default)]
+    pub ticket_ownership: Option<bool>,
+    #[serde(default)]
+    pub ticket_limits: Option<TicketLimits>,
 }
 
 /// Distinguishes null from an omitted field.
@@ -68,6 +77,8 @@ impl RulesBody {
             sticky_s: self.sticky_s.unwrap_or(current.sticky_s),
             requeue_s: self.requeue_s.unwrap_or(current.requeue_s),
             hours: self.hours.unwrap_or(current.hours),
+            ticket_ownership: self.ticket_ownership.or(current.ticket_ownership),
+            ticket_limits: self.ticket_limits.or(current.ticket_limits),
         }
     }
 }
@@ -107,7 +118,21 @@ pub async fn set_rules(
             return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
         }
         let before = rules_hash(&current.clone().rules()?);
-        let rules = body.clone().apply_to(if is_site_caller { current } else { Rules::unset() }).rules()?;
+        let ownership_before = current.ownership();
+        if ownership_before.is_none() && (body.ticket_ownership.is_some() || body.ticket_limits.is_some()) {
+            app.cluster.require(Feature::Ownership).map_err(Problem::refused)?;
+            return Err(Problem::unavailable("the upgrade is being finalized: try again in a moment"));
+        }
+        let new = body.clone().apply_to(if is_site_caller {
+            current
+        } else {
+            Rules::unset().with_ownership(ownership_before)
+        });
+        let ownership = new.ownership();
+        if ownership.is_some_and(|rules| !(1..=OPEN_MAX_PER_AGENT).contains(&rules.capacity)) {
+            return Err(Problem::refused(format!("ticket_limits.capacity must be 1 to {OPEN_MAX_PER_AGENT}")));
+        }
+        let rules = new.rules()?;
         if !app.cluster.has(Feature::ConditionalRules) {
             let fault = invalid_site_field(&rules);
             set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
@@ -119,7 +144,12 @@ pub async fn set_rules(
         let shard = app.cluster.router.shard_of(Target::Desk(site));
         let command = Command::PutSiteIfUnchanged { site, rules: Box::new(rules.clone()), before };
         match call_shard(&app, shard, ShardCall::Propose(command)).await {
-            ShardReply::Done => return Ok(to_response(&Rules::of(rules))),
+            ShardReply::Done => {
+                if let Some(changed) = ownership.filter(|_| ownership != ownership_before) {
+                    set(&app, site, Command::Ownership { site, change: OwnershipChange::Rules(changed) }, None).await?;
+                }
+                return Ok(to_response(&Rules::of(rules).with_ownership(ownership)));
+            }
             ShardReply::Refused(Refused::Changed) => {}
             ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),
             _ => return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),

@@ -21,7 +21,9 @@ use node_sockets::site::desk::State;
 use proto::ids::{AgentId, SessionId};
 use proto::log::command::{Command, Target};
 use proto::model::desk::SeatState;
+use proto::model::ownership::OwnershipChange;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -128,6 +130,8 @@ pub enum RequestedState {
 pub struct SeatBody {
     #[schema(inline)]
     pub state: RequestedState,
+    /// True returns your open tickets to the queue, and stops assignments until you set it to false. Default: unchanged.
+    pub out_of_office: Option<bool>,
 }
 
 pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> Answer<OwnSeat> {
@@ -137,6 +141,11 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) 
         RequestedState::Busy => SeatState::Busy,
         RequestedState::Away => SeatState::Away,
     };
+    if let Some(on) = body.out_of_office {
+        app.cluster.require(Feature::Ownership).map_err(Problem::refused)?;
+        let command = Command::Ownership { site: caller.site, change: OwnershipChange::OutOfOffice { agent, on } };
+        super::desk::set(&app, caller.site, command, None).await?;
+    }
     call_agent(&app, agent, Command::AgentState { agent, state }).await?;
     seat_of(&app, agent).await
 }

@@ -6,6 +6,7 @@ use super::ask::ask_leader;
 use super::sessions::{self, SessionRequest, SessionView};
 use crate::calls::agents::Seat;
 use crate::push::Hub;
+use crate::site::desk::DeskRequest;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::{Command, Event, EventBody, Party, Target};
@@ -102,7 +103,7 @@ pub async fn transfer(
             propose(node, desk, command).await
         }
         _ => {
-            check_available(node, to).await?;
+            check_available(node, session, to).await?;
             propose_to_session(node, session, Command::ReassignIfUnchanged { session, agent: to, seen }).await
         }
     }
@@ -213,12 +214,25 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
     if is_refusal(&reply) { Err(reply) } else { Ok(()) }
 }
 
-/// Refuses agents who are offline, because they would not see the conversation, and agents who are at capacity.
-async fn check_available(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
+/// Whether the conversation is a ticket that this agent would keep while offline.
+async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Option<bool> {
+    let view = ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await?;
+    if !view.channel.channel().has_tickets() {
+        return Some(false);
+    }
+    let request = DeskRequest { site: view.site, only_seat: Some(agent) };
+    let desk = ask_leader(node, node.router.shard_of(Target::Desk(view.site)), &request).await?;
+    Some(desk.rules.ticket_ownership == Some(true) && desk.seats.iter().all(|seat| seat.out_of_office != Some(true)))
+}
+
+/// Refuses agents who would not see the conversation because they are offline, and agents who are at capacity.
+async fn check_available(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Result<(), ShardReply> {
     let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &SeatRequest { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
+    let is_available = seat.online
+        || seat.has_logged_in && Box::pin(can_own_offline(node, session, agent)).await.ok_or(ShardReply::Unknown)?;
     match () {
-        () if !seat.online => Err(ShardReply::Refused(Refused::AgentNotOnline)),
+        () if !is_available => Err(ShardReply::Refused(Refused::AgentNotOnline)),
         () if seat.open >= chat::limits::OPEN_MAX_PER_AGENT as usize => Err(ShardReply::Refused(Refused::SeatFull)),
         () => Ok(()),
     }

@@ -33,6 +33,25 @@ pub struct TicketView {
     pub unread: bool,
     /// The recipient of an agent's message that was not delivered. Null after an agent resends it or writes again.
     pub undelivered: Option<String>,
+    /// Who must act next. Null if the shard's leader runs an older release.
+    #[serde(default)]
+    pub turn: Option<TicketTurn>,
+    /// Whether it is a side conversation, which is outside rules, SLA and reports.
+    #[serde(default)]
+    pub side: bool,
+    /// The sessions of its forwards and of answers from unknown addresses. For one of those, the original is first.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    pub linked: Vec<SessionId>,
+}
+
+/// `owed`: the customer waits for an answer. `review`: a third party wrote, or a delivery failed. `theirs`: neither.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum TicketTurn {
+    Owed,
+    Review,
+    Theirs,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
@@ -72,6 +91,13 @@ impl TicketView {
             spam: ticket.is_spam,
             unread: ticket.is_unread,
             undelivered: ticket.undelivered,
+            turn: Some(match ticket.turn {
+                chat::Turn::Owed { .. } => TicketTurn::Owed,
+                chat::Turn::Review { .. } => TicketTurn::Review,
+                chat::Turn::Theirs => TicketTurn::Theirs,
+            }),
+            side: ticket.is_side,
+            linked: ticket.linked,
         }
     }
 }

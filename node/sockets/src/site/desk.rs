@@ -8,6 +8,7 @@ use node_base::peer_request::PeerRequest;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::model::desk::{Channel, SeatRules, SeatState, TeamRules};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -136,6 +137,12 @@ pub struct SeatView {
     pub open: u32,
     /// How many of those are pending offers.
     pub offered: usize,
+    /// How many of those are tickets that use no chat slot. It is 0 without `ticket_ownership`.
+    #[serde(default)]
+    pub tickets: u32,
+    /// Null until an upgrade to format version 6 is finalized.
+    #[serde(default)]
+    pub out_of_office: Option<bool>,
     #[serde(flatten)]
     pub rules: Seat,
 }
@@ -204,19 +211,22 @@ pub fn sorted<T: Ord>(mut list: Vec<T>) -> Vec<T> {
 pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let shard = local_shard(node, Target::Desk(site), "site")?;
     let view = read_as_leader(&shard, "site", |state, rows| state.desk_with_seat(rows, site, only_seat)).await?;
+    let has_ownership = node.has(Feature::Ownership);
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,
         state: seat.state.into(),
         reachable: seat.state != SeatState::Unreachable,
         open: seat.open,
         offered: seat.offered,
+        tickets: seat.tickets,
+        out_of_office: has_ownership.then_some(seat.is_out_of_office),
         rules: Seat::of(seat.rules),
     };
     Ok(DeskView {
         site,
         teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
         seats: view.seats.into_iter().map(seat).collect(),
-        rules: Rules::of(view.rules),
+        rules: Rules::of(view.rules).with_ownership(has_ownership.then_some(view.ownership)),
         queued: view.queue_len,
         aside: view.aside,
         closed_until_ms: view.closed,

@@ -6,6 +6,7 @@ use crate::triggers::address::normalize_host;
 use node_base::http::problem::Problem;
 use proto::ids::TeamId;
 use proto::model::desk::{Condition, Predicate, Route, SiteRules};
+use proto::model::ownership::OwnershipRules;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -28,6 +29,27 @@ pub struct Rules {
     /// open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursView>,
+    /// Whether agents keep their tickets: conversations by email or on a messaging channel. Tickets then use no chat
+    /// slot, and stay with an agent who disconnects. Default: false. Requires format version 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticket_ownership: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ticket_limits: Option<TicketLimits>,
+}
+
+/// The limits that apply with `ticket_ownership`. An absence counts only while a teammate is online.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TicketLimits {
+    /// An agent is assigned tickets until this many wait for their answer. Default: 5.
+    #[schema(minimum = 1, maximum = 10000)]
+    pub capacity: u32,
+    /// Seconds for which an email waits for its absent owner during business hours. 0 disables this. Default: 14400.
+    pub email_requeue_s: u32,
+    /// The same for messaging channels. Default: 1800.
+    pub messaging_requeue_s: u32,
+    /// Days offline after which all of an agent's tickets return to the queue. 0 disables this. Default: 4.
+    pub absence_days: u32,
 }
 
 /// The default for sites that have not set it.
@@ -74,7 +96,14 @@ pub struct ConditionView {
 impl Rules {
     /// The rules of a site that has not set any.
     pub fn unset() -> Rules {
-        Rules { routes: Vec::new(), sticky_s: 0, requeue_s: requeue_s(), hours: None }
+        Rules {
+            routes: Vec::new(),
+            sticky_s: 0,
+            requeue_s: requeue_s(),
+            hours: None,
+            ticket_ownership: None,
+            ticket_limits: None,
+        }
     }
 
     pub fn of(rules: SiteRules) -> Rules {
@@ -89,7 +118,27 @@ impl Rules {
             sticky_s: u32::try_from(rules.sticky_ms / 1_000).unwrap_or(u32::MAX),
             requeue_s: u32::try_from(rules.requeue_ms / 1_000).unwrap_or(u32::MAX),
             hours: rules.hours.map(HoursView::of),
+            ..Rules::unset()
         }
+    }
+
+    /// `ownership` is `None` before version 6, because older nodes refuse these fields.
+    pub fn with_ownership(self, ownership: Option<OwnershipRules>) -> Rules {
+        let limits = |OwnershipRules { capacity, email_requeue_s, messaging_requeue_s, absence_days, .. }| {
+            TicketLimits { capacity, email_requeue_s, messaging_requeue_s, absence_days }
+        };
+        Rules { ticket_ownership: ownership.map(|rules| rules.is_on), ticket_limits: ownership.map(limits), ..self }
+    }
+
+    pub fn ownership(&self) -> Option<OwnershipRules> {
+        let TicketLimits { capacity, email_requeue_s, messaging_requeue_s, absence_days } = self.ticket_limits?;
+        Some(OwnershipRules {
+            is_on: self.ticket_ownership?,
+            capacity,
+            email_requeue_s,
+            messaging_requeue_s,
+            absence_days,
+        })
     }
 
     pub fn rules(self) -> Result<SiteRules, Problem> {

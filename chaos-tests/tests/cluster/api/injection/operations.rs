@@ -73,11 +73,14 @@ const QUERIES: [&str; 18] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 69] = [
+const CLOSED: [&str; 72] = [
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
     "conversations_email body to[]",
+    "macros_email body bcc[]",
+    "macros_email body cc[]",
+    "macros_email body to[]",
     "mailboxes_open body forward_of",
     "actions_set body body",
     "actions_set body url",
@@ -407,6 +410,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "to": "ada@example.org", "subject": "Your order" }),
             json!({ "to": "ada@example.org", "subject": "Your order", "forward_of": "x" }),
         ],
+        "macros_email" => vec![json!({ "to": ["a@a.org"], "cc": ["b@a.org"], "bcc": ["c@a.org"] })],
         "conversations_email" => vec![
             json!({ "text": "hello", "subject": "Order", "to": ["a@a.org"], "cc": ["b@a.org"], "bcc": ["c@a.org"] }),
             json!({ "attachments": ["x"] }),

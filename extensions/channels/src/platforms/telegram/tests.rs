@@ -160,8 +160,13 @@ fn long_text_is_split_at_4096_units_and_sent_as_utf8() {
     let event = Arc::new(Event { seq: 5, ts_ms: 0, body });
     let parts = [0, 1].map(|parts_sent| {
         let messages = vec![(QueuedSend { seq: 5, attempt: 0, parts_sent, since_ms: 0 }, Some(event.clone()))];
-        let work =
-            chat::ChannelWork { email: None, site: fixture.account.site, link: ChannelLink::default(), messages };
+        let work = chat::ChannelWork {
+            withheld: None,
+            email: None,
+            site: fixture.account.site,
+            link: ChannelLink::default(),
+            messages,
+        };
         match next_step(&fixture.account, &work, 0) {
             Step::Send { piece: Piece::Text { text, .. }, .. } => text,
             other => panic!("{other:?}"),

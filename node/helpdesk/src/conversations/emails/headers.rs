@@ -1,5 +1,6 @@
 //! The route that returns the headers of a session's emails, and the recipients of its next reply.
 
+use super::audience::{self, EmailAudience};
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
@@ -45,9 +46,9 @@ pub struct EmailThreadView {
     mailbox: String,
     /// The subject of the next reply, without `Re:`.
     subject: String,
-    /// The contact, who gets every reply.
+    /// The customer, who gets a reply that names no recipient and no email.
     to: String,
-    /// The others who get the next reply.
+    /// The others who get such a reply.
     cc: Vec<String>,
     /// The addresses whose replies join this thread.
     participants: Vec<String>,
@@ -91,6 +92,8 @@ pub struct EmailHeadersView {
     preview: String,
     /// Signed URLs of the consecutive parts of a filtered email's original.
     original_urls: Vec<String>,
+    /// Null if the session is not a thread, and in an export.
+    reply: Option<EmailAudience>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -124,9 +127,19 @@ pub async fn list(
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
     let account = account.filter(|_| app.cluster.has(Feature::Threads));
+    let mut emails = emails_among(&app, site, session, &events, has_original).await?;
+    if let Some((account, state)) = account.as_ref().zip(state.as_ref()) {
+        for event in &events {
+            if let EventBody::Headers(headers) = &event.body
+                && let Some(email) = emails.iter_mut().find(|email| email.of == Some(headers.of))
+            {
+                email.reply = Box::pin(audience::of_event(&app, account, state, event)).await?;
+            }
+        }
+    }
     let signature = account.map(|account| signature(&app, &account, caller.party()));
     Ok(Json(ConversationEmails {
-        emails: emails_among(&app, site, session, &events, has_original).await?,
+        emails,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
         thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
     }))
@@ -196,6 +209,7 @@ impl EmailHeadersView {
             references: headers.references.clone(),
             html_url: files.first().filter(|_| *of > 0).map(|file| attachment_urls::for_html(session, file, now_ms())),
             preview: preview.clone(),
+            reply: None,
             original_urls: originals
                 .map(|file| attachment_urls::for_client(session, file, now_ms()).url.into_owned())
                 .collect(),

@@ -1,10 +1,12 @@
 //! The routes for the emails of a conversation, and for the Filtered list.
 
+mod audience;
 mod filtered;
 pub mod headers;
-mod send;
+pub mod send;
 
 use super::event_writer::SentView;
+use crate::content::macros;
 use actix_web::web;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -14,6 +16,7 @@ pub fn routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Viewer, Scope::ReadConversations), Access::new(Agent, Scope::WriteConversations));
     let (emails, release) = ("/v1/conversations/{session}/emails", "/v1/filtered-emails/{session}/release");
     let allowed = "/v1/conversations/{session}/always-allow";
+    let email_macro = "/v1/conversations/{session}/emails/macros/{name}";
     vec![
         Route::get(emails, read, "conversations emails", "List the headers of a session's emails", || {
             web::get().to(headers::list)
@@ -27,6 +30,12 @@ pub fn routes() -> Vec<Route<Access>> {
         .takes::<send::SendEmailBody>()
         .answers::<SentView>(200)
         .once(),
+        Route::post(email_macro, write, "macros email", "Run a macro with its emails' recipients", || {
+            web::post().to(macros::run_with_recipients)
+        })
+        .unaudited()
+        .takes::<send::EmailRecipients>()
+        .answers::<macros::MacroResult>(200),
         Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", || {
             web::get().to(filtered::list)
         })

@@ -1,7 +1,9 @@
 //! The route that sends an email with its own recipients and subject.
 
-use crate::conversations::event_writer::{EventWriter, SentView};
+use super::audience;
+use crate::conversations::event_writer::SentView;
 use crate::conversations::send_body::WriteKind;
+use crate::conversations::writes::SessionWriter;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -14,8 +16,8 @@ use node_services::app::App;
 use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
-use node_sockets::calls::sessions::{SessionPath, read_site_session};
-use proto::ids::AttachmentId;
+use node_sockets::calls::sessions::SessionPath;
+use proto::ids::{AttachmentId, SessionId};
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders};
 use proto::version::Feature;
 use serde::Deserialize;
@@ -24,7 +26,7 @@ use utoipa::ToSchema;
 /// The maximum length of a subject, in bytes.
 const SUBJECT_BYTES_MAX: usize = 1_024;
 
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SendEmailBody {
     /// Up to 16 KiB. It can be empty if the email has files.
@@ -41,9 +43,10 @@ pub struct SendEmailBody {
     #[serde(default)]
     #[schema(max_length = 1024)]
     subject: String,
-    /// Default: the thread's contact. An email has up to 50 recipients in all.
+    /// Default: the `reply.to` of the email in `reply_to`, or else the thread's contact. An email has up to 50 recipients
+    /// in all.
     to: Option<Vec<String>>,
-    /// Default: the thread's `cc`.
+    /// Default: the `reply.cc` of the email in `reply_to`, or else the thread's `cc`.
     cc: Option<Vec<String>>,
     /// These recipients appear in no header, and their answers do not join the thread.
     #[serde(default)]
@@ -59,7 +62,46 @@ pub async fn send(
     request: HttpRequest,
     Json(body): Json<SendEmailBody>,
 ) -> Answer<SentView> {
-    let session = read_site_session(&app, caller.site, &path.session).await?.session;
+    let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    // The defaults may change before a retry, so only the request identifies it.
+    let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, .. } = &body;
+    let request_bytes = proto::codec::encode_bare(&(text, attachments, reply_to, subject, to, cc, bcc));
+    let email = compose(&app, &caller, writer.view.session, body).await?;
+    writer.take_if_queued(None).await?;
+    writer.write_event(&format!("email {}", hex::encode(request_bytes)), email).await.map(Json)
+}
+
+/// The recipients of the emails that a macro sends.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EmailRecipients {
+    to: Vec<String>,
+    #[serde(default)]
+    cc: Vec<String>,
+    #[serde(default)]
+    bcc: Vec<String>,
+}
+
+impl EmailRecipients {
+    pub(crate) async fn compose(
+        self,
+        app: &Data<App>,
+        caller: &Caller,
+        session: SessionId,
+        text: String,
+    ) -> Result<WriteKind, Problem> {
+        let body =
+            SendEmailBody { text, to: Some(self.to), cc: Some(self.cc), bcc: self.bcc, ..SendEmailBody::default() };
+        compose(app, caller, session, body).await
+    }
+}
+
+async fn compose(
+    app: &Data<App>,
+    caller: &Caller,
+    session: SessionId,
+    body: SendEmailBody,
+) -> Result<WriteKind, Problem> {
     app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
     // The recipients would see the customer's address and subject, and could receive later replies.
     if !caller.can_read_conversations() && (body.to.is_some() || body.cc.is_some() || !body.bcc.is_empty()) {
@@ -69,24 +111,28 @@ pub async fn send(
     if body.subject.len() > SUBJECT_BYTES_MAX {
         return Err(Problem::refused(format!("subject must be at most {SUBJECT_BYTES_MAX} bytes")));
     }
-    let state = email_state(&app, caller.site, session).await?;
+    let state = email_state(app, caller.site, session).await?;
     let state = state.ok_or_else(|| Problem::refused("this is not an email conversation"))?;
-    catch_up(&app).await;
-    let account = accounts::find(&app, caller.site, &state.account);
+    catch_up(app).await;
+    let account = accounts::find(app, caller.site, &state.account);
     let account = account.ok_or_else(|| Problem::refused("the conversation's mailbox was deleted"))?;
-    // The defaults may change before a retry, so only the request identifies it.
     let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed } = body;
-    let request_bytes = proto::codec::encode_bare(&(&text, &attachments, reply_to, &subject, &to, &cc, &bcc));
-    let to = to.unwrap_or_else(|| vec![state.contact.clone()]);
-    let cc = cc.or_else(|| state.thread.map(|thread| thread.cc)).unwrap_or_default();
+    let answered = match reply_to.filter(|_| to.is_none() || cc.is_none()) {
+        Some(seq) => Box::pin(audience::of_message(app, &account, session, &state, seq)).await?,
+        None => None,
+    };
+    let (default_to, default_cc) = match answered.filter(|audience| to.as_ref().is_none_or(|to| *to == audience.to)) {
+        Some(audience) => (audience.to, audience.cc),
+        None => (vec![state.contact], state.thread.map(|thread| thread.cc).unwrap_or_default()),
+    };
+    let to = to.unwrap_or(default_to);
+    let cc = cc.unwrap_or(default_cc);
     let mut headers = recipients(account.get("address"), [to, cc, bcc]).map_err(Problem::refused)?;
     headers.subject = subject_line(&subject);
     if is_signed != Some(false) {
-        headers.signature = signature(&app, &account, caller.party());
+        headers.signature = signature(app, &account, caller.party());
     }
-    let kind = WriteKind::Email { text, reply_to, attachments, headers: Box::new(headers) };
-    let part = format!("email {}", hex::encode(request_bytes));
-    EventWriter::new(&app, &caller, &request)?.write(session, &part, kind).await.map(Json)
+    Ok(WriteKind::Email { text, reply_to, attachments, headers: Box::new(headers) })
 }
 
 /// Builds the headers from the addresses in To, Cc and Bcc. An address is kept only where it first appears.

@@ -1,0 +1,62 @@
+//! Tests the routes for ticket ownership, audiences and side conversations. `chaos-tests/week` tests their rules.
+
+use super::replies::deliver;
+use super::*;
+use crate::email::inbound_mail::{MAILBOX, add_mailbox};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let (bob, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
+    let as_bob =
+        async |method: &str, path: &str, body: Value| call_ok(&mail.cluster, &token, method, path, Some(body)).await;
+    mail.call_ok("PUT", "/v1/rules", Some(json!({ "ticket_ownership": true }))).await?;
+    // Nobody has this skill, so every ticket stays in the queue.
+    let rules = mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] }))).await?;
+    ensure!(rules["ticket_ownership"] == true && rules["ticket_limits"]["capacity"] == 5, "{rules}");
+    let receive = async |headers: &str, text: &str| {
+        json_of(
+            &deliver(&mail, &bearer, &format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\n{text}\r\n")).await?,
+        )
+    };
+    let first =
+        receive("From: mia@example.org\r\nCc: noa@example.org\r\nMessage-ID: <1@example.org>", "My door").await?;
+    let second = receive("From: noa@example.org\r\nIn-Reply-To: <1@example.org>", "My trade price?").await?;
+    let session = first["session"].as_str().context("no session")?;
+    let path = format!("/v1/conversations/{session}");
+    let ticket = async || {
+        anyhow::Ok(mail.call_ok("GET", &format!("/v1/tickets?sessions={session}"), None).await?["tickets"][0].take())
+    };
+
+    as_bob("POST", &format!("{path}/emails"), json!({ "text": "Half price", "reply_to": second["seq"] })).await?;
+    ensure!(mail.call_ok("GET", &path, None).await?["agent"] == json!(bob));
+    ensure!(ticket().await?["turn"] == "owed");
+    mail.call_ok("PUT", "/v1/macros/thanks", Some(json!({ "actions": [{ "say": "Thank you" }] }))).await?;
+    as_bob("POST", &format!("{path}/emails/macros/thanks"), json!({ "to": ["mia@example.org"] })).await?;
+    ensure!(ticket().await?["turn"] == "theirs");
+    let emails = mail.call_ok("GET", &format!("{path}/emails"), None).await?;
+    for (at, to) in [(1, "noa@example.org"), (2, "noa@example.org"), (3, "mia@example.org")] {
+        ensure!(emails["emails"][at]["reply"] == json!({ "to": [to], "cc": [], "offered": [] }), "{emails}");
+    }
+
+    let forward = json!({ "to": "carrier@example.org", "subject": "Fwd: Door", "forward_of": session });
+    let side = as_bob("POST", "/v1/mailboxes/support/sessions", forward).await?["session"].take();
+    let side_path = format!("/v1/conversations/{}", side.as_str().context("no session")?);
+    as_bob("POST", &format!("{side_path}/events"), json!({ "reopen": { "conversation": 0 } })).await?;
+    as_bob("POST", &format!("{side_path}/emails"), json!({ "text": "Where is it?" })).await?;
+    wait::until("the forward is linked", DEFAULT_TIMEOUT, async || {
+        (ticket().await.ok()?["linked"][0] == side).then_some(())
+    })
+    .await?;
+
+    as_bob("PUT", "/v1/me/seat", json!({ "state": "away", "out_of_office": true })).await?;
+    let is_queued = async || (mail.call_ok("GET", &path, None).await.ok()?["state"] == "waiting").then_some(());
+    wait::until("the ticket is queued", DEFAULT_TIMEOUT, is_queued).await?;
+    let transfer =
+        async || mail.call(&mail.owner, "POST", &format!("{path}/transfer"), Some(json!({ "agent": bob }))).await;
+    ensure!(transfer().await?.status != 200);
+    as_bob("PUT", "/v1/me/seat", json!({ "state": "away", "out_of_office": false })).await?;
+    ensure!(transfer().await?.status == 200);
+    Ok(())
+}

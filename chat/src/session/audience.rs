@@ -1,0 +1,174 @@
+//! Decides who gets a reply in an email thread, and who may see each of its emails.
+//! Invariant: a reply to an email goes only to people who were on that email.
+
+use crate::apply::Work;
+use crate::limits::CHANNEL_QUEUE_MAX;
+use crate::outcome::ApplyError;
+use crate::session::Session;
+use crate::session::ticket_state::push_newest;
+use crate::state::rows::Rows;
+use bincode::{Decode, Encode};
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, HeadersEvent};
+use proto::testing::mutants::Mutant;
+use proto::version::Feature;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The recipients of a reply to all.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Audience {
+    pub to: Vec<String>,
+    pub cc: Vec<String>,
+    /// Further addresses on the email, which only an agent can add.
+    pub offered: Vec<String>,
+}
+
+/// The author or the recipients of a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct People {
+    pub has_customer: bool,
+    pub others: Vec<String>,
+}
+
+impl Audience {
+    pub fn of(email: &HeadersEvent, thread: &EmailThread) -> Audience {
+        let EmailHeaders { author, to, cc, .. } = &email.headers;
+        if email.from != Party::Visitor {
+            return Audience {
+                to: addresses(to).cloned().collect(),
+                cc: addresses(cc).cloned().collect(),
+                offered: Vec::new(),
+            };
+        }
+        // An imported email may name no author.
+        let author = Some(author).filter(|author| !author.is_empty()).or(thread.participants.first());
+        let mut audience = Audience { to: Vec::from_iter(author.cloned()), ..Audience::default() };
+        // If the email does not name the mailbox, its To is an alias or a group.
+        let names_us = addresses(to).chain(addresses(cc)).any(|address| *address == thread.mailbox);
+        let mut seen: BTreeSet<&String> = author.into_iter().chain([&thread.mailbox]).collect();
+        let customer = thread.participants.first().filter(|_| Mutant::ReplyAddsCustomer.is_on());
+        for address in addresses(to).chain(addresses(cc)).chain(customer).filter(|address| seen.insert(address)) {
+            if thread.participants.contains(address) {
+                audience.cc.push(address.clone());
+            } else if names_us || addresses(cc).any(|known| known == address) {
+                audience.offered.push(address.clone());
+            }
+        }
+        audience
+    }
+}
+
+impl People {
+    pub(crate) const CUSTOMER: People = People { has_customer: true, others: Vec::new() };
+
+    /// `None` is the customer.
+    pub(super) fn includes(&self, address: Option<&str>) -> bool {
+        address.map_or(self.has_customer, |address| self.others.iter().any(|other| other == address))
+    }
+}
+
+/// The seqs of the messages among `events` that a transcript for `reader` must omit. A reader who was on none of the
+/// emails, such as the customer at another address, sees what the customer would.
+pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeSet<u64> {
+    let mut emails = BTreeMap::new();
+    for event in events {
+        if let EventBody::Headers(email) = &event.body {
+            emails.extend((email.of..=email.last).map(|seq| (seq, &email.headers)));
+        }
+    }
+    let reader = reader.to_ascii_lowercase();
+    let reader = if emails.values().any(|email| is_on(email, &reader)) { &reader } else { customer };
+    let mut hidden = BTreeSet::new();
+    for event in events {
+        let EventBody::Message { reply_to, .. } = &event.body else { continue };
+        let is_visible = match emails.get(&event.seq).or_else(|| emails.get(&(*reply_to)?)) {
+            Some(email) => is_on(email, reader),
+            // The audience of a quoted email is unknown if it is not among the events.
+            None => reader == customer && reply_to.is_none_or(|seq| seq >= events[0].seq && !hidden.contains(&seq)),
+        };
+        if !is_visible {
+            hidden.insert(event.seq);
+        }
+    }
+    hidden
+}
+
+pub(super) fn is_on(email: &EmailHeaders, address: &str) -> bool {
+    email.author == address || email.addresses().any(|one| one.address == address)
+}
+
+pub(super) fn addresses(list: &[EmailAddress]) -> impl Iterator<Item = &String> {
+    list.iter().map(|one| &one.address)
+}
+
+impl Session {
+    pub(super) fn people<T: AsRef<str>>(&self, addresses: impl IntoIterator<Item = T>) -> People {
+        let customer = self.link.get().map_or("", |link| &link.to.address);
+        let mut others: Vec<String> = addresses.into_iter().map(|one| one.as_ref().to_ascii_lowercase()).collect();
+        let count = others.len();
+        others.retain(|address| address != customer);
+        People { has_customer: others.len() < count, others }
+    }
+
+    /// Determines the recipients of the new message at `seq`, whose author named none. It goes to the audience of the
+    /// email that it quotes, or else to the customer and their Cc.
+    pub(super) fn address_reply(
+        &mut self,
+        rows: &dyn Rows,
+        work: &Work,
+        seq: u64,
+        reply_to: Option<u64>,
+    ) -> Result<People, ApplyError> {
+        let Some(thread) = self.link.thread().filter(|_| work.has(Feature::Audiences)) else {
+            return Ok(People::CUSTOMER);
+        };
+        let audience = match reply_to {
+            Some(quoted) => match self.email_at(rows, quoted)? {
+                Some(email) => Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread) }),
+                None => self.stored_audience(quoted).cloned(),
+            },
+            None => None,
+        };
+        let Some(audience) = audience.filter(|audience| !audience.to.is_empty()) else {
+            return Ok(People { has_customer: true, others: thread.cc.clone() });
+        };
+        let people = self.people(audience.to.iter().chain(&audience.cc));
+        if let Some(ticket) = self.change_ticket(work) {
+            push_newest(&mut ticket.audiences, (seq, audience), CHANNEL_QUEUE_MAX);
+        }
+        Ok(people)
+    }
+
+    pub(super) fn stored_audience(&self, seq: u64) -> Option<&Audience> {
+        self.link.ticket()?.audiences.iter().find(|(known, _)| *known == seq).map(|(_, audience)| audience)
+    }
+
+    /// Lets this address answer in the thread.
+    pub(super) fn add_participant(&mut self, work: &Work, address: &String, is_third_party: bool) {
+        let Some(thread) = &mut self.link.change_email().thread else { return };
+        if !thread.participants.contains(address) && thread.participants.len() < EMAIL_ADDRESSES_MAX {
+            thread.participants.push(address.clone());
+            if let Some(ticket) = self.change_ticket(work).filter(|_| is_third_party) {
+                ticket.third_parties.push(address.clone());
+            }
+        }
+    }
+
+    /// Updates the participants for an incoming email, and the Cc of later replies to the customer.
+    pub(super) fn follow_audience(&mut self, work: &Work, email: &EmailHeaders, recipients: &[String], is_first: bool) {
+        let customer = self.link.get().map(|link| link.to.address.clone()).unwrap_or_default();
+        let is_third_party = self.link.ticket().is_some_and(|ticket| ticket.third_parties.contains(&email.author));
+        let may_add = email.is_verified || is_first;
+        let named = || [&email.author].into_iter().chain(recipients);
+        for address in named().filter(|_| may_add) {
+            self.add_participant(work, address, is_third_party);
+        }
+        if is_third_party && !is_on(email, &customer) {
+            return;
+        }
+        let Some(thread) = &mut self.link.change_email().thread else { return };
+        let allowed = if may_add || work.has(Feature::Audiences) { &thread.participants } else { &thread.cc };
+        let mut seen = BTreeSet::from([&customer]);
+        thread.cc = named().filter(|address| allowed.contains(address) && seen.insert(address)).cloned().collect();
+    }
+}

@@ -1,0 +1,79 @@
+//! What a session on a channel remembers about its ticket. It is stored with the link, so live chats have none.
+//! Invariant: the state exists only from version 6 on, and is erased with the link.
+
+use crate::apply::Work;
+use crate::session::Session;
+use crate::session::audience::Audience;
+use crate::session::thread::EmailLink;
+use crate::session::turn::{Asker, EndedWait};
+use bincode::{Decode, Encode};
+use proto::ids::{AgentId, SessionId};
+use proto::model::channel::ChannelLink;
+use proto::version::Feature;
+
+/// Replaces `ChannelRow` and `ThreadRow` in a session with a [`TicketState`]. Added in version 6.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct TicketRow {
+    pub link: ChannelLink,
+    pub email: Option<EmailLink>,
+    pub ticket: TicketState,
+}
+
+proto::frozen!(TicketRow = 214,);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct TicketState {
+    /// The people who wait for an answer, oldest first.
+    pub askers: Vec<Asker>,
+    /// Since when the ticket needs a review, in milliseconds since 1970.
+    pub review_ms: Option<u64>,
+    pub last_wait: Option<Box<EndedWait>>,
+    /// The seqs of the newest answers to the customer that were neither undone nor failed.
+    pub answers: Vec<u64>,
+    /// Whether the agents' last reply went only to others.
+    pub omits_customer: bool,
+    /// Whether the last delivery found the customer unreachable.
+    pub is_bouncing: bool,
+    /// The last conversation whose rating was requested.
+    pub rating_requested: u64,
+    /// The participants whom the customer did not bring in.
+    pub third_parties: Vec<String>,
+    /// The recipients of the newest messages that have no headers, but quote an email.
+    pub audiences: Vec<(u64, Audience)>,
+    /// The conversation from which this thread arose.
+    pub original: Option<SessionId>,
+    pub is_side: bool,
+    /// The newest threads that arose from this conversation.
+    pub linked: Vec<SessionId>,
+    /// The agent who gets the next conversation, instead of a bot.
+    pub expected_agent: Option<AgentId>,
+    /// The seq and author of the last template that an agent sent.
+    pub template: Option<(u64, AgentId)>,
+}
+
+impl TicketState {
+    pub(crate) fn bytes(&self) -> usize {
+        let recipients: usize = self.audiences.iter().map(|(_, one)| 1 + one.to.len() + one.cc.len()).sum();
+        let addresses = self.askers.len() + self.third_parties.len() + recipients;
+        size_of::<TicketState>() + size_of::<EndedWait>() + 64 * addresses + size_of_val(&*self.linked)
+    }
+}
+
+impl Session {
+    /// `None` in a live chat, and before version 6.
+    pub(crate) fn change_ticket(&mut self, work: &Work) -> Option<&mut TicketState> {
+        self.link.get().filter(|_| work.has(Feature::Turns))?;
+        // The seq of an answer from before version 6 is unknown.
+        let earlier_answer = self.stats.has_agent_message().then_some(0);
+        Some(
+            self.link
+                .change_ticket(|| TicketState { answers: Vec::from_iter(earlier_answer), ..TicketState::default() }),
+        )
+    }
+}
+
+/// Appends an item, and drops the oldest ones beyond `max`.
+pub(super) fn push_newest<T>(list: &mut Vec<T>, item: T, max: usize) {
+    list.push(item);
+    list.drain(..list.len().saturating_sub(max));
+}

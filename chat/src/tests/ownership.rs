@@ -1,0 +1,135 @@
+//! Tests the rows, reports and costs of ticket ownership. `chaos-tests/week` tests its behavior.
+
+use super::reports::{agent, all};
+use super::reports_sla::{ANN, MINUTE_MS, VISITOR, outcomes, set_sla};
+use super::world::*;
+use crate::desk::ownership::{Attendance, OwnedTicket, OwnershipRow};
+use crate::reports::responses::Response;
+use crate::session::ticket_state::{TicketRow, TicketState};
+use crate::session::turn::{Asker, EndedWait};
+use crate::state::keys;
+use crate::state::rows::{RequirementsRow, TimerRow};
+use crate::{Audience, Reconciliation, Shard};
+use proto::codec::encode;
+use proto::ids::{AgentId, TeamId, VisitorId};
+use proto::log::command::Command;
+use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
+use proto::model::desk::Channel;
+use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
+use proto::peer::report::ReportKind;
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let agent = AgentId(4);
+    let askers = vec![Asker { address: Some("n@a.org".into()), since_ms: 300 }];
+    let stats = super::golden_side::stats_row();
+    let response = Some(Response {
+        at_ms: 301,
+        agent: Some(agent),
+        team: Some(TeamId(7)),
+        stats,
+        tenure: None,
+        due_ms: Some(302),
+    });
+    let ticket = TicketState {
+        askers: askers.clone(),
+        review_ms: Some(303),
+        last_wait: Some(Box::new(EndedWait { at_ms: 301, answers: vec![5], askers, review_ms: None, response })),
+        answers: vec![5],
+        omits_customer: true,
+        is_bouncing: false,
+        rating_requested: 2,
+        third_parties: vec!["f@a.org".into()],
+        audiences: vec![(5, Audience { to: vec!["f@a.org".into()], ..Audience::default() })],
+        original: Some(session(300)),
+        is_side: true,
+        linked: vec![session(301)],
+        expected_agent: Some(agent),
+        template: Some((6, agent)),
+    };
+    let need = RequirementsRow { team: TeamId(7), priority: 1, channel: Channel::EMAIL, skills: Vec::new() };
+    let owned =
+        OwnedTicket { agent, conversation: 2, part: 3, need, load: Load::Idle, follow_up_ms: Some(300), waited_s: 60 };
+    let attendance = Attendance { is_out_of_office: true, missed_days: 2, day_ends_ms: 300 };
+    vec![
+        ("ticket", encode(&TicketRow { link: ChannelLink::default(), email: None, ticket })),
+        ("ownership key", keys::ownership(SITE, &[])),
+        ("ownership rules", encode(&OwnershipRow::Rules(OwnershipRules::default()))),
+        ("attendance", encode(&OwnershipRow::Attendance(agent, attendance))),
+        ("owned ticket", encode(&OwnershipRow::Ticket(session(300), owned))),
+        ("due owner check", encode(&TimerRow::CheckOwners)),
+    ]
+}
+
+fn change(id: u128, change: ChannelChange) -> Command {
+    Command::Channel { session: session(id), site: SITE, account: "shop".into(), change: Box::new(change) }
+}
+
+fn ask(world: &mut World, minute: u64, id: u128) {
+    let to = ReplyAddress { address: "m@a.org".into(), thread: String::new(), is_verified: true };
+    let link =
+        change(id, ChannelChange::Open { visitor: VisitorId(id), channel: Channel::EMAIL, to, facts: Vec::new() });
+    world.play(false, [(minute, link), (minute, say(id, VISITOR, 1, "hello"))]);
+}
+
+/// Ann is online, and has answered this many tickets.
+fn site(answered: u128) -> World {
+    let mut world = World::single_shard();
+    let change = OwnershipChange::Rules(OwnershipRules { is_on: true, ..OwnershipRules::default() });
+    let setup = [
+        Command::SetShardVersion { version: 6 },
+        login(ANN),
+        presence(ANN, true),
+        set_sla(None),
+        Command::Ownership { site: SITE, change },
+    ];
+    world.play(false, setup.map(|command| (1, command)));
+    for id in 1..=answered {
+        ask(&mut world, 1, id);
+        world.play(false, [(1, say(id, agent(ANN), 1, "answer"))]);
+    }
+    world
+}
+
+#[test]
+fn failed_answer_leaves_the_reports_until_it_is_resent() {
+    let mut world = site(0);
+    ask(&mut world, 1, 1);
+    let deadline = world.row_of(1).sla;
+    let failed = ChannelChange::Failed { seq: 3, attempt: 0, reason: FailureReason::Other, detail: String::new() };
+    world.play(true, [(2, say(1, agent(ANN), 1, "answer")), (3, close(1, agent(ANN))), (4, change(1, failed))]);
+    assert_eq!(world.row_of(1).sla, deadline);
+    assert_eq!(outcomes(&world, ReportKind::SiteSla, 0), [0; 4]);
+    assert_eq!(all(&world, ReportKind::Agent, ANN).first_response.count, 0);
+    world.play(true, [(20, change(1, ChannelChange::Resend { seq: 3 }))]);
+    assert_eq!(outcomes(&world, ReportKind::SiteSla, 0), [0, 1, 0, 0]);
+    let times = all(&world, ReportKind::Site, 0).first_response;
+    assert_eq!((times.count, times.sum_ms), (1, 19 * MINUTE_MS));
+}
+
+#[test]
+fn assignment_reads_and_writes_as_many_rows_with_2000_tickets_as_with_20() {
+    let [few, many] = [20, 2_000].map(|answered| {
+        let mut world = site(answered);
+        world.checkpoint();
+        world.rows.reads.set(0);
+        ask(&mut world, 1, 9_999);
+        assert_eq!(world.row_of(9_999).agent, Some(AgentId(ANN)));
+        world.rows.reads.get() as usize + world.shard.begin_checkpoint().len()
+    });
+    assert!(many <= few + 2, "{few} and {many}");
+}
+
+#[test]
+fn restored_desk_keeps_owners_and_recounts_their_loads() {
+    let mut world = site(6);
+    (7..=8).for_each(|id| ask(&mut world, 1, id));
+    world.checkpoint();
+    let mut reconciliation = Reconciliation::new(1);
+    reconciliation.read(&world.rows).unwrap();
+    let (changes, _) = reconciliation.changes(ONE, &world.rows, &|_| None).unwrap();
+    world.rows.write(changes);
+    world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
+    world.play(true, [(30, Command::Tick), (31, presence(ANN, true)), (33, Command::Tick)]);
+    (9..=20).for_each(|id| ask(&mut world, 34, id));
+    assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().seats[0].tickets, 6 + 5);
+}

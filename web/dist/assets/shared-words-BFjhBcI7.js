@@ -1,0 +1,1 @@
+import{at as e}from"./admin-B9RagP-A.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-BakDB1XR.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-BCQI1q78.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Jt as e,cn as t,en as n,ft as r,ln as i,mt as a}from"./console-BiiBZekg.js";var o=n(()=>e(()=>import(`./template-dialog-BMWo6VKw.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:e}=a().desk,n=r().me.role===`viewer`,[o,s]=t([]);return i(()=>{n||e.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[e,n]),o}export{s as n,o as t};
