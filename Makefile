@@ -160,10 +160,11 @@ simulate:
 
 # Not in CI: about two hours on two cores, after the builds. Needs root, to inject network, disk and clock faults into isolated nodes.
 .PHONY: test-long
-test-long: build-tests ## run the slow suites: fault-injection tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
+test-long: build-tests ## run the slow suites: fault-injection tests, more accessibility checks, 1,000 simulated runs, 2,000 weeks, 30 minutes of chaos, an upgrade
 	@$(NEXTEST) --test lab
 	@cd web && EVERDESK_LONG=1 npx vitest run --config e2e/vitest.config.ts screens.e2e
 	@$(MAKE) simulate SEEDS=1000
+	@$(MAKE) week WEEKS=2000
 	@$(MAKE) chaos MINUTES=30
 	@$(MAKE) upgrade-test
 
@@ -230,6 +231,13 @@ s3: build-tests ## test backup, restore and archiving against moto, an S3-compat
 .PHONY: files-test
 files-test: build-tests ## upload eight files of 100 MiB while the leader is killed, and archive and back up to SeaweedFS (needs micromamba)
 	@scripts/seaweedfs.sh env $(NEXTEST) --run-ignored all --test-threads 1 -E 'test(/^data::large_files::|s3_compatible_store/)' $(ARGS)
+
+WEEKS ?= 30
+FIRST_WEEK ?= 0
+
+.PHONY: week
+week: setup ## simulate WEEKS working weeks of a team, starting with the seed FIRST_WEEK
+	@EVERDESK_WEEKS='$(WEEKS)' EVERDESK_FIRST_WEEK='$(FIRST_WEEK)' $(CARGO) test $(TEST_FLAGS) --test week seeded_weeks
 
 .PHONY: memory-test
 memory-test: build-tests ## chat on a node with 2 GiB while one site fills the limits of bots and knowledge (needs root)

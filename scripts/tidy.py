@@ -54,7 +54,7 @@ BESIDE = {
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")
-MAY_USE_ALL = ["bench", "chaos-tests", "harness", "in-process"]
+MAY_USE_ALL = ["bench", "chaos-tests", "harness", "in-process", "week"]
 
 FEATURE_STATES = ["works", "partly", "not yet"]
 ADR_SECTIONS = ["Context", "Decision", "Consequences"]

@@ -1,0 +1,152 @@
+//! What customers, their colleagues and third parties do during the week.
+
+use crate::leader::{Delivery, REMINDER};
+use crate::simulation::Week;
+use crate::site::{RATING_TEXT, VERIFIED, answering};
+use proto::log::command::Command;
+use proto::model::bot::HandoffReason;
+use week::{Automatic, DAY_MS, HOUR_MS, Medium, State, TicketEvent};
+
+/// The domain of the people whom agents bring in.
+pub const PARTNER: &str = "@partner.example";
+
+/// Someone's plan to answer a message.
+pub struct Reaction {
+    at_ms: u64,
+    id: usize,
+    by: String,
+    /// The message's other recipients.
+    others: Vec<String>,
+    message_id: String,
+    is_rating: bool,
+}
+
+impl Week {
+    /// A new customer writes through one of these.
+    pub fn arrive(&mut self, media: &[Medium]) {
+        let id = self.cases.len();
+        let medium = *self.random.choice(media).unwrap();
+        let customer =
+            format!("customer{id}{}", if medium == Medium::VerifiedEmail { VERIFIED } else { "@example.org" });
+        let mut email = None;
+        let session = match medium {
+            Medium::Chat => self.site.chat(id as u128, "Hello?"),
+            Medium::Whatsapp => self.site.whatsapp(&customer, "Hello?"),
+            _ => {
+                let colleagues = Vec::from_iter(self.percent(40).then(|| format!("colleague{id}@example.org")));
+                let (session, seq) = self.site.email(&customer, &cc(&colleagues), "Hello?");
+                email = Some((seq, [vec![customer.clone()], colleagues].concat()));
+                session
+            }
+        };
+        self.open(session, customer.clone(), medium);
+        self.cases[id].email = email;
+        self.cases[id].is_spam = self.percent(8);
+        self.ask(id, customer);
+    }
+
+    fn ask(&mut self, id: usize, by: String) {
+        self.happens(id, TicketEvent::Asked { by: by.clone() });
+        let session = self.cases[id].session;
+        let marker = (!self.cases[id].is_spam && self.percent(40)).then(|| self.site.marker());
+        if !self.site.run_bot(session, marker.as_deref()) {
+            return;
+        }
+        if let Some(marker) = marker {
+            self.answered(id, marker, vec![by]);
+        } else if self.cases[id].medium == Medium::Chat {
+            self.site.shards.apply(Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::Requested });
+        }
+    }
+
+    pub fn answered(&mut self, id: usize, marker: String, to: Vec<String>) {
+        self.happens(id, TicketEvent::Answered { marker: marker.clone(), to: to.clone() });
+        if self.cases[id].medium == Medium::Chat {
+            self.read(Delivery {
+                session: self.cases[id].session,
+                text: marker,
+                recipients: to,
+                message_id: String::new(),
+            });
+        }
+    }
+
+    pub fn receive(&mut self) {
+        for delivery in self.site.deliver(|| self.random.u8(..100) < 3) {
+            self.read(delivery);
+        }
+    }
+
+    fn read(&mut self, Delivery { session, text, recipients, message_id }: Delivery) {
+        let id = self.ids[&session];
+        let is_answer = text.starts_with("marker");
+        if is_answer && recipients.is_empty() {
+            self.happens(id, TicketEvent::Lost { marker: text.clone() });
+        }
+        for by in &recipients {
+            let automatic = |text| TicketEvent::ReceivedAutomatic { text, by: by.clone() };
+            let (event, percent) = match text.as_str() {
+                _ if is_answer => (TicketEvent::Received { marker: text.clone(), by: by.clone() }, 45),
+                RATING_TEXT => (automatic(Automatic::RatingRequest), 60),
+                REMINDER => (automatic(Automatic::Reminder), 20),
+                _ => (automatic(Automatic::Other), 0),
+            };
+            self.happens(id, event);
+            if self.percent(percent) {
+                let is_rating = text == RATING_TEXT;
+                let longest_ms = self.random.choice([HOUR_MS / 4, 6 * HOUR_MS, 4 * DAY_MS]).unwrap();
+                let at_ms = if is_rating { 0 } else { self.elapsed_ms() + self.random.u64(..longest_ms) };
+                let others = recipients.iter().filter(|other| *other != by && self.percent(50)).cloned().collect();
+                self.reactions.push(Reaction {
+                    at_ms,
+                    id,
+                    by: by.clone(),
+                    others,
+                    message_id: message_id.clone(),
+                    is_rating,
+                });
+            }
+        }
+    }
+
+    pub fn react(&mut self) {
+        let elapsed_ms = self.elapsed_ms();
+        let mut due: Vec<Reaction> = self.reactions.extract_if(.., |one| one.at_ms <= elapsed_ms).collect();
+        due.sort_by_key(|one| one.at_ms);
+        for reaction in due {
+            let Reaction { id, is_rating, .. } = reaction;
+            let case = &self.cases[id];
+            if is_rating && case.row.state == State::Closed {
+                let score = self.random.u8(1..=5);
+                let sign_off = if case.medium == Medium::Whatsapp { "" } else { "\r\n\r\nBest regards, Mia" };
+                self.write(&reaction, &format!("{score}{sign_off}"));
+                self.happens(id, TicketEvent::Rated(score));
+            } else if !is_rating {
+                let original = case.original;
+                self.cases[id].email = self
+                    .write(&reaction, "And?")
+                    .map(|seq| (seq, [vec![reaction.by.clone()], reaction.others].concat()));
+                if reaction.by.ends_with(PARTNER) {
+                    original.into_iter().chain([id]).for_each(|id| self.happens(id, TicketEvent::ThirdPartyWrote));
+                } else {
+                    self.ask(id, reaction.by);
+                }
+            }
+        }
+    }
+
+    /// Returns the seq, if it is an email.
+    fn write(&self, Reaction { id, by, others, message_id, .. }: &Reaction, text: &str) -> Option<u64> {
+        let (session, seq) = match self.cases[*id].medium {
+            Medium::Chat => (self.site.chat(*id as u128, text), 0),
+            Medium::Whatsapp => (self.site.whatsapp(by, text), 0),
+            _ => self.site.email(by, &(answering(message_id) + &cc(others)), text),
+        };
+        assert_eq!(session, self.cases[*id].session, "the answer of {by} has left its ticket");
+        (seq > 0).then_some(seq)
+    }
+}
+
+fn cc(addresses: &[String]) -> String {
+    if addresses.is_empty() { String::new() } else { format!("Cc: {}\r\n", addresses.join(", ")) }
+}

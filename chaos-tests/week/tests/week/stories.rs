@@ -1,0 +1,300 @@
+//! Races, upgrades and other situations that a random week rarely reaches.
+
+use crate::leader::{Delivery, REMINDER};
+use crate::site::{RATING_TEXT, SITE, Site, answering, party};
+use channels::email::Arrival;
+use chat::Turn;
+use proto::ids::{AgentId, SessionId};
+use proto::log::command::{Command, Party};
+use proto::model::action::Act;
+use proto::model::channel::ChannelChange;
+use proto::model::ticket::TicketChange;
+use week::{DAY_MS, HOUR_MS, MINUTE_MS, Presence, State};
+
+const MIA: &str = "mia@verified.example";
+const NOA: &str = "noa@example.org";
+const WITH_NOA: &str = "Cc: noa@example.org\r\n";
+const ANN: u64 = 1;
+const BOB: u64 = 2;
+
+/// Runs a story under several orders of the shards' mail. Ann is working, and has Mia's email.
+fn story(tell: impl Fn(&Site, SessionId)) {
+    released_story(|site, session| {
+        site.upgrade();
+        site.shards.settle();
+        tell(site, session);
+    });
+}
+
+fn released_story(tell: impl Fn(&Site, SessionId)) {
+    let _shared = crate::MUTANTS.read();
+    for site in (0..8).map(Site::released) {
+        site.set_presence(ANN, Presence::Working);
+        let (session, _) = site.email(MIA, WITH_NOA, "Hello?");
+        site.shards.settle();
+        tell(&site, session);
+    }
+}
+
+impl Site {
+    fn owner_after(&self, ms: u64, session: SessionId) -> Option<u64> {
+        self.shards.pass(ms);
+        self.row(session).owner
+    }
+
+    fn sent(&self) -> Vec<Delivery> {
+        self.shards.pass(MINUTE_MS);
+        self.deliver(|| false).into_iter().filter(|one| !one.recipients.is_empty()).collect()
+    }
+
+    /// Ann answers. Returns the header of a reply to her email.
+    fn answer(&self, session: SessionId) -> String {
+        self.send(session, party(ANN), "Yes", None).unwrap();
+        answering(&self.sent()[0].message_id)
+    }
+}
+
+#[test]
+fn one_of_two_agents_and_the_desk_gets_a_ticket() {
+    story(|site, _| {
+        site.set_presence(ANN, Presence::Away);
+        site.shards.settle();
+        let (session, seen) = site.email(NOA, "", "Hello?");
+        site.set_presence(3, Presence::Working);
+        let winners: Vec<u64> = [ANN, BOB].into_iter().filter(|agent| site.take(session, *agent, seen)).collect();
+        site.shards.settle();
+        let owners: Vec<u64> = (1..=3).filter(|agent| site.list(Some(*agent)).contains(&session)).collect();
+        assert!(owners == winners && owners == [ANN] || winners.is_empty() && owners == [3], "{winners:?} {owners:?}");
+    });
+}
+
+#[test]
+fn backlog_fills_five_tickets_and_leaves_chat_slots_free() {
+    story(|site, session| {
+        (0..20).for_each(|number| _ = site.email(&format!("c{number}@example.org"), "", "Hello?"));
+        site.shards.settle();
+        assert_eq!(site.list(Some(ANN)).len(), 5);
+        site.answer(session);
+        assert_eq!(site.owner_after(0, site.chat(1, "Hello?")), Some(ANN));
+        assert_eq!(site.list(Some(ANN)).len(), 7);
+        site.set_ownership(false);
+        assert_eq!(site.owner_after(0, site.chat(2, "Hello?")), None);
+        assert_eq!(site.owner_after(0, site.forward(session, ANN, NOA)), Some(ANN));
+    });
+}
+
+#[test]
+fn answered_whatsapp_counts_for_ten_more_minutes() {
+    story(|site, _| {
+        (1..=5).for_each(|number| _ = site.whatsapp(&number.to_string(), "Hello?"));
+        site.shards.settle();
+        let queued = site.list(None)[0];
+        let own = site.list(Some(ANN)).into_iter().find(|session| site.ticket(*session).subject.is_none()).unwrap();
+        site.answer(own);
+        assert_eq!(site.owner_after(8 * MINUTE_MS, queued), None);
+        assert_eq!(site.owner_after(2 * MINUTE_MS, queued), Some(ANN));
+    });
+}
+
+#[test]
+fn absence_counts_only_while_a_teammate_is_online() {
+    story(|site, answered| {
+        site.answer(answered);
+        let (owed, _) = site.email(NOA, "", "Hello?");
+        site.shards.settle();
+        site.set_presence(ANN, Presence::Offline);
+        assert_eq!(site.owner_after(10 * DAY_MS, owed), Some(ANN));
+        site.set_presence(BOB, Presence::Working);
+        assert_eq!(site.owner_after(5 * MINUTE_MS, owed), Some(BOB));
+        assert_eq!(site.owner_after(3 * DAY_MS, answered), Some(ANN));
+        assert_eq!(site.owner_after(DAY_MS + HOUR_MS, answered), Some(BOB));
+    });
+}
+
+#[test]
+fn absence_does_not_count_outside_business_hours() {
+    story(|site, session| {
+        let hours = proto::model::desk::Hours { zone: "UTC".into(), week: Vec::new(), days: Vec::new() };
+        site.shards.apply(Command::PutSite {
+            site: SITE,
+            rules: proto::model::desk::SiteRules { hours: Some(hours), ..Default::default() },
+        });
+        site.set_presence(ANN, Presence::Offline);
+        site.set_presence(BOB, Presence::Working);
+        site.shards.apply(Command::SetOpenState { site: SITE, closed: Some(0) });
+        site.shards.pass(3 * HOUR_MS);
+        site.shards.apply(Command::SetOpenState { site: SITE, closed: None });
+        assert_eq!(site.owner_after(3 * HOUR_MS, session), Some(ANN));
+        assert_eq!(site.owner_after(HOUR_MS + 2 * MINUTE_MS, session), Some(BOB));
+    });
+}
+
+#[test]
+fn late_timeout_leaves_an_answered_ticket_alone() {
+    story(|site, session| {
+        site.answer(session);
+        let request = proto::model::ownership::OwnerRequest::RequeueUnanswered { part: 0 };
+        let message = proto::log::command::Mail::ToOwned { session, conversation: 1, agent: AgentId(ANN), request };
+        site.shards.apply(Command::DeliverMail { from: proto::ids::ShardId(9), seq: 1, message });
+        assert_eq!(site.row(session).state, State::Assigned);
+    });
+}
+
+#[test]
+fn upgrade_keeps_deadlines_and_the_recipients_of_queued_emails() {
+    released_story(|site, session| {
+        let reply = site.answer(session);
+        let (_, seq) = site.email(NOA, &reply, "My price?");
+        site.send(session, party(ANN), "Half", Some(seq));
+        site.email(MIA, &reply, "And?");
+        let before = site.row(session);
+        site.upgrade();
+        assert_eq!(site.sent()[0].recipients, [MIA, NOA]);
+        assert!(before.needs_us && before.due_ms.is_some());
+        assert_eq!(site.row(session), before);
+    });
+}
+
+#[test]
+fn spam_stops_an_automatic_email_that_a_leader_has_read() {
+    story(|site, session| {
+        site.run_event_rules();
+        let sends = site.work(session).unwrap().link.queue;
+        site.mark(session, ANN, TicketChange::Spam(true));
+        assert!(!site.log(session, ChannelChange::Start { sends }));
+        site.run_event_rules();
+        assert!(site.sent().is_empty());
+    });
+}
+
+#[test]
+fn rating_is_requested_after_a_resolved_minute_and_keeps_questions() {
+    story(|site, session| {
+        site.answer(session);
+        site.resolve(session, ANN);
+        site.shards.pass(MINUTE_MS - 1);
+        assert!(site.deliver(|| false).is_empty());
+        site.act(session, ANN, Act::Reopen { conversation: 1 });
+        assert!(site.sent().is_empty());
+        site.resolve(session, ANN);
+        let request = site.sent().remove(0);
+        assert_eq!((request.text.as_str(), &request.recipients[..]), (RATING_TEXT, &[MIA.to_owned()][..]));
+        site.email(MIA, &answering(&request.message_id), "2\r\nStill broken. Please refund me.");
+        assert!(site.row(session).needs_us && site.row(session).score == Some(2));
+    });
+}
+
+#[test]
+fn reminder_follows_only_a_reply_to_the_customer() {
+    story(|site, session| {
+        let reminders = || {
+            site.sent();
+            site.shards.pass(DAY_MS);
+            site.run_silence_rules();
+            site.sent().iter().filter(|one| one.text == REMINDER).count()
+        };
+        site.compose(session, ANN, &[NOA.into()], "Hello");
+        let deadline = site.row(session).due_ms;
+        site.mark(session, ANN, TicketChange::Wait { seen: u64::MAX });
+        site.act(session, ANN, Act::Reopen { conversation: 1 });
+        assert_eq!(site.row(session).due_ms, deadline);
+        site.mark(session, ANN, TicketChange::Wait { seen: u64::MAX });
+        assert_eq!(reminders(), 0);
+        site.act(session, ANN, Act::Reopen { conversation: 1 });
+        site.answer(session);
+        assert_eq!(reminders(), 1);
+    });
+}
+
+#[test]
+fn answer_from_an_unknown_address_is_linked_and_keeps_the_owner() {
+    story(|site, session| {
+        site.add_bot();
+        let side = site.forward(session, ANN, "carrier@example.org");
+        for cited in [session, side] {
+            let reply = site.answer(cited);
+            site.resolve(session, ANN);
+            site.set_presence(BOB, Presence::Working);
+            let (linked, _) = site.email("buyer@verified.example", &reply, "Go ahead");
+            assert_eq!(site.owner_after(0, linked), Some(ANN));
+            assert!(matches!(site.ticket(session).turn, Turn::Review { .. }));
+            assert!(site.ticket(cited).linked.contains(&linked) && site.ticket(linked).linked == [cited]);
+            assert_eq!(site.ticket(linked).is_side, cited == side);
+        }
+    });
+}
+
+#[test]
+fn cc_of_a_forged_or_later_unverified_email_is_only_offered() {
+    story(|site, session| {
+        let reply = site.answer(session);
+        let forged =
+            ["Authentication-Results: mx; dmarc=fail\r\n", "Reply-To: mia@verified.example\r\nPrecedence: list\r\n"];
+        for headers in forged.into_iter().chain([reply.as_str()]) {
+            let (session, seq) = site.email(NOA, &format!("{headers}Cc: eve@example.org\r\n"), "Hello?");
+            let audience = site.audience(session, seq).unwrap();
+            assert!(audience.cc.is_empty() && audience.offered == ["eve@example.org"], "{headers}: {audience:?}");
+        }
+    });
+}
+
+#[test]
+fn exchange_with_finance_stays_out_of_transcripts_and_default_replies() {
+    story(|site, session| {
+        let finance = "finance@shop.example";
+        let question = site.compose(session, ANN, &[finance.into()], "Refund?").unwrap();
+        let (_, verdict) = site.email(finance, &answering(&site.sent()[0].message_id), "Looks like fraud");
+        let thanks = site.send(session, party(ANN), "Thanks", Some(verdict)).unwrap();
+        let answer = site.send(session, party(ANN), "We are checking", None).unwrap();
+        let recipients: Vec<_> = site.sent().into_iter().map(|one| one.recipients).collect();
+        assert_eq!(recipients, [vec![finance], vec![MIA, NOA]]);
+        let hidden = |reader| Vec::from_iter(chat::hidden_messages(&site.shards.events(session), reader, MIA));
+        assert_eq!([MIA, "mia@home.example"].map(hidden), [[question, verdict, thanks]; 2]);
+        assert_eq!(hidden(finance), [1, answer]);
+    });
+}
+
+#[test]
+fn generated_answer_is_filtered_only_if_it_announces_an_absence() {
+    story(|site, session| {
+        let headers = site.answer(session) + "Auto-Submitted: auto-generated\r\n";
+        assert_eq!(site.email(MIA, &headers, "From our own helpdesk").0, session);
+        let headers = headers + "Subject: Mia is out of the office.\r\n";
+        assert!(matches!(site.try_email(MIA, &headers, "I am away"), Arrival::Ignored(_)));
+    });
+}
+
+#[test]
+fn template_counts_as_its_agents_answer() {
+    story(|site, _| {
+        let session = site.whatsapp("1", "Hello?");
+        site.shards.settle();
+        site.add_bot();
+        let send_template = || {
+            let seq = site.send(session, Party::System, "[Template]", None).unwrap();
+            site.log(session, ChannelChange::SentByAgent { seq, agent: AgentId(ANN) });
+            assert!(!site.row(session).needs_us);
+            site.resolve(session, ANN);
+            seq
+        };
+        let reason = proto::model::channel::FailureReason::Unreachable;
+        site.log(session, ChannelChange::Failed { seq: send_template(), attempt: 0, reason, detail: String::new() });
+        site.shards.settle();
+        assert!(site.row(session).is_undelivered && site.row(session).due_ms.is_some());
+        send_template();
+        assert_eq!(site.owner_after(0, site.whatsapp("1", "Yes please")), Some(ANN));
+    });
+}
+
+#[test]
+fn resent_answer_leaves_a_newer_question_open() {
+    story(|site, session| {
+        let reply = site.answer(session);
+        let seq = site.send(session, party(ANN), "One more thing", None).unwrap();
+        site.shards.pass(MINUTE_MS);
+        site.deliver(|| true);
+        site.email(MIA, &reply, "And my invoice?");
+        assert!(site.log(session, ChannelChange::Resend { seq }));
+        assert!(matches!(site.ticket(session).turn, Turn::Owed { .. }));
+    });
+}
