@@ -40,6 +40,8 @@ test('an agents-only entry is suggested in the console, but not by the bot', asy
 
   await site.api('DELETE', 'bots/shop')
   const desk = await site.logIn()
+  // The bot's two conversations sort first, and would move Mia's row during the click.
+  await desk.getByText('Can I get a discount?').nth(1).waitFor()
   const { chat } = await site.customer('Mia')
   chat.send('Can I get a discount?')
   await desk.getByText('Mia', { exact: true }).first().click()
