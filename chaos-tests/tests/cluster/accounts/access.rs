@@ -146,6 +146,7 @@ fn content_body(words: &str) -> Option<Value> {
         "views set" => json!({ "filters": { "q": "by somebody else" } }),
         "sla set" => json!({ "first_response_seconds": 77 }),
         "labels set" => json!({ "color": "#b42318" }),
+        "macros email" => json!({ "to": ["somebody@else.example"] }),
         "macros set" => json!({ "actions": [{ "note": "by somebody else" }] }),
         "triggers set" => json!({ "text": "by somebody else" }),
         "appearance set" => json!({ "name": "by somebody else" }),
