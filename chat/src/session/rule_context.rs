@@ -193,10 +193,13 @@ impl Session {
         let Some(anchor) = last else { return Ok(None) };
         let since_ms = anchor.ts_ms.max(reopened_ms);
         let mut triggers = Vec::new();
-        if self.is_customer_silent() {
+        let is_from_visitor = anchor.body.message_author() == Some(Party::Visitor);
+        if is_from_visitor && self.link.ticket().is_none() && self.bot.active().is_none() && !self.has_status(WAITING) {
+            // A live chat remembers no earlier wait, so only its events show that the answer was recalled.
+            triggers.push((Trigger::AgentSilent, since_ms));
+        } else if self.is_customer_silent() {
             // If the customer wrote last, their turn began when an agent chose to wait for them.
-            let is_theirs = anchor.body.message_author() == Some(Party::Visitor);
-            triggers.push((Trigger::VisitorSilent, if is_theirs { since_ms.max(snoozed_ms) } else { since_ms }));
+            triggers.push((Trigger::VisitorSilent, if is_from_visitor { since_ms.max(snoozed_ms) } else { since_ms }));
         } else if let Some(ours_ms) = self.turn().ours_since_ms().filter(|_| self.bot.active().is_none()) {
             triggers.push((Trigger::AgentSilent, since_ms.max(ours_ms)));
         }
