@@ -95,6 +95,7 @@ impl<'a> Message<'a> {
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,
             Command::Directory { .. } | Command::ReportIdentifiers { .. } | Command::PruneAudit { .. } => None,
             Command::RecordUse { .. } | Command::Expire { .. } | Command::ReplaceResources { .. } => None,
+            Command::MergeTicket { .. } | Command::LinkTicket { .. } | Command::LeftChat { .. } => None,
             Command::Ticket { .. } | Command::SetSiteSla { .. } | Command::Ownership { .. } => None,
             #[cfg(feature = "next")]
             Command::Tally { .. } => None,
@@ -121,6 +122,10 @@ impl<'a> Message<'a> {
             | ChannelChange::Receipt { .. }
             | ChannelChange::Backdate { .. }
             | ChannelChange::SentByAgent { .. }
+            | ChannelChange::AllowAcknowledgment { .. }
+            | ChannelChange::TemplateCopied { .. }
+            | ChannelChange::Address { .. }
+            | ChannelChange::Quote { .. }
             | ChannelChange::Resend { .. } => None,
         }
     }

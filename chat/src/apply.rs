@@ -365,6 +365,11 @@ impl Shard {
             Command::Ticket { session: id, site, by, open, change } => self.mark(rows, id, (site, by), open, change),
             Command::RunRule { session, site, run } => self.run_rule(rows, (session, site), *run),
             Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left),
+            Command::LeftChat { session, has_left } => self.left_chat(rows, session, has_left),
+            Command::MergeTicket { session, site, by, into, seen } => {
+                self.merge_ticket(rows, session, site, by, into, seen)
+            }
+            Command::LinkTicket { session, site, other } => self.link_ticket(rows, session, site, other),
             Command::Tick => self.run_due_timers(rows),
             Command::SetVisitorInfo { session, about } => self.about(rows, session, about),
             Command::SetOpenState { site, closed } => self.desk_hours(rows, site, closed),
@@ -463,7 +468,9 @@ impl Shard {
                 }
                 TimerRow::Bot { .. } => self.bot_due(rows, due.session)?,
                 TimerRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
+                TimerRow::MergeRestored => self.end_merge(rows, due.session, None, true)?,
                 TimerRow::Channel { .. } => {}
+                TimerRow::ExpireCounts => self.expire_counts(due),
                 TimerRow::CheckOwners => self.check_owners(rows, due.site)?,
                 TimerRow::AgentTime => self.agent_time_due(rows, due)?,
                 TimerRow::OfferExpired { .. } | TimerRow::RetryOffer | TimerRow::OfflineTimeout { .. } => {

@@ -66,6 +66,12 @@ pub const RULES_MAX: usize = 100;
 pub const RULE_ACTIONS_MAX: usize = 16;
 /// Messages that automation rules send in one session within an hour.
 pub const RULE_MESSAGES_PER_HOUR_MAX: usize = 20;
+/// Automatic emails that a site sends to one address within an hour.
+pub const AUTOMATIC_EMAILS_PER_HOUR_MAX: usize = 20;
+/// Automatic emails that a site sends to one address within a day, while it is neither verified nor answered.
+pub const UNVERIFIED_EMAILS_PER_DAY_MAX: usize = 3;
+/// Email threads that can be merged into one.
+pub const MERGE_SOURCES_MAX: usize = 50;
 /// Fired triggers that are remembered per visitor, including triggers that were removed later.
 pub const PROMPTS_MAX: usize = 256;
 /// The names of a trigger and of its author, in bytes of UTF-8.

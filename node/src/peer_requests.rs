@@ -44,10 +44,11 @@ use node_sockets::calls::inbound::{self, InboundRequest, ThreadPinsRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
-use node_sockets::reads::customer_activity::{self, LastActivityRequest};
+use node_sockets::reads::customer_activity::{self, KeeperRequest, LastActivityRequest};
 use node_sockets::reads::customers::{self, CustomerRequest, DirectoryScanRequest, MatchesRequest};
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest};
+use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::reads::tickets::{self, TicketsRequest};
@@ -142,7 +143,10 @@ handlers! {
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
     LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
+    KeeperRequest => |request| customer_activity::keeper(node, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,
+    SessionDetailsRequest => |request| known_customer::local_details(node, request).await,
+    RouteFactsRequest => |request| read(node, move |node| known_customer::local_route_facts(node, request.site)).await,
     DirectoryScanRequest => |_| read(node, customers::local_scans).await,
     OnlineRequest => |request| Ok(node_api::on_this_node(hub, &request)),
     BlockedRequest => |request| read(node, move |node| Ok(node_api::local_blocked(node, request.sessions))).await,

@@ -1,6 +1,8 @@
 //! Replaces variables such as `{{visitor.name}}` and `{{agent.name|our team}}` in the texts of a site.
 //! Invariant: a value is inserted as it is; variables in it are not replaced.
 
+/// The variable for the number of a conversation.
+pub const TICKET_NUMBER: &str = "ticket.number";
 /// The maximum length of a variable's name with its fallback, in bytes. Anything longer is ordinary text.
 const NAME_BYTES_MAX: usize = 256;
 

@@ -208,8 +208,12 @@ features! {
     Audiences = 6,
     /// One gate decides about all automatic texts.
     AutomaticGate = 6,
+    /// Routing and bots see the customer's attributes, and never a page fact in their place.
+    KnownCustomer = 6,
     /// Owning a ticket is separate from holding a chat slot.
     Ownership = 6,
+    /// A ticket survives when its visitor signs in, and can be merged or given to another customer.
+    TicketMoves = 6,
     /// A conversation knows whose turn it is.
     Turns = 6,
     /// A bot can replace its text `unchanged`.

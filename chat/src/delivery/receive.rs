@@ -57,6 +57,9 @@ impl Shard {
             Mail::Reroute { site, session, conversation, request, team } => {
                 self.reroute(rows, site, session, conversation, (&request, team))?;
             }
+            Mail::Rematch { site, session, conversation, before, after } => {
+                self.rematch_route(rows, site, session, conversation, &before, &after)?;
+            }
             Mail::Discarded { site, session, conversation } => self.desk_discard(rows, site, session, conversation)?,
             Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
             Mail::Review { site, session, question_seq, closed_seq } => {
@@ -82,6 +85,10 @@ impl Shard {
                 self.owner_request(rows, session, conversation, agent, request)?
             }
             Mail::Linked { session, site, from, has_email } => self.linked(rows, session, site, from, has_email)?,
+            Mail::Ticket { session, site, from, message } => {
+                self.ticket_message(rows, session, site, from, *message)?
+            }
+            Mail::Continued { site, continuation } => self.desk_continued(rows, site, &continuation)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;
@@ -97,7 +104,7 @@ impl Shard {
             }
             Mail::Mentioned { agent, site, session: id, seq } => self.agent_mentioned(rows, agent, site, id, seq)?,
             Mail::Merged { session, from, site, upto, carried } => {
-                self.merged(rows, session, (from, site, upto), *carried)?;
+                self.merged(rows, session, (from, site, upto), *carried, None)?;
             }
             Mail::Assigned { agent, session, conversation } => {
                 self.agent_assigned(rows, agent, session, conversation, true)?;

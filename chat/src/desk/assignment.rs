@@ -18,6 +18,7 @@ use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::{RoutingRequest, SeatState};
+use proto::model::ticket_move::{Continuation, TicketMessage};
 use std::cmp::Reverse;
 
 pub(crate) type Requests = Table<(SiteId, SessionId), Option<RequestRow>>;
@@ -110,6 +111,50 @@ impl Shard {
         before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;
         drop(ctx);
         self.ensure_number(rows, site, session, conversation)
+    }
+
+    /// Applies `Mail::Continued`.
+    pub(crate) fn desk_continued(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        new: &Continuation,
+    ) -> Result<(), ApplyError> {
+        let Continuation { from, from_conversation, session, conversation, part, agent, .. } = *new;
+        let mut ctx = self.desk_context(rows, site)?;
+        let before = ctx.find(from)?.filter(|request| request.conversation == from_conversation);
+        let request = match &before {
+            Some(request) => {
+                ctx.forget(from, request)?;
+                let need = RequirementsRow { channel: new.request.channel, ..request.need.clone() };
+                RequestRow { conversation, part, need, ..request.clone() }
+            }
+            None => {
+                let need = ctx.desk.need(&new.request, session, ctx.work.version);
+                let ticket = ctx.desk.change().allocate_ticket();
+                RequestRow { since_ms: ctx.work.clock_ms, ..RequestRow::new(conversation, part, need, ticket) }
+            }
+        };
+        let outdated = ctx.find(session)?;
+        if let Some(outdated) = &outdated {
+            ctx.forget(session, outdated)?;
+        }
+        if let Some(agent) = agent {
+            ctx.seat(
+                session,
+                RequestRow { place: RequestStateRow::Assigned { agent, offer: 0, turn: 0 }, ..request },
+                agent,
+            );
+            ctx.schedule_offline_timeout(agent);
+        } else {
+            ctx.place(session, request, &new.request);
+        }
+        before.iter().chain(&outdated).try_for_each(|request| ctx.fill_freed_seat(request))?;
+        // The earlier session's own mails may arrive after this one. Its answer removes what they add.
+        let message = Box::new(TicketMessage::Continued { conversation: from_conversation });
+        ctx.work.mail(Mail::Ticket { session: from, site, from: session, message });
+        drop(ctx);
+        self.move_number(rows, site, new)
     }
 
     /// Transfers a conversation from its current agent to another one.
@@ -346,7 +391,10 @@ impl DeskContext<'_> {
 
     /// Routes an unassigned conversation to the agent that the desk chooses, or queues it.
     fn begin(&mut self, session: SessionId, request: RequestRow, routing: &RoutingRequest) {
-        let request = RequestRow { since_ms: self.work.clock_ms, ..request };
+        self.place(session, RequestRow { since_ms: self.work.clock_ms, ..request }, routing);
+    }
+
+    fn place(&mut self, session: SessionId, request: RequestRow, routing: &RoutingRequest) {
         if let Some(owner) = self.desk.returning_owner(routing, self.work.clock_ms) {
             return self.assign(session, request, owner, 0);
         }

@@ -27,7 +27,7 @@ mod reroute;
 mod rows;
 
 /// Validates and stores the rules of teams, seats and sites.
-mod rules;
+pub(crate) mod rules;
 
 pub(crate) use assignment::Requests;
 pub use dry_run::{DryRun, TeamDryRun};
@@ -156,7 +156,8 @@ impl Seat {
         let (has_room, count) = if self.tickets.capacity.is_some() && channel.has_tickets() {
             (self.has_ticket_room(), self.tickets.active_on(channel))
         } else {
-            (self.used_slots() < self.rules.capacity, self.channels.get(&channel).copied().unwrap_or(0))
+            let open = self.channels.get(&channel).copied().unwrap_or(0);
+            (self.used_slots() < self.rules.capacity, open.saturating_sub(self.tickets.left_on(channel)))
         };
         has_room && limit.map_or(true, |at| count < self.rules.channels[at].1)
     }

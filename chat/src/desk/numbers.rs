@@ -10,6 +10,7 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::model::import::IMPORT_NUMBER_MAX;
+use proto::model::ticket_move::Continuation;
 use proto::version::Feature;
 
 /// By default, a restore skips this many numbers, because customers may know some that were issued after the backup.
@@ -120,6 +121,20 @@ impl Shard {
             }
             _ => self.issue_number(rows, site, session, 1),
         }
+    }
+
+    /// Lets a conversation keep its number in the session where it continues. The earlier session still shows it.
+    pub(super) fn move_number(&mut self, rows: &dyn Rows, site: SiteId, new: &Continuation) -> Result<(), ApplyError> {
+        let Continuation { session, conversation, .. } = *new;
+        let known = self.find_number(rows, site, NumberKey::Session(new.from))?;
+        let Some(NumberRow { number, .. }) = known.filter(|known| known.conversation == new.from_conversation) else {
+            return self.issue_number(rows, site, session, conversation);
+        };
+        for key in [NumberKey::Session(session), NumberKey::Number(number)] {
+            self.numbers.put((site, key), self.work.tick, NumberRow { number, session, conversation });
+        }
+        self.work.journal.note_session(Note::Number, session, &[number]);
+        Ok(())
     }
 
     /// Numbers a returning conversation if only a bot had it, or if it began before version 5.

@@ -69,11 +69,17 @@ pub(crate) struct SeatTickets {
     tracked: u32,
     /// The tickets that count toward the limits, by channel.
     active: BTreeMap<Channel, u32>,
+    /// The chats whose visitor has left, by channel.
+    left: BTreeMap<Channel, u32>,
 }
 
 impl SeatTickets {
     pub(super) fn count(&mut self, ticket: &OwnedTicket, by: i32) {
         self.tracked = self.tracked.saturating_add_signed(by);
+        if !ticket.need.channel.has_tickets() {
+            let left = self.left.entry(ticket.need.channel).or_default();
+            *left = left.saturating_add_signed(by);
+        }
         if ticket.load != Load::Idle || ticket.follow_up_ms.is_some() {
             let active = self.active.entry(ticket.need.channel).or_default();
             *active = active.saturating_add_signed(by);
@@ -82,6 +88,10 @@ impl SeatTickets {
 
     pub(super) fn active(&self) -> u32 {
         self.active.values().sum()
+    }
+
+    pub(super) fn left_on(&self, channel: Channel) -> u32 {
+        self.left.get(&channel).copied().unwrap_or(0)
     }
 
     pub(super) fn active_on(&self, channel: Channel) -> u32 {
@@ -93,7 +103,7 @@ impl Seat {
     /// How many of the agent's conversations use no chat slot.
     pub(crate) fn owned(&self) -> u32 {
         let tickets = self.channels.iter().filter(|(channel, _)| channel.has_tickets());
-        self.tickets.capacity.map_or(0, |_| tickets.map(|(_, count)| count).sum())
+        self.tickets.capacity.map_or(0, |_| tickets.map(|(_, count)| count).chain(self.tickets.left.values()).sum())
     }
 
     pub(super) fn used_slots(&self) -> u32 {
@@ -185,7 +195,7 @@ impl Desk {
     }
 
     /// Whether an agent who could take such a ticket is working, even if they are full.
-    fn has_cover(&self, need: &RequirementsRow) -> bool {
+    fn has_working_teammate(&self, need: &RequirementsRow) -> bool {
         let is_eligible = |seat: &Seat| {
             let takes_channel = seat.rules.capacity > 0 && !seat.rules.channels.contains(&(need.channel, 0));
             takes_channel && (self.is_own(seat, need) || self.helps(seat)) && seat.has_skills(need)
@@ -252,9 +262,13 @@ impl Shard {
         let Some(RequestRow { place: RequestStateRow::Assigned { agent, .. }, need, .. }) = request else {
             return Ok(());
         };
+        if load == Load::Live {
+            ctx.return_to_slot(session, conversation, agent);
+            return ctx.serve(agent);
+        }
         let before = ctx.desk.tickets.get(&session);
         let waited_s = before.filter(|_| load != Load::Idle).map_or(0, |ticket| ticket.waited_s);
-        let has_follow_up = before.is_some() && load == Load::Idle && need.channel != Channel::EMAIL;
+        let has_follow_up = before.is_some() && load == Load::Idle && is_messaging(need.channel);
         let follow_up_ms = has_follow_up.then_some(ctx.work.clock_ms + FOLLOW_UP_MS);
         ctx.desk
             .change()
@@ -290,6 +304,18 @@ impl DeskContext<'_> {
         }
     }
 
+    /// Treats a chat as live again. If its agent has been offline for too long, it returns to the queue at once.
+    fn return_to_slot(&mut self, session: SessionId, conversation: u64, agent: AgentId) {
+        self.desk.change().put_ticket(session, None);
+        self.note(session, conversation, 2);
+        self.schedule_offline_timeout(agent);
+        let offline = self.desk.seats.get(&agent).filter(|seat| seat.state == SeatState::Offline);
+        let offline_ms = offline.map_or(0, |seat| self.work.clock_ms.saturating_sub(seat.offline_since_ms));
+        if (1..=offline_ms).contains(&self.desk.rules.requeue_ms) {
+            self.work.mail(Mail::ToOwned { session, conversation, agent, request: OwnerRequest::RequeueChat });
+        }
+    }
+
     /// Tickets are not tracked yet after a restore, and after ticket ownership was turned on.
     fn request_missing_loads(&mut self) {
         for (agent, _) in self.desk.seats.iter().filter(|(_, seat)| seat.tickets.tracked < seat.owned()) {
@@ -315,7 +341,7 @@ impl DeskContext<'_> {
         let desk = &*self.desk;
         let rules = desk.ownership;
         let now_ms = self.work.clock_ms;
-        let mut cover = BTreeMap::new();
+        let mut teammates = BTreeMap::new();
         let mut requests = Vec::new();
         let mut changed = Vec::new();
         for (&session, ticket) in &desk.tickets {
@@ -323,11 +349,11 @@ impl DeskContext<'_> {
                 changed.extend((ticket.waited_s > 0).then(|| (session, OwnedTicket { waited_s: 0, ..ticket.clone() })));
                 continue;
             };
-            if !*cover.entry(&ticket.need).or_insert_with(|| desk.has_cover(&ticket.need)) {
+            if !*teammates.entry(&ticket.need).or_insert_with(|| desk.has_working_teammate(&ticket.need)) {
                 continue;
             }
             let limit_s =
-                if ticket.need.channel == Channel::EMAIL { rules.email_requeue_s } else { rules.messaging_requeue_s };
+                if is_messaging(ticket.need.channel) { rules.messaging_requeue_s } else { rules.email_requeue_s };
             let request = match ticket.load {
                 _ if seat.is_on_leave(&rules, now_ms) => OwnerRequest::RequeueTicket,
                 Load::Active { warn_ms } if limit_s > 0 => {
@@ -341,7 +367,7 @@ impl DeskContext<'_> {
                     }
                     OwnerRequest::RequeueUnanswered { part: ticket.part }
                 }
-                Load::Active { .. } | Load::Idle => continue,
+                Load::Active { .. } | Load::Idle | Load::Live => continue,
             };
             requests.push(Mail::ToOwned { session, conversation: ticket.conversation, agent: ticket.agent, request });
         }
@@ -363,4 +389,8 @@ impl DeskContext<'_> {
         }
         agents.into_iter().try_for_each(|agent| self.serve(agent))
     }
+}
+
+fn is_messaging(channel: Channel) -> bool {
+    channel.has_tickets() && channel != Channel::EMAIL
 }

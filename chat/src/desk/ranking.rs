@@ -144,7 +144,9 @@ fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -
     if when.fact == "channel" {
         return matches_value(&when.test, routing.channel.name(), false);
     }
-    let mut values = routing.facts.iter().take(FACTS_MAX).filter(|(name, _)| *name == when.fact);
+    // Before version 6, page facts could crowd out attributes, and the other way around.
+    let facts_max = if Feature::KnownCustomer.is_in(version) { usize::MAX } else { FACTS_MAX };
+    let mut values = routing.facts.iter().take(facts_max).filter(|(name, _)| *name == when.fact);
     values.any(|(_, value)| matches_value(&when.test, value, Feature::DecodedUrls.is_in(version)))
 }
 

@@ -8,6 +8,7 @@ use crate::state::rows::{RequestRow, RequestStateRow, RequirementsRow, Rows};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::log::command::Mail;
 use proto::model::desk::RoutingRequest;
+use proto::version::Feature;
 
 impl Shard {
     /// Sets the priority to that of the request or of its route, whichever is higher. With a team, moves it there.
@@ -42,6 +43,31 @@ impl Shard {
         Ok(())
     }
 
+    /// Moves a queued conversation to the route that its new facts match. It stays where it is if anything other than
+    /// its former route has put it there.
+    pub(crate) fn rematch_route(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+        before: &RoutingRequest,
+        after: &RoutingRequest,
+    ) -> Result<(), ApplyError> {
+        let mut ctx = self.desk_context(rows, site)?;
+        let former = ctx.desk.need(before, session, ctx.work.version);
+        let need = ctx.desk.need(after, session, ctx.work.version);
+        let is_waiting = |request: &RequestRow| {
+            let is_queued = matches!(request.place, RequestStateRow::Queued { .. });
+            is_queued && request.conversation == conversation && request.need == former && need != former
+        };
+        let Some(queued) = ctx.find(session)?.filter(is_waiting) else { return Ok(()) };
+        ctx.work.mail(Mail::Routed { session, conversation, team: need.team });
+        ctx.leave(session, &queued, false)?;
+        ctx.enqueue(session, RequestRow { need, ..queued });
+        ctx.serve_all()
+    }
+
     /// Moves a conversation that had no agent when its session sent the mail.
     fn move_to_team(
         &mut self,
@@ -70,7 +96,7 @@ impl Shard {
         ctx.serve_all()
     }
 
-    /// Removes a conversation that is spam. `desk_conversation_closed` would count it as abandoned.
+    /// Removes a conversation that is spam or was merged. `desk_conversation_closed` would count it as abandoned.
     pub(crate) fn desk_discard(
         &mut self,
         rows: &dyn Rows,
@@ -82,7 +108,8 @@ impl Shard {
         let Some(request) = ctx.find(session)?.filter(|request| request.conversation == conversation) else {
             return Ok(());
         };
-        if request.part == 0 && !matches!(request.place, RequestStateRow::Assigned { .. }) {
+        let is_new = request.part == 0 && !matches!(request.place, RequestStateRow::Assigned { .. });
+        if is_new && !ctx.work.has(Feature::Turns) {
             ctx.work.tally(Scope::of_team(site, session, request.need.team), Tally::Closed);
         }
         ctx.forget(session, &request)?;

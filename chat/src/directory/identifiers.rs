@@ -241,9 +241,8 @@ fn affected_by(command: &Command) -> Option<SessionId> {
         | Command::Merge { session, .. }
         | Command::Erase { session, .. }
         | Command::Expire { session, .. }
-        | Command::DeliverMail { message: Mail::Merged { session, .. } | Mail::MergeErased { session, .. }, .. } => {
-            Some(*session)
-        }
+        | Command::DeliverMail { message: Mail::Merged { session, .. } | Mail::MergeErased { session, .. }, .. }
+        | Command::DeliverMail { message: Mail::Ticket { session, .. }, .. } => Some(*session),
         _ => None,
     }
 }

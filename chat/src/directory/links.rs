@@ -227,10 +227,7 @@ impl Editor<'_> {
         }
         self.change_node(session, |node| *node = Node { threads: node.threads, ..Node::default() })?;
         if let Some(parent) = node.thread_of() {
-            return self.change_node(parent, |parent| {
-                parent.threads = parent.threads.saturating_sub(u64::from(node.is_counted));
-                parent.last_thread = parent.last_thread.filter(|thread| *thread != session);
-            });
+            return self.uncount_thread(parent, session, node.is_counted);
         }
         let mut kept = node.parent.filter(|(_, kind)| *kind == LinkKind::Staff).map(|(parent, _)| parent);
         for child in tree.iter().filter(|member| member.node.parent.is_some_and(|(parent, _)| parent == session)) {

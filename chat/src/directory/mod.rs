@@ -3,6 +3,7 @@
 //! Invariant: a session has one root, and a link never joins two user IDs. A link changes nothing in a session except
 //! its block, so it never widens what a visitor can read.
 
+pub(crate) mod counts;
 mod identifiers;
 mod links;
 mod pins;
@@ -33,6 +34,9 @@ impl Shard {
         change: DirectoryChange,
     ) -> Result<Reply, ApplyError> {
         self.work.journal.note_bytes(Note::Directory, u64::from(site.0), &proto::codec::encode_bare(&change));
+        if let DirectoryChange::CountEmail(email) = change {
+            return Ok(self.count_email(rows, email)?.map_or(Reply::Done, Reply::Rejected));
+        }
         let numbered = match &change {
             DirectoryChange::Import(link) => Some((link.thread, link.number, link.number_max)),
             _ => None,
@@ -46,7 +50,8 @@ impl Shard {
             DirectoryChange::Block { session, until_ms } => editor.block(session, until_ms).map(|()| None),
             DirectoryChange::Seal { root } => editor.seal(root),
             DirectoryChange::Erased { root, sealed_ms, threads } => editor.erased(root, sealed_ms, &threads),
-            DirectoryChange::Review { .. } => Ok(None),
+            DirectoryChange::NewCustomer(new) => editor.change_customer(new),
+            DirectoryChange::Review { .. } | DirectoryChange::CountEmail(_) => Ok(None),
         })?;
         if let Some((session, number, number_max)) = numbered.filter(|_| refusal.is_none()) {
             self.keep_number(rows, (site, session), number, number_max)?;

@@ -3,10 +3,13 @@
 
 use super::Refusal;
 use super::store::{DirectoryRow, Editor, Node, Section, Usage};
+use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::outcome::{ApplyError, Rejection};
 use proto::ids::SessionId;
+use proto::log::command::Mail;
 use proto::model::directory::{LinkKind, Pin, SenderQuota};
 use proto::model::import::{IMPORT_MESSAGES_MAX, ImportLink};
+use proto::model::ticket_move::{NewCustomer, TicketMessage};
 
 const HOUR_MS: u64 = 3_600_000;
 
@@ -79,6 +82,50 @@ impl Editor<'_> {
     ) -> Result<(), ApplyError> {
         pins.iter().try_for_each(|&email| {
             self.pin(&Pin { email, message_id: (!is_filtered).then_some(email), thread, parent, quota: None }).map(drop)
+        })
+    }
+
+    /// Applies `DirectoryChange::NewCustomer`.
+    pub(super) fn change_customer(&mut self, NewCustomer { thread, sides, parent, contact }: NewCustomer) -> Refusal {
+        let reader = self.read();
+        if sides.len() > DIRECTORY_PAGE_MAX || reader.node(thread)?.thread_of().is_none() {
+            return Ok(Some(Rejection::TargetInvalid));
+        }
+        if reader.is_sealed(reader.root(thread)?)? || reader.is_sealed(reader.root(parent)?)? {
+            return Ok(Some(Rejection::Changed));
+        }
+        for (session, contact) in
+            [(thread, Some(contact))].into_iter().chain(sides.into_iter().map(|side| (side, None)))
+        {
+            self.move_thread(session, parent)?;
+            let message = Box::new(TicketMessage::Customer { parent, contact });
+            self.mails.push(Mail::Ticket { session, site: self.site, from: thread, message });
+        }
+        Ok(None)
+    }
+
+    /// Gives a thread another parent. Any other session stays where it is.
+    pub(super) fn move_thread(&mut self, thread: SessionId, parent: SessionId) -> Result<(), ApplyError> {
+        let node = self.read().node(thread)?;
+        let parent = self.read().node(parent)?.thread_of().unwrap_or(parent);
+        let Some(before) = node.thread_of().filter(|before| *before != parent) else { return Ok(()) };
+        self.uncount_thread(before, thread, node.is_counted)?;
+        self.change_node(thread, |node| node.parent = Some((parent, LinkKind::Thread)))?;
+        self.change_node(parent, |parent| {
+            parent.threads += u64::from(node.is_counted);
+            parent.last_thread.get_or_insert(thread);
+        })
+    }
+
+    pub(super) fn uncount_thread(
+        &mut self,
+        parent: SessionId,
+        thread: SessionId,
+        is_counted: bool,
+    ) -> Result<(), ApplyError> {
+        self.change_node(parent, |parent| {
+            parent.threads = parent.threads.saturating_sub(u64::from(is_counted));
+            parent.last_thread = parent.last_thread.filter(|known| *known != thread);
         })
     }
 

@@ -14,6 +14,7 @@ use crate::state::rows::{self, Changes, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
 use proto::model::desk::Channel;
 use proto::model::directory::Identifiers;
+use std::collections::BTreeSet;
 
 /// The sessions of all shards that are not erased.
 #[derive(Default)]
@@ -23,6 +24,9 @@ pub(crate) struct LiveSessions {
     /// The email sessions of the shard that is being read.
     emails: Vec<(SiteId, SessionId)>,
     threads: Vec<Thread>,
+    /// The source and the target of each merge, as the source knows it and as the target does.
+    merges_of_sources: BTreeSet<(SessionId, SessionId)>,
+    merges_of_targets: BTreeSet<(SessionId, SessionId)>,
 }
 
 struct Thread {
@@ -31,6 +35,8 @@ struct Thread {
     parent: Option<SessionId>,
     pins: Vec<u128>,
     is_filtered: bool,
+    /// Only a thread with ticket state can have changed its customer.
+    is_ticket: bool,
 }
 
 struct Live {
@@ -58,12 +64,24 @@ impl LiveSessions {
     pub(crate) fn finish_shard(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
         self.all.sort_by_key(|live| live.session);
         for (site, session) in std::mem::take(&mut self.emails) {
-            if let Some(thread) = LinkState::load(rows, session, Channel::EMAIL)?.thread() {
-                let (pins, is_filtered) = (thread.pins.clone(), thread.filtered.is_some());
-                self.threads.push(Thread { site, session, parent: thread.parent, pins, is_filtered });
+            let link = LinkState::load(rows, session, Channel::EMAIL)?;
+            if let Some(thread) = link.thread() {
+                let pins = thread.pins.clone();
+                let is_filtered = thread.filtered.is_some();
+                let is_ticket = link.ticket().is_some();
+                self.threads.push(Thread { site, session, parent: thread.parent, pins, is_filtered, is_ticket });
+            }
+            if let Some(ticket) = link.ticket() {
+                self.merges_of_sources.extend(ticket.merge_target.iter().map(|target| (session, target.session)));
+                self.merges_of_targets.extend(ticket.merge_sources.iter().map(|source| (source.session, session)));
             }
         }
         Ok(())
+    }
+
+    /// The merged threads whose target does not list them.
+    pub(crate) fn split_merges(&self) -> impl Iterator<Item = SessionId> {
+        self.merges_of_sources.difference(&self.merges_of_targets).map(|(source, _)| *source)
     }
 
     /// The changes of a shard's directories. They also make its sessions report their identifiers again.
@@ -105,6 +123,9 @@ impl LiveSessions {
             let mut editor =
                 Editor { directory: &mut directory, rows, site: thread.site, now_ms: 0, mails: Vec::new() };
             editor.repin(thread.session, thread.parent, (thread.pins.as_slice(), thread.is_filtered))?;
+            if let Some(parent) = thread.parent.filter(|_| thread.is_ticket) {
+                editor.move_thread(thread.session, parent)?;
+            }
         }
         if directory.get(rows, Key::SCAN)?.is_some() {
             directory.put(Key::SCAN, None);

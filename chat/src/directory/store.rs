@@ -1,6 +1,7 @@
 //! The rows of the directories. Only unwritten rows are in memory.
 //! Invariant: a read returns the same result before and after a checkpoint.
 
+use super::counts::CountedEmail;
 use crate::limits::CUSTOMER_MEMBERS_MAX;
 use crate::outcome::ApplyError;
 use crate::state::cache::{MemorySize, Table};
@@ -43,6 +44,8 @@ pub(crate) enum Section {
     Scan = 9,
     /// The key is 0 and a session, in the session's shard. Under `NO_SITE`, both parts are 0.
     LastSeal = 10,
+    /// The key is 0 and the hash of an address, under `NO_SITE`.
+    Counts = 20,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -88,6 +91,8 @@ pub(crate) enum DirectoryRow {
     Scan(Option<SessionId>),
     /// The time of a seal.
     LastSeal(u64),
+    /// The recent automatic emails to an address, oldest first. Added in version 6.
+    Counts(Vec<CountedEmail>),
 }
 
 proto::frozen!(DirectoryRow = 163,);

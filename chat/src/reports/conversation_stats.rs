@@ -84,11 +84,18 @@ impl ConversationStats {
 
     /// Clears the counters of a closed conversation. An abandoned one still awaits its first response if it is
     /// reopened.
-    fn reset(&mut self, is_abandoned: bool) {
+    pub(crate) fn reset(&mut self, is_abandoned: bool) {
         let StatsRow { team, agent, rated, first_ms, .. } = self.row;
         let first_ms = if is_abandoned { first_ms } else { 0 };
         *self.change() = StatsRow { team, agent, rated, first_ms, ..StatsRow::default() };
         self.tenure = None;
+        self.set_departure(None);
+    }
+
+    /// Takes over the counters of a conversation that began in another session.
+    pub(crate) fn continue_from(&mut self, row: StatsRow, tenure: Option<Tenure>) {
+        *self.change() = row;
+        self.tenure = tenure.map(Box::new);
         self.set_departure(None);
     }
 
@@ -293,7 +300,9 @@ impl Session {
         let (now_ms, is_abandoned) = (work.clock_ms, assignee.is_none() && open.part == 0);
         if self.has_status(SPAM) {
             // Spam is neither resolved, abandoned nor late. Without its counters, reopening it is never an undo.
-            work.tally(self.scope(assignee), Tally::Closed);
+            if !work.has(Feature::Turns) {
+                work.tally(self.scope(assignee), Tally::Closed);
+            }
             return self.stats.reset(is_abandoned);
         }
         self.count_closed_for_variants(work, assignee.is_some());

@@ -13,6 +13,7 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::peer::search::Standing;
+use proto::version::Feature;
 
 /// Records that a visitor left while waiting. Added in version 4.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -32,13 +33,15 @@ pub struct WaitingVisitors {
     pub queued: Vec<SessionId>,
     /// Visitors who are marked as having left.
     pub left: Vec<SessionId>,
+    /// The chats that no bot has, each with whether it has become a ticket. Empty before version 6.
+    pub chats: Vec<(SessionId, bool)>,
     /// The cursor for the next page, or `None` after the last one.
     pub next: Option<Vec<u8>>,
 }
 
 impl Session {
     /// Clears the flag, if it is set, and reverses its count.
-    pub(super) fn count_returned(&mut self, work: &mut Work) {
+    pub(crate) fn count_returned(&mut self, work: &mut Work) {
         if let Some(DepartureRow { left_ms, team }) = self.stats.departure() {
             work.untally_at(Scope::of(self.site, Some(team), None).by(self.id), left_ms, Tally::Left);
             self.stats.set_departure(None);
@@ -78,7 +81,13 @@ impl Shard {
         let mut found = WaitingVisitors { next, ..WaitingVisitors::default() };
         for (id, value) in open {
             let row: InboxRow = rows::decode("inbox", &value)?;
-            if row.waiting_since_ms == 0 || !row.channel.is_visitor_selectable() {
+            if !row.channel.is_visitor_selectable() {
+                continue;
+            }
+            if row.standing != Standing::Bot && self.work.has(Feature::Ownership) {
+                found.chats.extend(self.with_session(rows, id, |session| (id, session.has_left()))?);
+            }
+            if row.waiting_since_ms == 0 {
                 continue;
             }
             let has_left = match self.sessions.peek(&id) {

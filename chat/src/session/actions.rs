@@ -278,6 +278,7 @@ impl Session {
     pub(crate) fn set_attribute(&mut self, whose: Whose, name: String, value: Option<String>) {
         if whose == Whose::Visitor {
             self.claim_details(|known| matches!(known, DetailName::Attribute(known) if *known == name));
+            self.forget_copied(&name);
         }
         let at = self.attributes.binary_search_by(|row| (row.whose, row.name.as_str()).cmp(&(whose, name.as_str())));
         match (at, value) {

@@ -4,8 +4,8 @@
 use crate::apply::Work;
 use crate::limits::CHANNEL_QUEUE_MAX;
 use crate::outcome::ApplyError;
-use crate::session::Session;
 use crate::session::ticket_state::push_newest;
+use crate::session::{Session, new_customer};
 use crate::state::rows::Rows;
 use bincode::{Decode, Encode};
 use proto::log::command::{Event, EventBody, Party};
@@ -60,6 +60,7 @@ impl Audience {
 
 impl People {
     pub(crate) const CUSTOMER: People = People { has_customer: true, others: Vec::new() };
+    pub(crate) const NOBODY: People = People { has_customer: false, others: Vec::new() };
 
     /// `None` is the customer.
     pub(super) fn includes(&self, address: Option<&str>) -> bool {
@@ -78,11 +79,14 @@ pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeS
     }
     let reader = reader.to_ascii_lowercase();
     let reader = if emails.values().any(|email| is_on(email, &reader)) { &reader } else { customer };
+    let is_change = |event: &&Event| matches!(&event.body, EventBody::Act { from: Party::System, device, .. } if *device == new_customer::DEVICE);
+    let customer_since = events.iter().rfind(is_change).map_or(0, |event| event.seq);
     let mut hidden = BTreeSet::new();
     for event in events {
         let EventBody::Message { reply_to, .. } = &event.body else { continue };
         let is_visible = match emails.get(&event.seq).or_else(|| emails.get(&(*reply_to)?)) {
             Some(email) => is_on(email, reader),
+            None if event.seq < customer_since => false,
             // The audience of a quoted email is unknown if it is not among the events.
             None => reader == customer && reply_to.is_none_or(|seq| seq >= events[0].seq && !hidden.contains(&seq)),
         };
@@ -93,7 +97,8 @@ pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeS
     hidden
 }
 
-pub(super) fn is_on(email: &EmailHeaders, address: &str) -> bool {
+/// Whether this address wrote or received the email.
+pub fn is_on(email: &EmailHeaders, address: &str) -> bool {
     email.author == address || email.addresses().any(|one| one.address == address)
 }
 
@@ -123,13 +128,18 @@ impl Session {
             return Ok(People::CUSTOMER);
         };
         let audience = match reply_to {
+            // The email may be a third party's, so the reply has no recipients until the leader has read the archive.
+            Some(quoted) if quoted <= self.log.archived.last() && thread.participants.len() > 1 => {
+                Some(Audience::default())
+            }
             Some(quoted) => match self.email_at(rows, quoted)? {
-                Some(email) => Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread) }),
+                Some(email) => Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread) })
+                    .filter(|audience| !audience.to.is_empty()),
                 None => self.stored_audience(quoted).cloned(),
             },
             None => None,
         };
-        let Some(audience) = audience.filter(|audience| !audience.to.is_empty()) else {
+        let Some(audience) = audience else {
             return Ok(People { has_customer: true, others: thread.cc.clone() });
         };
         let people = self.people(audience.to.iter().chain(&audience.cc));
@@ -137,6 +147,39 @@ impl Session {
             push_newest(&mut ticket.audiences, (seq, audience), CHANNEL_QUEUE_MAX);
         }
         Ok(people)
+    }
+
+    /// Stores the default recipients of the reply at `seq`, before the defaults change.
+    pub(super) fn keep_audience(&mut self, rows: &dyn Rows, work: &Work, seq: u64) -> Result<(), ApplyError> {
+        let headers = self.reply_headers(rows, self.id, seq, None)?;
+        let has_none = headers.signature.is_none() && self.stored_audience(seq).is_none();
+        if let Some(ticket) = self.change_ticket(work).filter(|_| has_none) {
+            let audience = Audience { to: headers.to, cc: headers.cc, offered: Vec::new() };
+            push_newest(&mut ticket.audiences, (seq, audience), CHANNEL_QUEUE_MAX);
+        }
+        Ok(())
+    }
+
+    /// Applies `ChannelChange::Address`. Only now does the reply end the wait of its recipients.
+    pub(super) fn address_late(
+        &mut self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        seq: u64,
+        to: Vec<String>,
+        cc: Vec<String>,
+    ) -> Result<(), ApplyError> {
+        let Some(ticket) = self.change_ticket(work) else { return Ok(()) };
+        let Some(at) = ticket.audiences.iter().position(|(known, audience)| *known == seq && audience.to.is_empty())
+        else {
+            return Ok(());
+        };
+        if to.is_empty() {
+            ticket.audiences.remove(at);
+        } else {
+            ticket.audiences[at].1 = Audience { to, cc, offered: Vec::new() };
+        }
+        self.on_resent(rows, work, seq)
     }
 
     pub(super) fn stored_audience(&self, seq: u64) -> Option<&Audience> {
@@ -158,12 +201,13 @@ impl Session {
     pub(super) fn follow_audience(&mut self, work: &Work, email: &EmailHeaders, recipients: &[String], is_first: bool) {
         let customer = self.link.get().map(|link| link.to.address.clone()).unwrap_or_default();
         let is_third_party = self.link.ticket().is_some_and(|ticket| ticket.third_parties.contains(&email.author));
-        let may_add = email.is_verified || is_first;
+        let may_add = email.is_verified() || is_first;
         let named = || [&email.author].into_iter().chain(recipients);
         for address in named().filter(|_| may_add) {
             self.add_participant(work, address, is_third_party);
         }
-        if is_third_party && !is_on(email, &customer) {
+        let is_merged = self.merge_sources().iter().any(|source| source.people.contains(&email.author));
+        if (is_third_party || is_merged) && !is_on(email, &customer) {
             return;
         }
         let Some(thread) = &mut self.link.change_email().thread else { return };

@@ -9,8 +9,9 @@ use crate::session::Session;
 use crate::session::rule_context::is_from_person;
 use crate::session::turn::Turn;
 use crate::state::rows::Rows;
-use proto::log::command::{EventBody, Party};
-use proto::model::channel::DEVICE;
+use bincode::{Decode, Encode};
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::channel::{DEVICE, QueuedSend};
 use proto::model::desk::Channel;
 use proto::model::ticket::SPAM;
 use proto::testing::mutants::Mutant;
@@ -36,12 +37,32 @@ pub enum Withheld {
     Spam,
     Blocked,
     SideConversation,
+    Merged,
     Bouncing,
     Unverified,
     TooMany,
     Reopened,
     Unanswered,
     AlreadyRequested,
+}
+
+/// What a rule may write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum RuleText {
+    Allowed,
+    /// One text, as the conversation's [`Acknowledgment`].
+    Acknowledgment,
+    Withheld(Withheld),
+}
+
+/// The one text per conversation that a rule may send to an address that is neither verified nor answered.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Acknowledgment {
+    /// The cid of the newest email that may be acknowledged.
+    pub allowed_cid: String,
+    /// The conversation and the seq of the newest acknowledgment, or 0.
+    pub conversation: u64,
+    pub seq: u64,
 }
 
 impl AutomaticText {
@@ -64,6 +85,7 @@ impl Withheld {
             Self::Spam => "the conversation is spam",
             Self::Blocked => "the customer is blocked",
             Self::SideConversation => "this is a side conversation",
+            Self::Merged => "the conversation was merged into another",
             Self::Bouncing => "the last message did not reach the customer",
             Self::Unverified => "the last email is not verified as written by the customer",
             Self::TooMany => "rules have sent too many messages in the last hour",
@@ -76,13 +98,14 @@ impl Withheld {
 
 impl Session {
     /// Returns why such a text must not be sent now.
-    pub(super) fn withholds(&self, work: &Work, text: AutomaticText) -> Option<Withheld> {
+    fn refusal(&self, work: &Work, text: AutomaticText) -> Option<Withheld> {
         let ticket = self.link.ticket();
         match () {
             () if Mutant::GateOpen.is_on() => None,
             () if self.has_status(SPAM) => Some(Withheld::Spam),
             () if self.check_visitor(Party::Visitor, work.clock_ms).is_some() => Some(Withheld::Blocked),
             () if self.is_side() => Some(Withheld::SideConversation),
+            () if self.merge_target().is_some() => Some(Withheld::Merged),
             () if ticket.is_some_and(|ticket| ticket.is_bouncing) => Some(Withheld::Bouncing),
             () if text != AutomaticText::RatingRequest => None,
             () if self.open.is_some() => Some(Withheld::Reopened),
@@ -93,15 +116,28 @@ impl Session {
         }
     }
 
-    /// Like [`Session::withholds`], for a text that a command appends. Earlier versions append it regardless.
-    pub(super) fn refuses(&self, work: &Work, text: AutomaticText) -> Option<Withheld> {
-        self.withholds(work, text).filter(|_| work.has(Feature::AutomaticGate))
+    /// Returns why a command must not append such a text. Earlier versions append it regardless.
+    pub(super) fn append_refusal(&self, work: &Work, text: AutomaticText) -> Option<Withheld> {
+        self.refusal(work, text).filter(|_| work.has(Feature::AutomaticGate))
     }
 
-    /// Returns why a rule must not write now. This also ends loops with a customer's auto-responder.
-    pub(super) fn refuses_rule_text(&self, rows: &dyn Rows, work: &Work) -> Result<Option<Withheld>, ApplyError> {
-        if let Some(reason) = self.refuses(work, AutomaticText::Rule) {
-            return Ok(Some(reason));
+    /// Returns why a queued message must not be sent, unless a mail server may already have it.
+    pub(super) fn queued_refusal(&self, work: &Work, queued: &QueuedSend, event: Option<&Event>) -> Option<Withheld> {
+        let text = AutomaticText::of(&event?.body).filter(|_| !self.has_started(queued))?;
+        let is_unverified = work.has(Feature::AutomaticGate)
+            && !Mutant::GateOpen.is_on()
+            && self.is_unverified_address()
+            && !self.is_acknowledgment(queued.seq);
+        self.refusal(work, text).or(is_unverified.then_some(Withheld::Unverified))
+    }
+
+    /// Decides whether a rule may write at `anchor`. This also ends loops with a customer's auto-responder.
+    pub(super) fn check_rule_text(&self, rows: &dyn Rows, work: &Work, anchor: &Event) -> Result<RuleText, ApplyError> {
+        if let Some(reason) = self.append_refusal(work, AutomaticText::Rule) {
+            return Ok(RuleText::Withheld(reason));
+        }
+        if self.may_acknowledge(anchor) {
+            return Ok(RuleText::Acknowledgment);
         }
         let events = self.events_after(rows, self.id, 0)?;
         let last = events.iter().rev().find(|event| is_from_person(event)).and_then(|event| event.body.sent_by());
@@ -114,14 +150,45 @@ impl Session {
             _ => !has_gate || self.has_answer() || self.is_identified(),
         };
         if self.about.channel == Channel::EMAIL && !is_trusted {
-            return Ok(Some(Withheld::Unverified));
+            return Ok(RuleText::Withheld(Withheld::Unverified));
         }
         let recent = &events[events.partition_point(|event| event.ts_ms + HOUR_MS <= work.clock_ms)..];
         let messages = recent.iter().filter(|event| matches!(event.body, EventBody::Message { .. }));
         let sent = messages.filter(|event| AutomaticText::of(&event.body) == Some(AutomaticText::Rule)).count();
         // If the hour has more events than were read, the count would be too low.
-        Ok((sent >= RULE_MESSAGES_PER_HOUR_MAX || recent.len() as u64 >= PRECONDITION_SCAN_MAX)
-            .then_some(Withheld::TooMany))
+        let is_too_many = sent >= RULE_MESSAGES_PER_HOUR_MAX || recent.len() as u64 >= PRECONDITION_SCAN_MAX;
+        Ok(if is_too_many { RuleText::Withheld(Withheld::TooMany) } else { RuleText::Allowed })
+    }
+
+    /// Whether texts go to an email address that is neither verified nor answered. Anyone could have named it.
+    pub(super) fn is_unverified_address(&self) -> bool {
+        self.has_mailbox() && !self.is_identified() && !self.has_answer()
+    }
+
+    /// Applies `ChannelChange::AllowAcknowledgment`.
+    pub(super) fn allow_acknowledgment(&mut self, work: &Work, cid: String) {
+        if let Some(ticket) = self.change_ticket(work) {
+            ticket.acknowledgment.allowed_cid = cid;
+        }
+    }
+
+    fn may_acknowledge(&self, anchor: &Event) -> bool {
+        let EventBody::Message { from: Party::Visitor, cid, .. } = &anchor.body else { return false };
+        let is_due = |known: &Acknowledgment| {
+            known.allowed_cid.as_str() == cid.as_str() && known.conversation != self.conversations
+        };
+        self.is_unverified_address() && self.link.ticket().is_some_and(|ticket| is_due(&ticket.acknowledgment))
+    }
+
+    pub(super) fn record_acknowledgment(&mut self, work: &Work, seq: u64) {
+        let conversation = self.conversations;
+        if let Some(ticket) = self.change_ticket(work) {
+            ticket.acknowledgment = Acknowledgment { allowed_cid: String::new(), conversation, seq };
+        }
+    }
+
+    pub(super) fn is_acknowledgment(&self, seq: u64) -> bool {
+        self.link.ticket().is_some_and(|ticket| ticket.acknowledgment.seq == seq)
     }
 
     /// Whether rules may remind the customer, or close for their silence: it is their turn, and our last reply has gone
@@ -137,7 +204,7 @@ impl Session {
     }
 
     pub(super) fn is_rule_text(&self, rows: &dyn Rows, seq: u64) -> Result<bool, ApplyError> {
-        let event = if seq > self.log.archived.last() { self.log.find(rows, self.id, seq)? } else { None };
+        let event = self.log.find_unarchived(rows, self.id, seq)?;
         Ok(event.is_some_and(|event| AutomaticText::of(&event.body) == Some(AutomaticText::Rule)))
     }
 

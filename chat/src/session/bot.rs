@@ -4,7 +4,6 @@
 //! after it has lost the conversation. The desk learns of the conversation at the handoff.
 
 use crate::apply::{Shard, Work};
-use crate::desk::matches_all;
 use crate::limits::{BOT_ACTS_MAX, BOT_MISSES_MAX, REASON_BYTES_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::rollup::{HELPED, NOT_HELPED, Tally};
@@ -18,17 +17,20 @@ use crate::state::cache::DirtyState;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, OpenRow, Rows, TimerRow};
 use crate::state::timers::{TimerKey, TimerQueue};
+use bincode::{Decode, Encode};
 use proto::ids::{BotId, SessionId, TeamId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step};
 use proto::model::desk::RoutingRequest;
-use proto::model::dialog::{BotTurn, DialogRecord, DialogStep};
+use proto::model::dialog::{BotTurn, ChoiceTarget, DialogRecord, DialogStep};
 use proto::text::Text;
 use proto::version::Feature;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
+/// How many of the newest events are searched for a bot's last answer.
+const TURN_SCAN_MAX: u64 = 32;
 
 /// The bot of the open conversation, in a separate row.
 #[derive(Default)]
@@ -36,6 +38,14 @@ pub(crate) struct BotState {
     /// Boxed and optional, because most sessions have none.
     row: Option<Box<BotRow>>,
     dirty_state: DirtyState,
+}
+
+/// A bot that moves to another session with its conversation.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct CarriedBot {
+    pub row: BotRow,
+    /// Its last answer, if that has a step.
+    pub turn: Option<BotTurn>,
 }
 
 impl BotState {
@@ -122,7 +132,7 @@ impl Session {
     ) -> bool {
         let is_in_cooldown =
             |bot: &BotCandidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
-        let found = bots.iter().find(|bot| matches_all(&bot.when, request, work.version));
+        let found = bots.iter().find(|bot| self.meets_disclosed(work, &bot.when, request));
         // A visitor who answers an agent's invitation expects that agent.
         let Some(BotCandidate { terms, .. }) =
             found.filter(|bot| request.preferred_agent.is_none() && !is_in_cooldown(bot))
@@ -203,10 +213,9 @@ impl Session {
         self.append(id, work, timers, EventBody::BotRecord { bot, name, record: Box::new(record) });
         self.open = Some(OpenRow { first_seq, is_requeued: true, team, ..open });
         self.count_handed_off(work);
-        let request = Box::new(RoutingRequest {
-            team,
-            ..self.base_routing_request(self.last_agent.map(|agent| (agent, self.closed_ms)))
-        });
+        let usual = self.base_routing_request(self.last_agent.map(|agent| (agent, self.closed_ms)));
+        let preferred_agent = usual.preferred_agent.or_else(|| self.link.ticket()?.expected_agent);
+        let request = Box::new(RoutingRequest { team, preferred_agent, ..usual });
         work.mail(Mail::RequestAssignment { site, session: id, conversation, request });
         work.effect(Effect::Bot { session: id });
     }
@@ -230,6 +239,64 @@ impl Session {
         }
     }
 
+    /// Removes the bot from a conversation that moves to another session. Returns it if it has the conversation.
+    pub(super) fn take_bot(
+        &mut self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+    ) -> Result<Option<CarriedBot>, ApplyError> {
+        let row = self.bot.active().cloned();
+        if let Some(row) = self.bot.change() {
+            // The bot has not resolved the conversation yet.
+            row.has_answered = false;
+        }
+        self.end_bot(self.id, work, timers, false);
+        let Some(row) = row else { return Ok(None) };
+        let events = self.events_after(rows, self.id, self.log.head().saturating_sub(TURN_SCAN_MAX))?;
+        let turn = events.iter().rev().find_map(|event| match &event.body {
+            EventBody::BotTurn(turn) if turn.record.question_seq == row.answered_seq => Some(BotTurn::clone(turn)),
+            _ => None,
+        });
+        Ok(Some(CarriedBot { row, turn }))
+    }
+
+    /// Gives a conversation that continues here back to its bot. The bot cannot read the earlier session, so an agent
+    /// gets a question that it has not answered.
+    pub(super) fn continue_bot(
+        &mut self,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+        CarriedBot { row, turn }: CarriedBot,
+    ) {
+        let id = self.id;
+        let owes_answer = row.owes_answer();
+        let seq = self.log.head();
+        let mut row = BotRow { asked_seq: seq, answered_seq: seq, due_ms: 0, missed: Vec::new(), ..row };
+        row.restart_timer(id, work, timers);
+        self.bot.row = Some(Box::new(row));
+        self.bot.dirty_state.touch();
+        if owes_answer {
+            return self.hand_off(id, work, timers, HandoffReason::LowConfidence, None);
+        }
+        let Some(mut turn) = turn else { return };
+        // A flow offers a person without a step of its own only when it asks the visitor to sign in.
+        let requests_sign_in = turn.dialog.step == DialogStep::Plain
+            && turn.dialog.choices == [ChoiceTarget::Person]
+            && turn.record.step != Some(Step::Suggestions)
+            && turn.record.entries.len() == 1;
+        if requests_sign_in {
+            turn.dialog.step = DialogStep::SignedIn;
+        } else if !matches!(turn.dialog.step, DialogStep::Ask { .. }) {
+            return;
+        }
+        turn.record.question_seq = seq;
+        let seq = self.append(id, work, timers, EventBody::BotTurn(Box::new(turn)));
+        if requests_sign_in {
+            self.ask_bot(id, work, timers, seq);
+        }
+    }
+
     fn append(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, body: EventBody) -> u64 {
         let event = self.log.append(work.clock_ms, body);
         let seq = event.seq;
@@ -242,7 +309,7 @@ impl Session {
     fn screen_answer(&self, work: &Work, mut answer: BotAnswer) -> BotAnswer {
         let has_missed = answer.record.handoff.is_none() && self.bot.active().is_some_and(|row| !row.missed.is_empty());
         if has_missed && self.has_mailbox() && work.has(Feature::Turns)
-            || self.refuses(work, AutomaticText::Bot).is_some()
+            || self.append_refusal(work, AutomaticText::Bot).is_some()
         {
             answer.text.clear();
             answer.record.handoff.get_or_insert(HandoffReason::LowConfidence);

@@ -339,7 +339,7 @@ impl Session {
     }
 
     /// Returns false if the failure is already known, or is about an earlier attempt.
-    fn fail_send(
+    pub(super) fn fail_send(
         &mut self,
         id: SessionId,
         work: &mut Work,
@@ -509,6 +509,7 @@ impl Shard {
                 session.record_sent(id, work, completes, Some(platform_id), &detail);
                 failed_for = Some(recipients);
             }
+            ChannelChange::AllowAcknowledgment { cid } => session.allow_acknowledgment(work, cid),
             ChannelChange::Start { sends } => refusal = session.start_email(rows, id, work, sends)?,
             ChannelChange::Failed { seq, attempt, reason, detail } => {
                 failed_for = session.fail_send(id, work, (seq, attempt), reason, detail).then(String::new);
@@ -531,6 +532,11 @@ impl Shard {
                 }
             }
             ChannelChange::SentByAgent { seq, agent } => session.on_template(work, &mut self.timers, seq, agent),
+            ChannelChange::TemplateCopied { seq, agent } => {
+                session.on_template_copy(work, &mut self.timers, seq, agent)
+            }
+            ChannelChange::Address { seq, to, cc } => session.address_late(rows, work, seq, to, cc)?,
+            ChannelChange::Quote { seq, on } => session.choose_quote(work, seq, on),
             _ => {}
         }
         if let Some((failure, recipients)) = failure.zip(failed_for) {

@@ -21,9 +21,10 @@ const NUMBER_ANSWERS_MS: u64 = 86_400_000;
 const SCAN_MAX: usize = 32;
 /// How much text may follow an emailed score. It becomes the comment.
 const SIGN_OFF_BYTES_MAX: usize = 200;
-const SIGN_OFF_LINE_BYTES_MAX: usize = 32;
-/// How sign-offs begin. Replicas compare comments with these, so they change only with a format version.
-const SIGN_OFFS: &str = "best,cheers,kind regards,many thanks,regards,sent from,sincerely,thank,谢谢,多谢,此致,祝,发自";
+/// The words of sign-offs. Replicas compare comments with these lists, so they change only with a format version.
+const SIGN_OFF_WORDS: &str = "a,again,all,and,best,cheers,from,ipad,iphone,kind,lot,many,much,my,regards,sent,sincerely,so,thank,\
+    thanks,the,very,warm,wishes,you,yours,谢谢,谢谢你,谢谢您,多谢,感谢,此致,敬礼,祝好,发自我的iphone";
+const CHINESE_SURNAMES: &str = "王李张刘陈杨黄赵吴周徐孙马朱胡郭何林罗郑梁宋唐许韩冯邓曹";
 
 impl Session {
     /// Publishes a close event. On a messaging platform, the event is sent as the account's rating request, unless the
@@ -76,11 +77,7 @@ impl Session {
 
     /// Shows agents an emailed comment that is more than a sign-off, because it may be a request.
     pub(super) fn review_comment(&mut self, work: &mut Work, timers: &mut TimerQueue, comment: &str) {
-        let Some(first) = comment.lines().next().filter(|_| self.has_mailbox() && work.has(Feature::Turns)) else {
-            return;
-        };
-        let is_greeting = SIGN_OFFS.split(',').any(|start| first.to_ascii_lowercase().starts_with(start));
-        if !is_greeting || comment.lines().any(|line| line.len() > SIGN_OFF_LINE_BYTES_MAX) {
+        if self.has_mailbox() && work.has(Feature::Turns) && !is_sign_off(comment) {
             self.return_to_agents(work, timers);
             self.require_review(work);
         }
@@ -95,5 +92,34 @@ impl Session {
             }
         }
         Ok(false)
+    }
+}
+
+/// Whether a text is empty, or has only a greeting and then a name of up to two words.
+fn is_sign_off(text: &str) -> bool {
+    let is_separator = |one: char| one.is_ascii_whitespace() || ",.!-，。！".contains(one);
+    let is_greeting = |word: &&str| SIGN_OFF_WORDS.split(',').any(|known| known.eq_ignore_ascii_case(word));
+    let is_name = |word: &&str| match word.chars().next() {
+        Some(first) if CHINESE_SURNAMES.contains(first) => word.chars().count() <= 3,
+        first => first.is_some_and(|first| first.is_ascii_uppercase()),
+    };
+    let words: Vec<&str> = text.split(is_separator).filter(|word| !word.is_empty()).collect();
+    let others: Vec<&str> = words.iter().copied().filter(|word| !is_greeting(word)).collect();
+    words.first().is_none_or(is_greeting) && others.len() <= 2 && others.iter().all(is_name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_sign_off;
+
+    #[test]
+    fn request_after_a_greeting_is_not_a_sign_off() {
+        for text in ["", "Thanks, Noa", "Best regards,\nMia Wong", "Sent from my iPhone", "谢谢！\n王芳"] {
+            assert!(is_sign_off(text), "{text}");
+        }
+        for text in ["Thanks, but refund me", "Thanks\nRefund me", "Refund", "谢谢，请退款", "Thanks WHERE IS IT"]
+        {
+            assert!(!is_sign_off(text), "{text}");
+        }
     }
 }

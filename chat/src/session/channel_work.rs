@@ -30,11 +30,10 @@ impl Shard {
             let Some(link) = session.link.get() else { return Ok(None) };
             let mut messages = Vec::new();
             for queued in link.queue.iter().take(PENDING_MAX) {
-                let is_archived = queued.seq <= session.log.archived.last();
-                messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
+                messages.push((*queued, session.log.find_unarchived(rows, id, queued.seq)?));
             }
             let check = |(queued, event): &(QueuedSend, Option<Arc<Event>>)| {
-                session.withholds_queued(&self.work, queued, event.as_deref())
+                session.queued_refusal(&self.work, queued, event.as_deref())
             };
             let withheld = messages.first().and_then(check);
             // A withheld text must not be sent together with an earlier message.
@@ -42,7 +41,13 @@ impl Shard {
                 messages.truncate(at.max(1));
             }
             let has_email = self.work.has(Feature::Threads) && session.has_mailbox();
-            let email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
+            let mut email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
+            for (headers, (queued, _)) in email.iter_mut().flat_map(|email| &mut email.headers).zip(&messages) {
+                // The subject and the references are the sender's text, which an acknowledgment must not repeat.
+                if session.is_acknowledgment(queued.seq) {
+                    headers.thread.clear();
+                }
+            }
             Ok(Some(ChannelWork { site: session.site, link: link.clone(), email, messages, withheld }))
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))

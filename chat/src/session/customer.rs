@@ -59,6 +59,8 @@ impl Shard {
             CustomerChange::Set { by, create, values } => self.set_details(rows, (id, site), (by, create), values),
             CustomerChange::Merge { into } => self.merge_manually(rows, id, site, into),
             CustomerChange::Erase { sealed_ms, reason } => self.erase_under_seal(rows, (id, site), sealed_ms, reason),
+            CustomerChange::Copy(copy) => self.copy_attributes(rows, id, site, copy),
+            CustomerChange::VerifyEmail(email) => self.verify_email(rows, id, site, email),
             CustomerChange::Tombstone => {
                 if self.with_session(rows, id, |_| ())?.is_none() {
                     let owner = Some((site, VisitorId(0)));

@@ -45,7 +45,7 @@ impl Session {
 
     /// Whether the event at `seq` is encrypted and not archived. It stays encrypted when a plain conversation follows.
     pub(crate) fn is_encrypted_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
-        let event = if seq > self.log.archived.last() { self.log.find(rows, id, seq)? } else { None };
+        let event = self.log.find_unarchived(rows, id, seq)?;
         Ok(event.is_some_and(|event| matches!(event.body, EventBody::Encrypted(_))))
     }
 

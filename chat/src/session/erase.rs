@@ -41,6 +41,9 @@ impl Content {
             | Command::EndVisitorLogins { .. }
             | Command::RecordUse { .. }
             | Command::VisitorLeft { .. }
+            | Command::LeftChat { .. }
+            | Command::MergeTicket { .. }
+            | Command::LinkTicket { .. }
             | Command::Cursor { .. }
             | Command::Close { .. }
             | Command::Reassign { .. }
@@ -78,6 +81,13 @@ impl Shard {
             true => self.with_session(rows, id, |session| session.erasure_mail(id))?.flatten(),
             false => None,
         };
+        if forget
+            && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
+            && session.open.is_none()
+            && session.is_in_merge()
+        {
+            session.change().leave_merges(&mut self.work, true);
+        }
         let reply = self.erase_content(rows, id, upto, forget)?;
         if forget && matches!(reply, Reply::Sent { .. }) {
             // `inherited` records which values a merge copied. Only a requested erasure deletes it; expiry does not.
@@ -258,6 +268,7 @@ impl Shard {
             session.merged_into = None;
             session.outreach.forget();
             session.experiments.forget();
+            session.leave_merges(work, false);
             session.unlink(id, work, &mut self.timers);
         }
         session.erased = last;

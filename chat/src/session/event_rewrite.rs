@@ -86,6 +86,16 @@ impl Log {
         Ok(events.into_iter().find(|event| event.seq == seq))
     }
 
+    /// Like [`Log::find`], but `None` for an archived event, so that no command waits for the archive.
+    pub(crate) fn find_unarchived(
+        &self,
+        rows: &dyn Rows,
+        session: SessionId,
+        seq: u64,
+    ) -> Result<Option<Arc<Event>>, ApplyError> {
+        if seq <= self.archived.last() { Ok(None) } else { self.find(rows, session, seq) }
+    }
+
     /// Replaces the bodies of events, keeping their seqs and times. Each block is read and changed only once.
     pub(crate) fn amend(
         &mut self,

@@ -3,7 +3,6 @@
 //! samples are independent.
 
 use crate::apply::{Shard, Work};
-use crate::desk::matches_all;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::reports::rollup::Tally;
 use crate::session::{self, Session};
@@ -175,7 +174,7 @@ impl Shard {
                 return self.send_opening(rows, id, (device, n, cid), (text, reply_to, attachments), opening);
             }
             ExperimentStep::Enroll(assignment) => {
-                if !matches_all(&assignment.when, &session.base_routing_request(None), work.version) {
+                if !session.meets_disclosed(work, &assignment.when, &session.base_routing_request(None)) {
                     return Ok(Reply::Rejected(Rejection::TargetInvalid));
                 }
                 if assignment.label.is_some() {

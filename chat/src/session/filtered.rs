@@ -157,7 +157,9 @@ impl Session {
             return None;
         }
         let email = self.email_state().unwrap_or_else(|| EmailState {
+            verification: Default::default(),
             is_side: false,
+            merge_target: None,
             owner: None,
             site: self.site,
             visitor: self.visitor,

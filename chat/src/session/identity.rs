@@ -12,8 +12,10 @@ use crate::state::keys;
 use crate::state::rows::{self, Changes, ProofRow, Rows};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
+use proto::codec::Frozen;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::TokenHash;
+use proto::model::customer::CopiedAttributes;
 use proto::model::identity::SignedIdentity;
 
 /// The stored identity of a verified visitor. Added in format version 5.
@@ -22,25 +24,74 @@ pub(crate) struct IdentityRow {
     pub identity: SignedIdentity,
 }
 
-proto::frozen!(IdentityRow = 184,);
+/// Replaces `IdentityRow` in a session with a verified address or with copied attributes. Added in format version 6.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct KnownSenderRow {
+    /// `None` on a channel.
+    pub identity: Option<SignedIdentity>,
+    /// Whether the site has verified the email address of `identity`.
+    pub is_email_verified: bool,
+    pub copy: CopiedAttributes,
+}
 
-/// The user ID, name and email address from the visitor's latest proof. They are stored in their own row.
+proto::frozen!(IdentityRow = 184, KnownSenderRow = 185,);
+
+/// The values of the visitor's latest proof, and the attributes copied from their customer. They have their own row.
 #[derive(Default)]
 pub(crate) struct IdentityState {
     /// Boxed and optional, because most sessions have none.
-    row: Option<Box<IdentityRow>>,
+    row: Option<Box<KnownSenderRow>>,
     dirty_state: DirtyState,
 }
 
 impl IdentityState {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<IdentityState, ApplyError> {
-        let row: Option<IdentityRow> = rows::read(rows, "identity", &keys::identity(session))?;
-        Ok(IdentityState { row: row.map(Box::new), dirty_state: DirtyState::Clean })
+        let Some(bytes) = rows.get(&keys::identity(session))? else { return Ok(IdentityState::default()) };
+        let row = if bytes.first() == Some(&KnownSenderRow::TAG) {
+            rows::decode("identity", &bytes)?
+        } else {
+            let IdentityRow { identity } = rows::decode("identity", &bytes)?;
+            KnownSenderRow { identity: Some(identity), ..KnownSenderRow::default() }
+        };
+        Ok(IdentityState { row: Some(Box::new(row)), dirty_state: DirtyState::Clean })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
+        let encode = |row: &KnownSenderRow| match &row.identity {
+            Some(identity) if !row.is_email_verified && row.copy == CopiedAttributes::default() => {
+                proto::codec::encode(&IdentityRow { identity: identity.clone() })
+            }
+            _ => proto::codec::encode(row),
+        };
         if self.dirty_state.begin() {
-            out.push((keys::identity(session), self.row.as_deref().map(proto::codec::encode)));
+            out.push((keys::identity(session), self.row.as_deref().map(encode)));
+        }
+    }
+
+    fn signed(&self) -> Option<&SignedIdentity> {
+        self.row.as_ref()?.identity.as_ref()
+    }
+
+    pub(super) fn signed_email(&self) -> Option<&str> {
+        self.signed()?.get("email")
+    }
+
+    pub(super) fn is_email_verified(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| row.is_email_verified)
+    }
+
+    pub(super) fn copy(&self) -> Option<&CopiedAttributes> {
+        self.row.as_ref().map(|row| &row.copy)
+    }
+
+    /// A row that becomes empty is deleted.
+    pub(super) fn change(&mut self, change: impl FnOnce(&mut KnownSenderRow)) {
+        let had_row = self.row.is_some();
+        let mut row = self.row.take().unwrap_or_default();
+        change(&mut row);
+        self.row = Some(row).filter(|row| **row != KnownSenderRow::default());
+        if had_row || self.row.is_some() {
+            self.dirty_state.touch();
         }
     }
 
@@ -50,7 +101,9 @@ impl IdentityState {
 
     pub(crate) fn bytes(&self) -> usize {
         let Some(row) = &self.row else { return 0 };
-        size_of::<IdentityRow>() + row.identity.values().map(|(_, value)| value.len()).sum::<usize>()
+        let signed: usize = row.identity.iter().flat_map(SignedIdentity::values).map(|(_, value)| value.len()).sum();
+        let copied: usize = row.copy.attributes.iter().map(|(name, value)| 64 + name.len() + value.len()).sum();
+        size_of::<KnownSenderRow>() + signed + copied
     }
 
     pub(crate) fn forget(&mut self) {
@@ -115,9 +168,11 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::ActInvalid));
         }
         work.journal.note_bytes(Note::Identity, u64::from(session.site.0), &proto::codec::encode_bare(&identity));
-        let state = &mut session.change().identity;
-        state.row = Some(Box::new(IdentityRow { identity }));
-        state.dirty_state.touch();
+        let is_same_address = session.identity.signed_email() == identity.get("email");
+        session.change().identity.change(|row| {
+            row.is_email_verified &= is_same_address;
+            row.identity = Some(identity);
+        });
         Ok(Reply::Done)
     }
 
@@ -156,8 +211,8 @@ impl Session {
     /// address are not, because agents can edit them.
     #[expect(clippy::disallowed_methods, reason = "a proof opened this session, whose ID is derived from the user")]
     pub(crate) fn signed_identity(&self) -> Option<SignedIdentity> {
-        if let Some(row) = &self.identity.row {
-            return Some(row.identity.clone());
+        if let Some(identity) = self.identity.signed() {
+            return Some(identity.clone());
         }
         let user = self.attribute("user").filter(|_| !self.proofs.is_empty())?;
         Some(SignedIdentity::from_proof(user.to_owned(), None, None))

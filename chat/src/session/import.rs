@@ -63,10 +63,24 @@ impl Shard {
 
     /// Whether an import created the session, and nothing else has written to it.
     pub(crate) fn is_importing(&self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
-        match self.with_session(rows, id, |session| session.open.is_none().then_some(session.log.head()))? {
-            Some(Some(head)) => self.has_import_cid(rows, id, &written_cid(head)),
-            _ => Ok(false),
+        if self.with_session(rows, id, |session| session.open.is_none())? != Some(true) {
+            return Ok(false);
         }
+        self.has_import_cid(rows, id, &written_cid(self.head_before_retention(rows, id)?.0))
+    }
+
+    /// The seq and the time of the last event, not counting those with which retention has trimmed an import.
+    fn head_before_retention(&self, rows: &dyn Rows, id: SessionId) -> Result<(u64, u64), ApplyError> {
+        let read = |session: &Session| {
+            let newest = (session.log.head(), session.log.last_ms());
+            if !session.is_trimmed_import(&self.work) {
+                return Ok(newest);
+            }
+            let events = session.events_after(rows, id, 0)?;
+            let last = events.iter().rfind(|event| !matches!(event.body, EventBody::Erased { .. }));
+            Ok(last.map_or(newest, |event| (event.seq, event.ts_ms)))
+        };
+        self.with_session(rows, id, read)?.unwrap_or(Ok((0, 0)))
     }
 
     fn has_import_cid(&self, rows: &dyn Rows, id: SessionId, cid: &str) -> Result<bool, ApplyError> {
@@ -159,10 +173,11 @@ impl Shard {
         mut part: ImportPart,
     ) -> Result<Option<Rejection>, ApplyError> {
         let owner = (site, part.visitor);
-        let read =
-            |one: &Session| ((one.site, one.visitor) != owner || one.erased > 0, one.log.head(), one.log.last_ms());
+        let is_erased = |one: &Session| one.erased > 0 && !one.is_trimmed_import(&self.work);
+        let read = |one: &Session| ((one.site, one.visitor) != owner || is_erased(one), one.log.last_ms());
         let stored = self.with_session(rows, id, read)?;
-        let (is_erased, head, last_ms) = stored.unwrap_or_default();
+        let (is_erased, newest_ms) = stored.unwrap_or_default();
+        let (head, last_ms) = self.head_before_retention(rows, id)?;
         if is_erased {
             return Ok(Some(Rejection::UnknownSession));
         }
@@ -187,7 +202,9 @@ impl Shard {
             return Ok(Some(if may_write { Rejection::TooLate } else { Rejection::Changed }));
         }
         let mut checked = Vec::new();
-        for message in new {
+        for mut message in new {
+            // Events are in order of time, also after those of retention.
+            message.at_ms = message.at_ms.max(newest_ms);
             let Some(files) = self.attachments.resolve(rows, id, part.uploader, &message.attachments)? else {
                 return Ok(Some(Rejection::AttachmentInvalid));
             };
@@ -262,6 +279,11 @@ impl Session {
         self.mark_value(IMPORTED).is_some()
     }
 
+    /// Whether retention has erased only old messages. A requested erasure also removes the mark.
+    fn is_trimmed_import(&self, work: &Work) -> bool {
+        self.erased > 0 && self.is_imported() && work.has(Feature::Turns)
+    }
+
     /// Appends an event without notifying sockets, webhooks, channels or email.
     fn append_quietly(&mut self, id: SessionId, work: &mut Work, at_ms: u64, body: EventBody) {
         let event = self.log.append(at_ms, body);
@@ -306,9 +328,9 @@ impl Session {
             return;
         }
         let Some(thread) = &mut self.link.change_email().thread else { return };
-        let (EmailHeaders { author, to, cc, is_verified, .. }, is_ours) = (headers, from != Party::Visitor);
+        let (EmailHeaders { author, to, cc, .. }, is_ours) = (headers, from != Party::Visitor);
         let is_participant = author.is_empty() || thread.participants.contains(author);
-        let may_add = is_ours || (is_participant && (is_first || *is_verified));
+        let may_add = is_ours || (is_participant && (is_first || headers.is_verified()));
         let has_to = is_ours || to.iter().chain(cc).any(|one| one.address == thread.mailbox);
         let recipients = to.iter().filter(|_| has_to).chain(cc).filter(|_| may_add).map(|one| &one.address);
         add_participants(thread, (!is_ours).then_some(author).into_iter().chain(recipients));

@@ -1,19 +1,22 @@
 //! Links a thread to the conversation from which it arose: a forward, or an answer from an unknown address.
+//! Agents can also link any two conversations.
 //! Invariant: a link changes no audience. It only shows agents both threads, and brings the original back to them.
 
 use crate::apply::{Shard, Work};
-use crate::outcome::{ApplyError, Reply};
-use crate::session::ticket_state::push_newest;
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::ticket_state::{TicketState, push_newest};
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Mail, Party};
-use proto::model::action::Act;
+use proto::log::command::Mail;
 use proto::model::thread::ThreadOrigin;
-use proto::model::ticket::SPAM;
+use proto::model::ticket::{LINKED, SPAM};
+use proto::model::ticket_move::TicketMessage;
 
 /// How many linked threads a conversation lists.
 const LINKED_MAX: usize = 50;
+/// A live chat stores its links in an attribute, which has room for fewer.
+const CHAT_LINKED_MAX: usize = 7;
 
 impl Shard {
     /// Applies `ThreadChange::Link`.
@@ -35,6 +38,50 @@ impl Shard {
         Ok(Reply::Done)
     }
 
+    /// Applies `Command::LinkTicket`.
+    pub(crate) fn link_ticket(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        other: SessionId,
+    ) -> Result<Reply, ApplyError> {
+        if !self.add_link(rows, id, site, other)? {
+            return Ok(Reply::Rejected(Rejection::TargetInvalid));
+        }
+        self.work.mail(Mail::Ticket { session: other, site, from: id, message: Box::new(TicketMessage::Link) });
+        Ok(Reply::Done)
+    }
+
+    /// Returns false if the session has no conversation to link.
+    pub(super) fn add_link(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        other: SessionId,
+    ) -> Result<bool, ApplyError> {
+        let work = &mut self.work;
+        let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
+        let can_link = |one: &Session| one.site == site && one.conversations > 0 && !one.is_forgotten() && id != other;
+        let Some(mut guard) = guard.filter(|one| can_link(one)) else { return Ok(false) };
+        let mut linked = guard.linked_sessions();
+        if linked.contains(&other) {
+            return Ok(true);
+        }
+        let session = guard.change();
+        if let Some(ticket) = session.change_ticket(work) {
+            ticket.link(other);
+        } else {
+            push_newest(&mut linked, other, CHAT_LINKED_MAX);
+            session.set_mark(LINKED, Some(linked.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")));
+        }
+        if !session.is_encrypted {
+            session.log_note(work, "Another conversation was linked to this one.");
+        }
+        Ok(true)
+    }
+
     /// Applies `Mail::Linked`.
     pub(crate) fn linked(
         &mut self,
@@ -49,13 +96,16 @@ impl Shard {
         let Some(mut guard) = guard.filter(|session| session.site == site && session.conversations > 0) else {
             return Ok(());
         };
+        if let Some(target) = guard.merge_target() {
+            work.mail(Mail::Linked { session: target, site, from, has_email });
+            return Ok(());
+        }
         let session = guard.change();
         let Some(ticket) = session.change_ticket(work) else { return Ok(()) };
-        ticket.linked.retain(|known| *known != from);
-        push_newest(&mut ticket.linked, from, LINKED_MAX);
+        ticket.link(from);
         let text =
             if has_email { "A linked conversation has a new email." } else { "A side conversation was started." };
-        session.log_act(id, work, Party::System, Act::Note { text: text.to_owned(), mentions: Vec::new() });
+        session.log_note(work, text);
         if has_email && !session.has_status(SPAM) {
             session.return_to_agents(work, &mut self.timers);
             session.require_review(work);
@@ -67,6 +117,13 @@ impl Shard {
     }
 }
 
+impl TicketState {
+    pub(super) fn link(&mut self, session: SessionId) {
+        self.linked.retain(|known| *known != session);
+        push_newest(&mut self.linked, session, LINKED_MAX);
+    }
+}
+
 impl Session {
     pub(crate) fn is_side(&self) -> bool {
         self.link.ticket().is_some_and(|ticket| ticket.is_side)
@@ -74,12 +131,10 @@ impl Session {
 
     /// The original, if there is one, and the threads that arose from this conversation.
     pub(super) fn linked_sessions(&self) -> Vec<SessionId> {
-        self.link
-            .ticket()
-            .into_iter()
-            .flat_map(|ticket| ticket.original.iter().chain(&ticket.linked))
-            .copied()
-            .collect()
+        match self.link.ticket() {
+            Some(ticket) => ticket.original.iter().chain(&ticket.linked).copied().collect(),
+            None => self.mark_value(LINKED).unwrap_or_default().split(',').filter_map(|id| id.parse().ok()).collect(),
+        }
     }
 
     pub(super) fn notify_original(&self, work: &mut Work, has_email: bool) {

@@ -6,6 +6,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::carried::{CarriedTicket, MERGED_REASON};
 use crate::session::{self, Session};
 use crate::state::rows::{AttributeRow, Rows};
 use crate::state::state_hash::Note;
@@ -13,12 +14,11 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{DetailName, EventBody, Mail, MergedData, Party, TokenHash};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
+use proto::model::ticket_move::TicketMessage;
 use proto::version::Feature;
 
 /// The device name of the acts that record a merge.
 const DEVICE: &str = "merge";
-/// The close reason for the conversation in the old session.
-const REASON: &str = "merged";
 /// The name of the attribute and of the fact that hold the visitor's email address.
 pub(crate) const EMAIL: &str = "email";
 
@@ -83,8 +83,9 @@ impl Shard {
     ) -> Result<Vec<Mail>, ApplyError> {
         let is_open = |session: &Session| session.open.is_some() && session.merged_into.is_none();
         let is_open = self.with_session(rows, id, is_open)? == Some(true);
-        if is_open {
-            self.close(rows, id, Party::System, REASON.to_owned())?;
+        let carries_ticket = is_open && self.work.has(Feature::TicketMoves);
+        if is_open && !carries_ticket {
+            self.close(rows, id, Party::System, MERGED_REASON.to_owned())?;
         }
         let unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
@@ -92,6 +93,7 @@ impl Shard {
             return Ok(Vec::new());
         };
         let session = session.change();
+        let ticket = if carries_ticket { Some(session.hand_over(rows, work, &mut self.timers)?) } else { None };
         session.merged_into = Some(into);
         work.journal.note_session(Note::Merge, id, &[]);
         work.journal.note_session(Note::Merge, into, &[]);
@@ -115,20 +117,44 @@ impl Shard {
             // use it.
             session.end_logins(id, work);
         }
-        let mut mails = vec![Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) }];
+        let mut mails = vec![match ticket {
+            Some(ticket) => {
+                let message = Box::new(TicketMessage::Continue { upto, visitor: carried, ticket: ticket.encode() });
+                Mail::Ticket { session: into, site, from: id, message }
+            }
+            None => Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) },
+        }];
         if is_open && session.is_encrypted {
             mails.push(Mail::Encrypted { session: into, from: id });
         }
         Ok(mails)
     }
 
-    /// Receives the visitor who was merged from the session `from`.
+    /// Receives the visitor who was merged from the session `from`. From version 6 on, their open conversation comes as
+    /// `ticket`.
     pub(crate) fn merged(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         (from, site, upto): (SessionId, SiteId, u64),
         carried: MergedData,
+        mut ticket: Option<CarriedTicket>,
+    ) -> Result<(), ApplyError> {
+        self.receive_visitor(rows, id, (from, site, upto), carried, &mut ticket)?;
+        if let Some(open) = ticket.and_then(|ticket| ticket.open) {
+            self.work.mail(Mail::Discarded { site, session: from, conversation: open.number });
+        }
+        Ok(())
+    }
+
+    /// Takes `ticket` if the conversation continues here under its own number.
+    fn receive_visitor(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (from, site, upto): (SessionId, SiteId, u64),
+        carried: MergedData,
+        ticket: &mut Option<CarriedTicket>,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
@@ -142,11 +168,26 @@ impl Shard {
             }
             session.change().merged_into = None;
         }
-        let (unsubscribed, is_open) = (carried.unsubscribed, carried.is_open);
-        session.change().take_over(id, work, (from, upto), carried);
-        if is_open {
+        let MergedData { unsubscribed, is_open, agent, .. } = carried;
+        let target = session.change();
+        target.take_over(id, work, (from, upto), carried);
+        let timers = &mut self.timers;
+        if is_open && target.open.is_some() {
             // If this session has a snoozed conversation, wake it to continue the one that was open in the old session.
-            session.change().wake(id, work, &mut self.timers);
+            target.wake(id, work, timers);
+            if let Some(ticket) = ticket.clone() {
+                target.absorb(work, timers, ticket);
+            }
+        } else if is_open && target.check_visitor(Party::Visitor, work.clock_ms).is_none() {
+            if agent.is_some() {
+                // Prefer the agent of the old conversation, as for any returning visitor.
+                target.last_agent = agent;
+                target.closed_ms = work.clock_ms;
+            }
+            match ticket.take().and_then(|ticket| Some((ticket.open?, ticket))) {
+                Some((open, ticket)) => target.continue_ticket(work, timers, from, open, ticket),
+                None => target.begin(id, work, target.log.head(), None, &Default::default()),
+            }
         }
         drop(session);
         let mut settings = self.emails.settings(rows, id)?;
@@ -185,16 +226,7 @@ impl Session {
         let act = Act::Merge { session: from, upto };
         let (device, cid) = (DEVICE.into(), "".into());
         let event = self.log.append(work.clock_ms, EventBody::Act { from: Party::System, device, n: 0, cid, act });
-        let seq = event.seq;
         work.event(self.site, id, event);
         self.blocked_ms = self.blocked_ms.max(carried.blocked_ms);
-        let is_unblocked = self.check_visitor(Party::Visitor, work.clock_ms).is_none();
-        if carried.is_open && self.open.is_none() && is_unblocked {
-            if carried.agent.is_some() {
-                // Prefer the agent of the old conversation, as for any returning visitor.
-                (self.last_agent, self.closed_ms) = (carried.agent, work.clock_ms);
-            }
-            self.begin(id, work, seq, None, &Default::default());
-        }
     }
 }

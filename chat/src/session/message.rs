@@ -5,7 +5,6 @@
 use crate::admission::DEVICE_QUEUED;
 use crate::apply::{Shard, Work};
 use crate::attachments::Attachments;
-use crate::desk::matches_all;
 use crate::limits::{CID_BYTES_MAX, DEVICE_BYTES_MAX, DEVICES_PER_SESSION_MAX, TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
@@ -191,9 +190,6 @@ impl Shard {
             data = session.for_channel(rows, id, author, data)?;
         }
         let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, author, &data)? {
-            Ok(_) if people.is_none() && session.has_unknown_audience(author, &data) => {
-                (Some(Rejection::TargetInvalid), Vec::new())
-            }
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
         };
@@ -275,14 +271,6 @@ impl Session {
         Ok(())
     }
 
-    /// Whether a reply quotes an archived email, which may have been a third party's.
-    fn has_unknown_audience(&self, author: Author, content: &SendContent) -> bool {
-        matches!(content, SendContent::Message { reply_to: Some(seq), .. } if *seq <= self.log.archived.last())
-            && author.party != Party::Visitor
-            && Feature::Audiences.is_in(author.version)
-            && self.link.thread().is_some_and(|thread| thread.participants.len() > 1)
-    }
-
     fn default_people(
         &mut self,
         rows: &dyn Rows,
@@ -320,6 +308,18 @@ impl Session {
         self.count_message(work, from);
     }
 
+    /// Counts the next conversation, and forgets what belonged to the last one.
+    pub(super) fn start_conversation(&mut self, work: &Work) {
+        self.conversations += 1;
+        self.is_encrypted = false;
+        self.labels.clear();
+        self.attributes.retain(|row| row.whose == Whose::Visitor);
+        if let Some(ticket) = self.change_ticket(work) {
+            ticket.answers.clear();
+            ticket.last_wait = None;
+        }
+    }
+
     /// Opens a conversation that starts with the event at `first_seq`, usually the visitor's message. If an agent opens
     /// it (`by`), that agent gets it. Otherwise it goes to the first matching bot, or else to the desk. The visitor's
     /// experiment variants can replace the bots and choose the team.
@@ -331,22 +331,16 @@ impl Session {
         by: Option<AgentId>,
         opening: &Opening,
     ) {
-        self.conversations += 1;
-        self.is_encrypted = false;
-        self.labels.clear();
-        self.attributes.retain(|row| row.whose == Whose::Visitor);
+        self.start_conversation(work);
         let conversation = self.conversations;
         let last = self.last_agent.map(|agent| (agent, self.closed_ms));
+        self.drop_claimed_attributes(work);
         let mut request = Box::new(self.base_routing_request(last));
         let answered = if by.is_none() { self.answer_outreach(work, &mut request) } else { None };
-        let expected_agent = self.change_ticket(work).and_then(|ticket| {
-            ticket.answers.clear();
-            ticket.last_wait = None;
-            ticket.expected_agent.take()
-        });
+        let expected_agent = self.change_ticket(work).and_then(|ticket| ticket.expected_agent.take());
         request.preferred_agent = by.or(request.preferred_agent).or(expected_agent);
         let assignments =
-            opening.assignments.iter().filter(|assignment| matches_all(&assignment.when, &request, work.version));
+            opening.assignments.iter().filter(|assignment| self.meets_disclosed(work, &assignment.when, &request));
         let assignments: Vec<_> = assignments.collect();
         let bots = assignments.iter().find_map(|assignment| assignment.bots.as_ref()).unwrap_or(&opening.bots);
         let team = assignments.iter().find_map(|assignment| assignment.team).filter(|_| request.team.is_none());

@@ -5,9 +5,11 @@ pub(crate) mod actions;
 pub(crate) mod audience;
 pub(crate) mod automatic;
 pub(crate) mod bot;
+pub(crate) mod carried;
 pub(crate) mod channel;
 mod channel_rating;
 mod channel_work;
+mod continuation;
 pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod earlier_erasures;
@@ -22,10 +24,13 @@ pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod inherited;
+mod known_customer;
+pub(crate) mod latest;
 mod linked;
 pub(crate) mod marks;
 pub(crate) mod merge;
 pub(crate) mod message;
+mod new_customer;
 pub(crate) mod notes;
 mod ownership;
 pub(crate) mod preconditions;
@@ -38,9 +43,11 @@ pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;
 pub(crate) mod ticket;
+pub(crate) mod ticket_merge;
 pub(crate) mod ticket_state;
 pub(crate) mod turn;
 mod undelivered;
+mod verification;
 pub(crate) mod visitor_facts;
 
 pub(crate) use stored::{hold, hold_or_create};
@@ -63,13 +70,13 @@ use crate::state::cache::{EntryGuard, MemorySize};
 use crate::state::rows::{CursorRow, OpenRow, ProofRow, Rows, SessionRow};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId, VisitorId};
-use proto::log::command::{EventBody, Mail, Party, TokenHash};
-use proto::model::action::Whose;
+use proto::log::command::{Event, EventBody, Mail, Party, TokenHash};
 use proto::model::bot::HandoffReason;
 use proto::model::desk::RoutingRequest;
-use proto::model::ticket::UNREAD;
+use proto::model::ticket::{LEFT, UNREAD};
 use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 /// A cached session: its main row, and the parts that are stored in separate rows.
 pub(crate) struct Session {
@@ -143,9 +150,26 @@ impl MemorySize for Session {
 }
 
 impl Session {
+    /// Ends the open conversation. The caller publishes the event, and notifies the desk and the agent.
+    fn append_close(&mut self, work: &Work, open: OpenRow, by: Party, reason: String) -> Arc<Event> {
+        self.open = None;
+        self.outreach.close();
+        self.clear_mark(UNREAD);
+        self.clear_mark(LEFT);
+        self.last_part = open.part;
+        if open.current_or_snoozing_agent().is_some() {
+            self.closed_ms = work.clock_ms;
+        }
+        self.log.append(work.clock_ms, EventBody::Closed { by, conversation: open.number, reason })
+    }
+
     /// Assigns the open conversation to the agent. `part` is the new value of `OpenRow::part`.
     fn assign_to(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
         self.count_assigned(work, &open, agent);
+        self.publish_assignment(work, id, open, agent, part);
+    }
+
+    fn publish_assignment(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
         let event = self.log.append(work.clock_ms, EventBody::Assigned { agent, conversation: open.number });
         self.open = Some(OpenRow { part, ..open.assigned_to(agent, event.seq) });
         self.last_agent = Some(agent);
@@ -179,8 +203,7 @@ impl Session {
     /// Builds the conversation's routing request. It includes the visitor's attributes, so that routes can match them.
     pub(crate) fn base_routing_request(&self, last: Option<(AgentId, u64)>) -> RoutingRequest {
         let mut request = RoutingRequest::of(&self.about, last);
-        let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        request.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
+        request.facts.extend(self.attribute_facts(self.identity.copy()));
         request.facts.sort();
         request.priority = self.priority().in_queue();
         request
@@ -300,18 +323,15 @@ impl Shard {
         session.unsnooze(id, work, &mut self.timers);
         let (is_with_bot, has_reply) = (session.bot.active().is_some(), session.stats.has_agent_message());
         session.count_closed(work, &open, assignee);
-        session.open = None;
-        session.outreach.close();
-        session.clear_mark(UNREAD);
-        session.last_part = open.part;
-        if assignee.is_some() {
-            session.closed_ms = work.clock_ms;
-        }
         let conversation = open.number;
-        let event = session.log.append(work.clock_ms, EventBody::Closed { by, conversation, reason });
+        let event = session.append_close(work, open, by, reason);
         let seq = event.seq;
         session.publish_close(id, work, &mut self.timers, event);
         session.end_bot(id, work, &mut self.timers, has_reply);
+        if session.link.get().is_some() {
+            // Intake copies the attributes again for the next message.
+            session.forget_customer();
+        }
         if !is_with_bot {
             work.mail(Mail::ConversationClosed { site: session.site, session: id, conversation, agent: open.agent });
         }

@@ -1,37 +1,79 @@
 //! A session's part in ticket ownership: it reports its load to the desk, and returns to the queue on request.
 //! `desk::ownership` makes the decisions.
-//! Invariant: a request that arrives after the owner or the turn has changed is ignored. Live chats report nothing.
+//! Invariant: a request that arrives after the owner or the turn has changed is ignored. A chat reports nothing while
+//! its visitor is there.
 
 use crate::apply::{Shard, Work};
-use crate::outcome::ApplyError;
+use crate::outcome::{ApplyError, Reply};
 use crate::session::turn::Turn;
 use crate::session::{self, Session};
-use crate::state::rows::Rows;
+use crate::state::rows::{OpenRow, Rows};
+use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SessionId};
 use proto::log::command::{Mail, Party};
 use proto::model::ownership::{Load, OwnerRequest};
+use proto::model::ticket::LEFT;
 use proto::testing::mutants::Mutant;
 use proto::version::Feature;
 
 impl Session {
     pub(crate) fn is_ticket(&self, work: &Work) -> bool {
-        self.about.channel.has_tickets() && work.has(Feature::Ownership)
+        (self.about.channel.has_tickets() || self.has_left()) && work.has(Feature::Ownership)
+    }
+
+    /// Whether this is a live chat whose visitor is gone.
+    pub(crate) fn has_left(&self) -> bool {
+        self.mark_value(LEFT).is_some()
+    }
+
+    /// Makes a chat live again, if its visitor had left.
+    pub(super) fn end_absence(&mut self, work: &mut Work) {
+        if self.has_left() {
+            self.clear_mark(LEFT);
+            self.send_load(work, Load::Live);
+        }
     }
 
     /// Call this after the turn or the owner has changed, and the desk was notified of that owner.
     pub(super) fn report_load(&self, work: &mut Work) {
-        let Some(open) = self.open.filter(|open| open.agent.is_some() && self.is_ticket(work)) else { return };
+        if self.assignee().is_none() || !self.is_ticket(work) {
+            return;
+        }
         let load = match self.turn() {
             Turn::Theirs => Load::Idle,
             Turn::Owed { .. } | Turn::Review { .. } => {
                 Load::Active { warn_ms: self.sla_clock(work).map(|clock| clock.warn_ms) }
             }
         };
-        work.mail(Mail::Load { site: self.site, session: self.id, conversation: open.number, part: open.part, load });
+        self.send_load(work, load);
+    }
+
+    fn send_load(&self, work: &mut Work, load: Load) {
+        if let Some(OpenRow { number: conversation, part, agent: Some(_), .. }) = self.open {
+            work.mail(Mail::Load { site: self.site, session: self.id, conversation, part, load });
+        }
     }
 }
 
 impl Shard {
+    /// Applies `Command::LeftChat`.
+    pub(crate) fn left_chat(&mut self, rows: &dyn Rows, id: SessionId, has_left: bool) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
+        if guard.open.is_none() || guard.about.channel.has_tickets() || guard.has_left() == has_left {
+            return Ok(Reply::Done);
+        }
+        work.journal.note_session(Note::Departure, id, &[2 + u64::from(has_left)]);
+        let session = guard.change();
+        if has_left {
+            session.set_mark(LEFT, Some("true".to_owned()));
+            session.report_load(work);
+        } else {
+            session.end_absence(work);
+        }
+        Ok(Reply::Done)
+    }
+
     /// Applies `Mail::ToOwned`.
     pub(crate) fn owner_request(
         &mut self,
@@ -48,6 +90,11 @@ impl Shard {
         };
         let is_requeued = match request {
             OwnerRequest::ReportLoad => {
+                session.report_load(work);
+                false
+            }
+            // The desk forgets which visitors have left after a restore, and while ticket ownership is off.
+            OwnerRequest::RequeueChat if session.has_left() => {
                 session.report_load(work);
                 false
             }

@@ -7,7 +7,6 @@ use crate::limits::EMAIL_HEADERS_BYTES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::audience::{Audience, addresses};
-use crate::session::automatic::{AutomaticText, Withheld};
 use crate::session::message::{SendContent, Sender};
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
@@ -64,7 +63,11 @@ pub struct EmailWork {
     pub is_thread: bool,
     /// Whether a leader has logged `Start` for the first message.
     pub has_started: bool,
-    /// One entry for each of `ChannelWork::messages`.
+    /// Whether the contact is neither verified nor answered.
+    pub is_unverified: bool,
+    /// Whether the author of the first message chose to quote the email that it answers. `None`: the mailbox decides.
+    pub quote: Option<bool>,
+    /// One entry for each of `ChannelWork::messages`. Its `to` is empty while it needs a `ChannelChange::Address`.
     pub headers: Vec<ReplyHeaders>,
 }
 
@@ -154,8 +157,9 @@ impl Session {
             return Ok(Some(Rejection::Changed));
         };
         if work.has(Feature::AutomaticGate) {
-            for queued in sends.iter().filter(|queued| queued.seq > self.log.archived.last()) {
-                if self.withholds_queued(work, queued, self.log.find(rows, id, queued.seq)?.as_deref()).is_some() {
+            for queued in &sends {
+                let event = self.log.find_unarchived(rows, id, queued.seq)?;
+                if self.queued_refusal(work, queued, event.as_deref()).is_some() {
                     return Ok(Some(Rejection::Changed));
                 }
             }
@@ -234,7 +238,24 @@ impl Session {
         }
         let headers = messages.iter().map(|(queued, event)| self.reply_headers(rows, id, queued.seq, event.as_deref()));
         let headers = headers.collect::<Result<_, _>>()?;
-        Ok(EmailWork { is_thread: self.link.thread().is_some(), has_started: started > 0, headers })
+        let quote = messages.first().and_then(|(queued, _)| self.link.ticket()?.quotes.get(&queued.seq).copied());
+        Ok(EmailWork {
+            is_unverified: self.is_unverified_address(),
+            is_thread: self.link.thread().is_some(),
+            has_started: started > 0,
+            quote,
+            headers,
+        })
+    }
+
+    /// Applies `ChannelChange::Quote`.
+    pub(super) fn choose_quote(&mut self, work: &Work, seq: u64, on: bool) {
+        if let Some(ticket) = self.change_ticket(work) {
+            ticket.quotes.insert(seq, on);
+            if ticket.quotes.len() > crate::limits::CHANNEL_QUEUE_MAX {
+                ticket.quotes.pop_first();
+            }
+        }
     }
 
     pub(super) fn reply_headers(
@@ -255,12 +276,7 @@ impl Session {
         Ok(ReplyHeaders { to, cc, bcc, thread: thread_of(&own), signature: Some(own.signature) })
     }
 
-    /// Applies the gate to a queued message, unless a mail server may already have it.
-    pub(super) fn withholds_queued(&self, work: &Work, queued: &QueuedSend, event: Option<&Event>) -> Option<Withheld> {
-        self.withholds(work, AutomaticText::of(&event?.body)?).filter(|_| !self.has_started(queued))
-    }
-
-    fn has_started(&self, queued: &QueuedSend) -> bool {
+    pub(super) fn has_started(&self, queued: &QueuedSend) -> bool {
         self.link.email().is_some_and(|email| email.replies.started.contains(queued))
     }
 

@@ -4,6 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_value;
+use crate::known_customer::{KnownCustomer, names_attribute};
 use crate::limits::PRECONDITION_SCAN_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -15,6 +16,7 @@ use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::automation::AutomationTrigger as Trigger;
+use proto::model::customer::SessionDetails;
 use proto::model::desk::{Channel, Condition, Predicate};
 use proto::model::ticket::{Priority, SPAM, WAITING};
 use proto::peer::search::Standing;
@@ -38,11 +40,16 @@ pub struct RuleContext {
     pub team: Option<TeamId>,
     /// The agent who has the conversation.
     pub agent: Option<AgentId>,
+    /// The desk has it, so it is `None` until the runner has read it.
+    pub ticket_number: Option<u64>,
+    /// Whether texts go to an email address that is neither verified nor answered.
+    pub is_unverified_address: bool,
     /// The triggers that apply, each with the time from which its period counts. That is 0 for an event.
     triggers: Vec<(Trigger, u64)>,
     own_facts: Vec<(&'static str, String)>,
-    /// The visitor data that routing rules can also match.
-    visitor_facts: Vec<(String, String)>,
+    pub sender: SessionDetails,
+    /// This is only the session, until the runner has read the customer.
+    pub customer: KnownCustomer,
 }
 
 /// A condition that is prepared for [`RuleContext::matches`].
@@ -66,9 +73,23 @@ impl RuleCondition {
         }
         RuleCondition { condition, is_own }
     }
+
+    pub fn names_attribute(&self) -> bool {
+        names_attribute(&self.condition.fact)
+    }
 }
 
 impl RuleContext {
+    /// Counts no silence before `at_ms`. A restored cluster does not know what was written between its backup and its
+    /// promotion.
+    pub fn restart_periods(&mut self, at_ms: u64) {
+        for (trigger, from_ms) in &mut self.triggers {
+            if matches!(trigger, Trigger::VisitorSilent | Trigger::AgentSilent) {
+                *from_ms = at_ms.max(*from_ms);
+            }
+        }
+    }
+
     /// When a rule with this trigger and period is due, in milliseconds since 1970. `None`: the trigger does not apply.
     pub fn due_ms(&self, trigger: Trigger, after_ms: u64) -> Option<u64> {
         self.triggers.iter().find(|(known, _)| *known == trigger).map(|(_, from_ms)| from_ms.saturating_add(after_ms))
@@ -84,14 +105,26 @@ impl RuleContext {
             true => {
                 self.own_facts.iter().any(|(name, value)| *name == fact.as_str() && matches_value(test, value, false))
             }
-            false => self.visitor_facts.iter().any(|(name, value)| name == fact && matches_value(test, value, true)),
+            false => self.customer.internal.fact(fact).is_some_and(|value| matches_value(test, value, true)),
         })
     }
 
-    /// The visitor's attribute with this name, or else the fact that their page reported.
+    /// Whether conditions that match would also match what the sender may know. If not, a text would reveal the rest.
+    pub fn matches_disclosed(&self, conditions: &[RuleCondition]) -> bool {
+        conditions.iter().filter(|one| one.names_attribute()).all(|RuleCondition { condition, .. }| {
+            let value = self.customer.disclosed.fact(&condition.fact);
+            value.is_some_and(|value| matches_value(&condition.test, value, true))
+        })
+    }
+
+    /// The value of `visitor.NAME` in a note.
     pub fn visitor_value(&self, name: &str) -> Option<String> {
-        let find = |name: &str| self.visitor_facts.iter().find(|(known, _)| known == name);
-        find(&format!("attribute.{name}")).or_else(|| find(name)).map(|(_, value)| value.clone())
+        self.customer.internal.value(name).map(str::to_owned)
+    }
+
+    /// The value of `visitor.NAME` in a text that the sender receives.
+    pub fn disclosed_value(&self, name: &str) -> Option<String> {
+        self.customer.disclosed.value(name).map(str::to_owned)
     }
 }
 
@@ -230,6 +263,7 @@ impl Session {
             EventBody::Act { act: Act::Label { label, .. }, .. } => own_facts.push(("label", folded(label))),
             _ => own_facts.extend(self.labels.iter().map(|label| ("label", folded(label)))),
         }
+        let sender = self.details();
         RuleContext {
             anchor: anchor.seq,
             anchor_ms: anchor.ts_ms,
@@ -238,9 +272,12 @@ impl Session {
             priority,
             team,
             agent: self.open.and_then(|open| open.agent),
+            ticket_number: None,
+            is_unverified_address: self.is_unverified_address(),
             triggers,
             own_facts,
-            visitor_facts: self.base_routing_request(None).facts,
+            customer: KnownCustomer::alone(&sender),
+            sender,
         }
     }
 

@@ -5,7 +5,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, DEVICES_PER_SESSION_MAX, RULE_ACTIONS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session::automatic::{RULE_DEVICE_PREFIX, Withheld};
+use crate::session::automatic::{RULE_DEVICE_PREFIX, RuleText, Withheld};
 use crate::session::message::{SendContent, Sender};
 use crate::session::preconditions::is_open_after;
 use crate::session::rule_context::possible_triggers;
@@ -20,10 +20,8 @@ use proto::model::ticket::TicketChange;
 use proto::version::Feature;
 
 /// Which actions a run may take.
-#[derive(Clone, Copy)]
 struct Permits {
-    /// Why no text may be sent.
-    withheld: Option<Withheld>,
+    text: RuleText,
     /// False if the visitor wrote after the anchor. Resolving or snoozing would hide that message.
     may_dismiss: bool,
 }
@@ -53,7 +51,7 @@ impl Shard {
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let permits = match guard.check_run(rows, (id, site), &run, work)? {
+        let mut permits = match guard.check_run(rows, (id, site), &run, work)? {
             Ok(permits) => permits,
             Err(refusal) => return Ok(Reply::Rejected(refusal)),
         };
@@ -71,7 +69,7 @@ impl Shard {
         for (number, action) in run.actions.into_iter().enumerate() {
             let (name, device, cid) = (action.name(), device.as_str().into(), format!("{cid}-{number}").into());
             let sender = Sender { from: Party::System, site: Some(site), device, n: 0, cid };
-            if !self.run_action(rows, (id, site), sender, action, permits)? {
+            if !self.run_action(rows, (id, site), sender, action, &mut permits)? {
                 skipped.push(name);
             }
         }
@@ -79,7 +77,10 @@ impl Shard {
             && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
         {
             session.change().log_act(id, &mut self.work, Party::System, attribute(SKIPPED, skipped.join(",")));
-            if let Some(withheld) = permits.withheld.filter(|_| self.work.has(Feature::AutomaticGate)) {
+            if let RuleText::Withheld(withheld) = permits.text
+                && skipped.contains(&"say")
+                && self.work.has(Feature::AutomaticGate)
+            {
                 let text = format!("The rule's message was not sent: {}.", withheld.reason());
                 session.change().log_act(id, &mut self.work, Party::System, Act::Note { text, mentions: Vec::new() });
             }
@@ -94,19 +95,28 @@ impl Shard {
         (id, site): (SessionId, SiteId),
         sender: Sender,
         action: RuleAction,
-        permits: Permits,
+        permits: &mut Permits,
     ) -> Result<bool, ApplyError> {
         let state =
             self.with_session(rows, id, |session| (session.open.map(|open| open.number), session.log.head()))?;
         let ((open, seen), by) = (state.unwrap_or_default(), (site, Party::System));
         let reply = match action {
-            RuleAction::Say(_) if permits.withheld.is_some() => return Ok(false),
+            RuleAction::Say(_) if matches!(permits.text, RuleText::Withheld(_)) => return Ok(false),
             RuleAction::Snooze { .. } | RuleAction::Wait | RuleAction::Close(_) if !permits.may_dismiss => {
                 return Ok(false);
             }
             RuleAction::Say(text) => {
                 let (text, attachments, opening) = (text.into(), Vec::new(), Opening::default());
-                self.send(rows, id, sender, SendContent::Message { text, reply_to: None, attachments, opening })?
+                let content = SendContent::Message { text, reply_to: None, attachments, opening };
+                let reply = self.send(rows, id, sender, content)?;
+                if permits.text == RuleText::Acknowledgment
+                    && let Reply::Sent { seq, .. } = reply
+                    && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
+                {
+                    session.change().record_acknowledgment(&self.work, seq);
+                    permits.text = RuleText::Withheld(Withheld::Unverified);
+                }
+                reply
             }
             RuleAction::Note(text) => {
                 self.send(rows, id, sender, SendContent::Act(Act::Note { text, mentions: Vec::new() }))?
@@ -186,8 +196,8 @@ impl Session {
             .iter()
             .any(|event| event.body.message_author() == Some(Party::Visitor) && !self.is_same_email(anchor, event));
         let has_say = run.actions.iter().any(|action| matches!(action, RuleAction::Say(_)));
-        let withheld = if has_say { self.refuses_rule_text(rows, work)? } else { None };
-        Ok(Ok(Permits { withheld, may_dismiss: !has_reply }))
+        let text = if has_say { self.check_rule_text(rows, work, anchor)? } else { RuleText::Allowed };
+        Ok(Ok(Permits { text, may_dismiss: !has_reply }))
     }
 }
 

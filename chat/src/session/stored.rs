@@ -99,6 +99,7 @@ impl Session {
     }
 
     fn of_row(rows: &dyn Rows, id: SessionId, row: SessionRow) -> Result<Session, ApplyError> {
+        let is_anonymous = row.proofs.is_empty() && row.about.channel.is_visitor_selectable();
         rows::check_counters("session", &[row.conversations, row.erased])?;
         if row.open.is_some_and(|open| !(1..=row.head).contains(&open.first_seq)) {
             return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
@@ -112,7 +113,7 @@ impl Session {
             bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
             experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
-            identity: if row.proofs.is_empty() { IdentityState::default() } else { IdentityState::load(rows, id)? },
+            identity: if is_anonymous { IdentityState::default() } else { IdentityState::load(rows, id)? },
             inherited: if row.merged.is_empty() { Inherited::default() } else { Inherited::load(rows, id)? },
             last_use: LastUse::default(),
             is_deleted: false,

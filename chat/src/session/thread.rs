@@ -1,5 +1,5 @@
 //! Stores emails with their headers, and keeps the participants of a thread.
-//! Invariant: a thread's contact never changes. After its first email, an unverified email adds no participant.
+//! Invariant: no email changes a thread's contact. After its first email, an unverified email adds no participant.
 
 use crate::apply::{Shard, Work};
 use crate::attachments::attachment_bytes;
@@ -18,7 +18,9 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::channel::{ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, ReplyAddress};
 use proto::model::desk::{About, Channel, RoutingRequest};
 use proto::model::experiment::Opening;
-use proto::model::thread::{EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange};
+use proto::model::thread::{
+    EmailAddress, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange,
+};
 use proto::model::ticket::STATUS;
 use proto::version::Feature;
 
@@ -59,6 +61,12 @@ pub(crate) fn headers_bytes(event: &HeadersEvent) -> usize {
         + event.files.iter().map(attachment_bytes).sum::<usize>()
 }
 
+pub(super) fn contact_details(contact: &EmailAddress) -> About {
+    let facts = [("email", &contact.address), ("name", &contact.name)].into_iter();
+    let facts = facts.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.to_owned(), value.clone()));
+    About { team: None, facts: facts.collect(), channel: Channel::EMAIL }
+}
+
 impl Shard {
     pub(crate) fn change_thread(
         &mut self,
@@ -97,9 +105,7 @@ impl Shard {
         // A session loses its thread only when it is erased.
         let is_same = |one: &Session| (one.site, one.visitor) == (site, visitor) && one.link.thread().is_some();
         let known = self.with_session(rows, id, is_same)?;
-        let facts = [("email", &contact.address), ("name", &contact.name)].into_iter();
-        let facts = facts.filter(|(_, value)| !value.is_empty()).map(|(name, value)| (name.to_owned(), value.clone()));
-        let about = About { team: None, facts: facts.collect(), channel: Channel::EMAIL };
+        let about = contact_details(&contact);
         if known == Some(false) {
             return Ok(Reply::Rejected(Rejection::NotYours));
         }
@@ -284,8 +290,10 @@ impl Session {
             contact: link.to.address.clone(),
             subject: link.to.thread.lines().next().unwrap_or_default().to_owned(),
             thread: self.link.thread().cloned(),
+            verification: self.sender_verification(),
             is_side: self.is_side(),
             owner: self.last_agent,
+            merge_target: self.merge_target(),
             is_always_allowed: self.link.email().is_some_and(|email| email.is_always_allowed),
         })
     }
@@ -294,6 +302,7 @@ impl Session {
     /// this email.
     fn follow_email(&mut self, work: &Work, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
         self.keep_defaults();
+        self.record_verification(work, headers);
         if self.link.thread().is_none() {
             return;
         }
@@ -301,7 +310,7 @@ impl Session {
         let subject = to.thread.lines().next().filter(|known| !known.is_empty()).unwrap_or(&headers.subject);
         let ids = headers.references.iter().chain(Some(&headers.message_id).filter(|id| !id.is_empty()));
         to.thread = ids.fold(subject.to_owned(), |all, id| format!("{all}\n{id}"));
-        to.is_verified = headers.is_verified && headers.author == to.address;
+        to.is_verified = headers.is_verified() && headers.author == to.address;
         self.follow_audience(work, headers, recipients, is_first);
         let Some(thread) = &mut self.link.change_email().thread else { return };
         thread.pins.retain(|known| !pins.contains(known));
@@ -312,8 +321,8 @@ impl Session {
     /// Reopens the last conversation of a thread with its labels and number. Returns false if a new one must begin: a
     /// bot may take a thread that no agent has had, unless it was imported.
     pub(super) fn resume_thread(&mut self, id: SessionId, work: &mut Work, first_seq: u64, opening: &Opening) -> bool {
-        let is_for_agents =
-            self.last_agent.is_some() || self.is_imported() || self.is_side() || *opening == Opening::default();
+        let skips_bots = self.is_imported() || self.is_side() || self.is_in_merge();
+        let is_for_agents = self.last_agent.is_some() || skips_bots || *opening == Opening::default();
         if self.link.thread().is_none() || self.conversations == 0 || !is_for_agents {
             return false;
         }

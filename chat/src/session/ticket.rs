@@ -36,15 +36,24 @@ pub struct Ticket {
     pub turn: Turn,
     pub is_side: bool,
     pub linked: Vec<SessionId>,
+    /// The session in which this conversation continues.
+    pub merge_target: Option<SessionId>,
+    pub merge_sources: Vec<SessionId>,
+    /// The addresses of those besides the customer who wait for an answer.
+    pub awaiting: Vec<String>,
+    /// Whether it is a live chat whose visitor is gone.
+    pub has_left: bool,
 }
 
 impl Shard {
-    /// Returns `None` if the session is not in the site's conversation lists.
+    /// Returns `None` if the session is neither in the site's conversation lists nor merged into another one.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn ticket(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<Ticket>, ApplyError> {
         let ticket = |session: &Session| {
-            (session.site == site && session.inbox_row().is_some()).then(|| Ticket {
+            // A merged session has left the lists, but its number must still lead somewhere.
+            let has_moved = session.merged_into.is_some() && session.conversations > 0 && !session.is_forgotten();
+            (session.site == site && (has_moved || session.inbox_row().is_some())).then(|| Ticket {
                 conversation: session.conversations,
                 subject: session.subject().map(str::to_owned),
                 priority: session.priority(),
@@ -53,6 +62,10 @@ impl Shard {
                 turn: session.turn(),
                 is_side: session.is_side(),
                 linked: session.linked_sessions(),
+                merge_target: session.merge_target().or(session.merged_into.filter(|_| session.open.is_none())),
+                merge_sources: session.merge_sources().iter().map(|source| source.session).collect(),
+                awaiting: session.awaiting(),
+                has_left: session.has_left(),
                 is_unread: session.is_marked_unread(),
                 undelivered: session.undelivered().map(str::to_owned),
             })
@@ -86,9 +99,7 @@ impl Shard {
             return Ok(Reply::Rejected(refusal));
         }
         let session = guard.change();
-        let (whose, value) = (Whose::Conversation, value.map(str::to_owned));
-        session.log_act(id, work, by, Act::Attribute { whose, name: name.to_owned(), value: value.clone() });
-        session.set_mark(name, value);
+        session.log_mark_by(work, by, name, value);
         let Some(conversation) = open else { return Ok(Reply::Done) };
         match change {
             // The desk ignores this while the conversation is snoozed or with a bot. Its next request has the priority.
@@ -150,7 +161,12 @@ impl Session {
     }
 
     /// Whether the visitor wrote after event `seen`. Also true if that event is too old to check.
-    fn may_have_visitor_message(&self, rows: &dyn Rows, id: SessionId, seen: u64) -> Result<bool, ApplyError> {
+    pub(super) fn may_have_visitor_message(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seen: u64,
+    ) -> Result<bool, ApplyError> {
         let head = self.log.head();
         if seen >= head {
             return Ok(false);
@@ -160,6 +176,22 @@ impl Session {
         }
         let page = history::read(rows, id, &self.log, HistoryRange::After(seen), usize::MAX, usize::MAX)?;
         Ok(page.events.iter().any(|event| event.body.message_author() == Some(Party::Visitor)))
+    }
+
+    /// Sets or removes a mark, with an event.
+    pub(super) fn log_mark(&mut self, work: &mut Work, name: &str, value: Option<&str>) {
+        self.log_mark_by(work, Party::System, name, value);
+    }
+
+    fn log_mark_by(&mut self, work: &mut Work, by: Party, name: &str, value: Option<&str>) {
+        let value = value.map(str::to_owned);
+        let act = Act::Attribute { whose: Whose::Conversation, name: name.to_owned(), value: value.clone() };
+        self.log_act(self.id, work, by, act);
+        self.set_mark(name, value);
+    }
+
+    pub(super) fn log_note(&mut self, work: &mut Work, text: &str) {
+        self.log_act(self.id, work, Party::System, Act::Note { text: text.to_owned(), mentions: Vec::new() });
     }
 
     pub(super) fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {

@@ -4,7 +4,9 @@
 use crate::apply::Work;
 use crate::session::Session;
 use crate::session::audience::Audience;
+use crate::session::automatic::Acknowledgment;
 use crate::session::thread::EmailLink;
+use crate::session::ticket_merge::{MergeSource, MergeTarget};
 use crate::session::turn::{Asker, EndedWait};
 use bincode::{Decode, Encode};
 use proto::ids::{AgentId, SessionId};
@@ -36,10 +38,15 @@ pub(crate) struct TicketState {
     pub is_bouncing: bool,
     /// The last conversation whose rating was requested.
     pub rating_requested: u64,
+    pub acknowledgment: Acknowledgment,
     /// The participants whom the customer did not bring in.
     pub third_parties: Vec<String>,
     /// The recipients of the newest messages that have no headers, but quote an email.
     pub audiences: Vec<(u64, Audience)>,
+    /// Whether the newest replies quote the email that they answer, if their authors chose. The keys are seqs.
+    pub quotes: std::collections::BTreeMap<u64, bool>,
+    /// The verification of the contact's newest email.
+    pub sender: proto::model::thread::Verification,
     /// The conversation from which this thread arose.
     pub original: Option<SessionId>,
     pub is_side: bool,
@@ -49,12 +56,15 @@ pub(crate) struct TicketState {
     pub expected_agent: Option<AgentId>,
     /// The seq and author of the last template that an agent sent.
     pub template: Option<(u64, AgentId)>,
+    pub merge_target: Option<Box<MergeTarget>>,
+    pub merge_sources: Vec<MergeSource>,
 }
 
 impl TicketState {
     pub(crate) fn bytes(&self) -> usize {
         let recipients: usize = self.audiences.iter().map(|(_, one)| 1 + one.to.len() + one.cc.len()).sum();
-        let addresses = self.askers.len() + self.third_parties.len() + recipients;
+        let merged: usize = self.merge_sources.iter().map(|source| 1 + source.people.len()).sum();
+        let addresses = self.askers.len() + self.third_parties.len() + recipients + merged;
         size_of::<TicketState>() + size_of::<EndedWait>() + 64 * addresses + size_of_val(&*self.linked)
     }
 }

@@ -51,6 +51,12 @@ pub(crate) struct EndedWait {
     pub response: Option<Response>,
 }
 
+impl Asker {
+    pub(super) fn is_among(&self, addresses: &[String]) -> bool {
+        self.address.as_ref().is_some_and(|address| addresses.contains(address))
+    }
+}
+
 impl Turn {
     /// Since when it is our turn.
     pub fn ours_since_ms(self) -> Option<u64> {
@@ -84,6 +90,7 @@ impl Session {
         if let Some(ticket) = self.change_ticket(work) {
             ticket.askers.clear();
             ticket.review_ms = None;
+            ticket.end_merge();
         }
     }
 
@@ -94,6 +101,7 @@ impl Session {
 
     /// Handles a message from outside.
     pub(super) fn on_incoming(&mut self, work: &mut Work, author: &People) {
+        self.end_absence(work);
         let is_new_wait = self.stats.row().unanswered_since_ms == 0;
         if let Some(ticket) = self.change_ticket(work) {
             ticket.is_bouncing &= !author.has_customer;
@@ -121,7 +129,7 @@ impl Session {
         if self.change_ticket(work).is_none() {
             self.count_response(work, agent);
             self.stats.change().unanswered_since_ms = 0;
-        } else if !self.has_failed(seq) {
+        } else if !self.has_failed(seq) && *recipients != People::NOBODY {
             self.answer_askers(work, agent, seq, recipients);
         }
         if self.turn() != before {
@@ -220,13 +228,11 @@ impl Session {
             self.uncount_response(work, &response);
         }
         let mut askers = self.askers();
-        askers.retain(|later| wait.askers.iter().all(|earlier| earlier.address != later.address));
         askers.extend(wait.askers);
-        askers.sort_by_key(|asker| asker.since_ms);
         if Mutant::WaitRestarts.is_on() {
             askers.iter_mut().for_each(|asker| asker.since_ms = work.clock_ms);
         }
-        self.set_askers(work, askers);
+        self.set_distinct_askers(work, askers);
         if let Some(ticket) = self.change_ticket(work) {
             ticket.review_ms = wait.review_ms.or(ticket.review_ms);
         }
@@ -253,7 +259,49 @@ impl Session {
         }
     }
 
-    fn askers(&self) -> Vec<Asker> {
+    /// Adds the wait of another conversation. Each person keeps their older wait.
+    pub(super) fn add_wait(&mut self, work: &mut Work, added: Vec<Asker>, review_ms: Option<u64>) {
+        let mut askers = self.askers();
+        askers.extend(added);
+        self.set_distinct_askers(work, askers);
+        let stats = self.stats.change();
+        if stats.first_ms > 0 && stats.unanswered_since_ms > 0 {
+            stats.first_ms = stats.first_ms.min(stats.unanswered_since_ms);
+        }
+        if let Some(ticket) = self.change_ticket(work) {
+            ticket.review_ms = ticket.review_ms.into_iter().chain(review_ms).min();
+        }
+        self.report_load(work);
+    }
+
+    /// Ends the wait of people who are no longer in the thread.
+    pub(super) fn drop_askers(&mut self, work: &mut Work, people: &[String]) {
+        let mut askers = self.askers();
+        askers.retain(|asker| !asker.is_among(people));
+        self.set_askers(work, askers);
+        self.report_load(work);
+    }
+
+    /// The addresses of those besides the customer who wait for an answer.
+    pub(super) fn awaiting(&self) -> Vec<String> {
+        self.askers().into_iter().filter(|_| self.open.is_some()).filter_map(|asker| asker.address).collect()
+    }
+
+    /// Like `set_askers`, for a list in any order that may name the customer by address, or someone twice.
+    pub(super) fn set_distinct_askers(&mut self, work: &Work, mut askers: Vec<Asker>) {
+        let customer = self.link.get().map(|link| &link.to.address);
+        askers.sort_by_key(|asker| asker.since_ms);
+        let mut distinct: Vec<Asker> = Vec::new();
+        for Asker { address, since_ms } in askers {
+            let address = address.filter(|address| Some(address) != customer);
+            if distinct.iter().all(|known| known.address != address) {
+                distinct.push(Asker { address, since_ms });
+            }
+        }
+        self.set_askers(work, distinct);
+    }
+
+    pub(super) fn askers(&self) -> Vec<Asker> {
         let known = self.link.ticket().map(|ticket| &ticket.askers).filter(|askers| !askers.is_empty());
         match (self.stats.row().unanswered_since_ms, known) {
             (0, _) => Vec::new(),

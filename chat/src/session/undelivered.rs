@@ -78,21 +78,21 @@ impl Session {
 
     /// Counts an agent's message as an answer again.
     pub(super) fn on_resent(&mut self, rows: &dyn Rows, work: &mut Work, seq: u64) -> Result<(), ApplyError> {
-        if !work.has(Feature::Turns) || self.open.is_none() || seq <= self.log.archived.last() {
+        if !work.has(Feature::Turns) || self.open.is_none() {
             return Ok(());
         }
-        let event = self.log.find(rows, self.id, seq)?;
-        let agent = match event.as_ref().and_then(|event| event.body.message_author()) {
+        let Some(event) = self.log.find_unarchived(rows, self.id, seq)? else { return Ok(()) };
+        let agent = match event.body.message_author() {
             Some(Party::Agent(agent)) => Some(agent),
             _ => self.template_author(seq),
         };
         let mut recipients = People::CUSTOMER;
         if self.has_mailbox() {
-            let headers = self.reply_headers(rows, self.id, seq, event.as_deref())?;
+            let headers = self.reply_headers(rows, self.id, seq, Some(&event))?;
             recipients = self.people(headers.to.iter().chain(&headers.cc));
         }
         // The message cannot answer what arrived after it was written.
-        let is_current = event.zip(self.link.get()).is_some_and(|(event, link)| link.inbound_ms <= event.ts_ms);
+        let is_current = self.link.get().is_some_and(|link| link.inbound_ms <= event.ts_ms);
         match agent {
             Some(agent) if is_current => self.on_answer(work, agent, seq, &recipients),
             Some(_) if recipients.has_customer => self.remember_answer(work, seq),
@@ -103,12 +103,9 @@ impl Session {
 
     /// Applies `ChannelChange::SentByAgent`.
     pub(super) fn on_template(&mut self, work: &mut Work, timers: &mut TimerQueue, seq: u64, agent: AgentId) {
-        let Some(ticket) = self.change_ticket(work).filter(|ticket| ticket.template.is_none_or(|last| last.0 < seq))
-        else {
+        if !self.record_template(work, seq, agent) {
             return;
-        };
-        ticket.template = Some((seq, agent));
-        ticket.expected_agent = Some(agent);
+        }
         if self.has_failed(seq) {
             self.on_failure(work, timers, &Failure { seqs: vec![seq], needs_agent: true, is_unreachable: false }, "");
         } else if self.open.is_some() {
@@ -117,18 +114,34 @@ impl Session {
         }
     }
 
+    /// Applies `ChannelChange::TemplateCopied`. It ends no wait, because the answer may have arrived before the copy.
+    pub(super) fn on_template_copy(&mut self, work: &mut Work, timers: &mut TimerQueue, seq: u64, agent: AgentId) {
+        if self.record_template(work, seq, agent) {
+            self.hand_off(self.id, work, timers, HandoffReason::TakenOver, None);
+        }
+    }
+
+    /// Makes the agent expect the answer. Returns false if the template is already recorded.
+    fn record_template(&mut self, work: &Work, seq: u64, agent: AgentId) -> bool {
+        let Some(ticket) = self.change_ticket(work).filter(|ticket| ticket.template.is_none_or(|last| last.0 < seq))
+        else {
+            return false;
+        };
+        ticket.template = Some((seq, agent));
+        ticket.expected_agent = Some(agent);
+        true
+    }
+
     fn template_author(&self, seq: u64) -> Option<AgentId> {
         self.link.ticket()?.template.filter(|(known, _)| *known == seq).map(|(_, agent)| agent)
     }
 
     fn is_bot_answer(&self, rows: &dyn Rows, seq: u64) -> Result<bool, ApplyError> {
-        if seq <= self.log.archived.last() || self.link.ticket().is_none_or(|ticket| !ticket.answers.contains(&seq)) {
+        if self.link.ticket().is_none_or(|ticket| !ticket.answers.contains(&seq)) {
             return Ok(false);
         }
-        Ok(self
-            .log
-            .find(rows, self.id, seq)?
-            .is_some_and(|event| matches!(event.body.sent_by(), Some((Party::Bot(_), ..)))))
+        let event = self.log.find_unarchived(rows, self.id, seq)?;
+        Ok(event.is_some_and(|event| matches!(event.body.sent_by(), Some((Party::Bot(_), ..)))))
     }
 
     /// Whether an agent wrote the message. An archived one is assumed to be theirs, so that no command waits for it.

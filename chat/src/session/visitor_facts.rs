@@ -1,7 +1,8 @@
 //! Stores the facts that a page reports about its visitor: names and values such as the URL or language.
-//! Invariant: the values have a limited length and are sorted by name.
+//! Invariant: the values have a limited length and are sorted by name. From version 6, none is named like an attribute.
 
 use crate::apply::Shard;
+use crate::known_customer::names_attribute;
 use crate::limits::{CHANNEL_MAX, FACT_BYTES_MAX, FACT_NAME_BYTES_MAX, FACTS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session;
@@ -28,7 +29,7 @@ pub(crate) fn is_well_formed(about: &About) -> bool {
         && about.facts.iter().all(is_fact)
 }
 
-/// Whether routing rules would mistake one of the facts for a value of the verified identity.
+/// Whether routing rules would mistake one of the facts for a value of the verified identity. Version 5 refuses those.
 fn imitates_identity(about: &About) -> bool {
     let mut attributes = about.facts.iter().filter_map(|(name, _)| name.strip_prefix("attribute."));
     attributes.any(|name| IDENTITY_NAMES.contains(&name))
@@ -37,7 +38,7 @@ fn imitates_identity(about: &About) -> bool {
 impl Shard {
     /// Replaces the visitor's facts. They apply from the next conversation on, so one that is already queued keeps its
     /// position.
-    pub(crate) fn about(&mut self, rows: &dyn Rows, id: SessionId, about: About) -> Result<Reply, ApplyError> {
+    pub(crate) fn about(&mut self, rows: &dyn Rows, id: SessionId, mut about: About) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
@@ -47,6 +48,9 @@ impl Shard {
         }
         if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
+        }
+        if work.has(Feature::KnownCustomer) {
+            about.facts.retain(|(name, _)| !names_attribute(name));
         }
         if work.has(Feature::Identity) && imitates_identity(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));

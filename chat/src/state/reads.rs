@@ -405,6 +405,7 @@ impl Shard {
                 // The expiry of events keeps the channel.
                 is_thread_erased: session.erased > 0 && !is_linked && session.about.channel != Channel::EMAIL,
                 inbound_ms: session.link.get().map_or(0, |link| link.inbound_ms),
+                template: session.link.ticket().and_then(|ticket| ticket.template),
                 unarchived: session.log.head().saturating_sub(session.log.archived.last()),
                 held: session.link.get().map_or(0, |link| link.downloads.iter().filter(|file| file.is_held()).count()),
             }

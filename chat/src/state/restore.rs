@@ -255,6 +255,10 @@ impl Reconciliation {
             out.insert(key, Some(proto::codec::encode(&TimerRow::BotRestored)));
             summary.waiting += 1;
         }
+        for session in self.live.split_merges().filter(|session| is_local(*session)) {
+            let key = keys::timer(0, crate::session::snooze::NO_SITE, session);
+            out.insert(key, Some(proto::codec::encode(&TimerRow::MergeRestored)));
+        }
         if let Some(header) = rows::read::<HeaderRow>(rows, "header", keys::HEADER)? {
             // Mail seqs restart at 1 on both sides.
             let header = HeaderRow { outbox: Vec::new(), inbox: Vec::new(), ..header };
@@ -401,12 +405,17 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Routed { .. } => {}
         // Every session reports its identifiers again, and the directory answers with its block.
         Mail::Identifiers { .. } | Mail::Block { .. } | Mail::Thread { .. } => {}
+        // The conversation stays in the queue that it was in.
+        Mail::Rematch { .. } => {}
         // The session has the priority, and spam is closed.
         Mail::Reroute { .. } | Mail::Discarded { .. } => {}
         // The desk requests all loads again, and repeats its checks of absent owners.
         Mail::Load { .. } | Mail::ToAllOwned { .. } | Mail::ToOwned { .. } => {}
         // The linked thread is open itself, and names its original.
         Mail::Linked { .. } => {}
+        // A merged thread reopens unless its target lists it, and the directory follows each thread's parent. Signing in
+        // is recovered like `Merged`.
+        Mail::Ticket { .. } | Mail::Continued { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

@@ -361,6 +361,10 @@ pub(crate) enum TimerRow {
     Channel { has_sends: bool, has_downloads: bool },
     /// Checks for tickets whose owner is absent. Added in version 6.
     CheckOwners,
+    /// Reopens a merged thread whose target was backed up before the merge. Added in version 6.
+    MergeRestored,
+    /// Deletes the counts of the address whose hash the key holds. Added in version 6.
+    ExpireCounts,
 }
 
 /// A resource of a site.

@@ -207,6 +207,7 @@ impl Journal {
             | Mail::Block { .. }
             | Mail::Thread { .. }
             | Mail::Prompted { .. }
+            | Mail::Rematch { .. }
             | Mail::Review { .. }
             | Mail::Routed { .. }
             | Mail::Reroute { .. }
@@ -215,6 +216,8 @@ impl Journal {
             | Mail::ToAllOwned { .. }
             | Mail::ToOwned { .. }
             | Mail::Linked { .. }
+            | Mail::Ticket { .. }
+            | Mail::Continued { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::ReviewMerge { .. }
@@ -261,6 +264,7 @@ impl Journal {
                 self.bytes.push(u8::from(*answered));
             }
             Mail::Review { .. }
+            | Mail::Rematch { .. }
             | Mail::Routed { .. }
             | Mail::Reroute { .. }
             | Mail::Discarded { .. }
@@ -268,6 +272,8 @@ impl Journal {
             | Mail::ToAllOwned { .. }
             | Mail::ToOwned { .. }
             | Mail::Linked { .. }
+            | Mail::Ticket { .. }
+            | Mail::Continued { .. }
             | Mail::Encrypted { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }

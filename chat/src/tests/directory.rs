@@ -2,6 +2,7 @@
 //! migration and restores.
 
 use super::world::{ONE, SITE, World, close, login, open, presence, say, session};
+use crate::directory::counts::CountedEmail;
 use crate::directory::store::{DirectoryRow, Key, Node, Usage};
 use crate::{Reconciliation, Rejection, Reply, Shard, identifier_hash};
 use proptest::prelude::*;
@@ -40,6 +41,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("directory seal", DirectoryRow::Seal(SiteId(7), 9)),
         ("directory last seal", DirectoryRow::LastSeal(9)),
         ("directory scan", DirectoryRow::Scan(Some(id))),
+        ("directory counts", DirectoryRow::Counts(vec![CountedEmail { id: 1, at_ms: 9, is_unverified: true }])),
     ];
     let rows = rows.map(|(name, row)| (name, proto::codec::encode(&row)));
     [("directory key", Key::seal(id).bytes())].into_iter().chain(rows).collect()

@@ -1,7 +1,9 @@
 //! Tests that a visitor's verified identity comes only from a token that the site has signed (an identity proof).
 
+use super::directory::customer;
+use super::known_customer::gold;
 use super::world::*;
-use crate::session::identity::IdentityRow;
+use crate::session::identity::{IdentityRow, KnownSenderRow};
 use crate::state::keys;
 use crate::{Rejection, Reply};
 use proptest::prelude::*;
@@ -13,12 +15,22 @@ use proto::model::identity::SignedIdentity;
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let row = IdentityRow { identity: mia() };
-    vec![("identity key", keys::identity(SessionId(300))), ("identity", proto::codec::encode(&row))]
+    let known = KnownSenderRow { identity: Some(mia()), is_email_verified: true, copy: gold(true) };
+    vec![
+        ("identity key", keys::identity(SessionId(300))),
+        ("identity", proto::codec::encode(&row)),
+        ("known sender", proto::codec::encode(&known)),
+    ]
 }
 
 /// Generates random commands that set identities, for the checkpoint tests.
 pub(super) fn commands(sessions: u128) -> impl Strategy<Value = Command> {
-    (0..sessions, 0..6_u8).prop_map(|(id, token)| set_identity(id, token))
+    let verify = |is_verified: bool| CustomerChange::VerifyEmail(is_verified.then(|| "mia@home.example".into()));
+    prop_oneof![
+        (0..sessions, 0..6_u8).prop_map(|(id, token)| set_identity(id, token)),
+        (0..sessions, any::<bool>()).prop_map(|(id, on)| customer(id, CustomerChange::Copy(gold(on)))),
+        (0..sessions, any::<bool>()).prop_map(move |(id, on)| customer(id, verify(on))),
+    ]
 }
 
 #[expect(clippy::disallowed_methods, reason = "test data")]

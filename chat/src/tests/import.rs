@@ -13,7 +13,7 @@ use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::experiment::{Assignment, Opening};
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
-use proto::model::thread::{EmailAddress, EmailHeaders};
+use proto::model::thread::{EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket::Priority;
 
 pub(super) fn world() -> World {
@@ -101,6 +101,21 @@ fn import_into_a_continued_or_erased_conversation_is_refused() {
 }
 
 #[test]
+fn second_run_adds_newer_messages_after_retention_has_trimmed_the_conversation() {
+    let mut world = world();
+    world.apply(Command::SetShardVersion { version: 6 });
+    world.apply(import(part(&[10, 20], true)));
+    world.apply(Command::Erase { session: session(1), upto: 1, forget: false });
+    let head = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
+    let trimmed = head(&world);
+    assert_eq!((world.reply(import(part(&[10, 20], true))), head(&world)), (Reply::Done, trimmed));
+    assert_eq!(world.reply(import(part(&[10, 20, 30], true))), Reply::Done);
+    assert_eq!(head(&world), trimmed + 2, "one message and the close");
+    world.apply(Command::Erase { session: session(1), upto: u64::MAX, forget: true });
+    assert_eq!(world.reply(import(part(&[10, 20, 30, 40], true))), Reply::Rejected(Rejection::UnknownSession));
+}
+
+#[test]
 fn erased_customer_is_not_imported_again() {
     let mut world = world();
     let details = vec![("email".to_owned(), "mia@home.example".to_owned())];
@@ -145,7 +160,7 @@ fn imported_thread_has_the_participants_of_a_live_one() {
             to: list("help@shop.example"),
             cc: list(cc),
             bcc: list("hidden@a.org"),
-            is_verified: cc == "verified@a.org",
+            verification: if cc == "verified@a.org" { Verification::Passed } else { Verification::Unrecorded },
             ..EmailHeaders::default()
         });
     }

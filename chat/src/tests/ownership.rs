@@ -45,6 +45,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         linked: vec![session(301)],
         expected_agent: Some(agent),
         template: Some((6, agent)),
+        ..TicketState::default()
     };
     let need = RequirementsRow { team: TeamId(7), priority: 1, channel: Channel::EMAIL, skills: Vec::new() };
     let owned =
@@ -57,7 +58,11 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("attendance", encode(&OwnershipRow::Attendance(agent, attendance))),
         ("owned ticket", encode(&OwnershipRow::Ticket(session(300), owned))),
         ("due owner check", encode(&TimerRow::CheckOwners)),
+        ("due counts", encode(&TimerRow::ExpireCounts)),
     ]
+    .into_iter()
+    .chain(super::continuation::golden_lines())
+    .collect()
 }
 
 fn change(id: u128, change: ChannelChange) -> Command {

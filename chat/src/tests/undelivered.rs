@@ -88,3 +88,19 @@ fn failure_does_not_reopen_for_system_messages_spam_or_version_4() {
         assert_eq!(state(&world), (false, None));
     }
 }
+
+#[test]
+fn answer_to_a_copied_template_goes_to_its_agent_and_stays_owed() {
+    let mut world = World::single_shard();
+    let to = ReplyAddress { address: "BR.1".into(), thread: String::new(), is_verified: true };
+    let link = change(ChannelChange::Open { visitor: VisitorId(1), channel: Channel(4), to, facts: Vec::new() });
+    let copied = || change(ChannelChange::TemplateCopied { seq: 1, agent: AgentId(4) });
+    let agents = [login(3), presence(3, true), login(4), presence(4, true)];
+    let start = [Command::SetShardVersion { version: 6 }, Command::Tick, link];
+    for command in start.into_iter().chain(agents).chain([copied(), say(1, Party::Visitor, 1, "yes"), copied()]) {
+        run(&mut world, command);
+    }
+    assert_eq!(state(&world), (true, None));
+    let turn = world.shard.with_session(&world.rows, session(1), |one| one.turn()).unwrap();
+    assert!(matches!(turn, Some(crate::Turn::Owed { .. })), "{turn:?}");
+}

@@ -73,7 +73,11 @@ impl Dialog {
         let (mut dialog, mut lines) = (Dialog::default(), Vec::<Message>::new());
         let mut sent: (&str, &[String]) = ("", &[]);
         let mut values = Vec::new();
+        // A conversation that continues after signing in begins with the values that the bot had stored.
+        let mut is_carried =
+            events.first().is_some_and(|event| matches!(event.body, EventBody::Act { act: Act::Merge { .. }, .. }));
         for event in events {
+            is_carried &= matches!(event.body, EventBody::Act { from: Party::System, .. });
             let (record, stored) = match &event.body {
                 EventBody::BotRecord { record, .. } => (&**record, released_dialog(record)),
                 EventBody::BotTurn(turn) => (&turn.record, turn.dialog.clone()),
@@ -98,10 +102,10 @@ impl Dialog {
                             sent = (text.as_str(), choices.as_slice());
                         }
                         EventBody::Act {
-                            from: Party::Bot(_),
+                            from,
                             act: Act::Attribute { whose: Whose::Conversation, name, value: Some(value) },
                             ..
-                        } => values.push((name.clone(), value.clone())),
+                        } if matches!(from, Party::Bot(_)) || is_carried => values.push((name.clone(), value.clone())),
                         _ => {}
                     }
                     continue;
@@ -140,6 +144,11 @@ impl Dialog {
         } else if text.split_whitespace().filter(is_word).nth(1).is_some() {
             self.language = None;
         }
+    }
+
+    /// The bot's request to sign in, if the visitor has just done so.
+    pub fn signed_in(&self) -> Option<&BotMessage> {
+        self.last_turn.as_ref().filter(|turn| turn.step == DialogStep::SignedIn)
     }
 
     pub fn step(&self) -> Option<&DialogStep> {
@@ -203,7 +212,7 @@ impl Dialog {
 }
 
 fn is_prompt(step: &DialogStep) -> bool {
-    matches!(step, DialogStep::Ask { .. } | DialogStep::Confirm)
+    matches!(step, DialogStep::Ask { .. } | DialogStep::Confirm | DialogStep::SignedIn)
 }
 
 fn is_answer(record: &BotRecord, step: &DialogStep) -> bool {

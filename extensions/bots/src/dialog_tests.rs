@@ -2,11 +2,11 @@
 
 use crate::pipeline_tests::{Shop, UNKNOWN};
 use crate::{CustomText, Dialog, LlmOutcome, Message, Question, Response, TextName};
-use proto::ids::BotId;
+use proto::ids::{BotId, SessionId};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::action::Act;
-use proto::model::bot::Step;
-use proto::model::dialog::{BotTurn, ChoiceTarget, DialogStep};
+use proto::model::action::{Act, Whose};
+use proto::model::bot::{BotRecord, Step};
+use proto::model::dialog::{BotTurn, ChoiceTarget, DialogRecord, DialogStep};
 use serde_json::json;
 
 const BIKE: &str = "Where can I park my bike?";
@@ -267,4 +267,20 @@ fn edited_or_recalled_value_cannot_be_confirmed() {
         assert_eq!(chat.say("1235").answer.text, "Which size?");
     }
     assert!(shop.calls.lock().unwrap().is_empty());
+}
+
+#[test]
+fn flow_continues_with_its_values_after_the_visitor_signs_in() {
+    let shop = crate::flow_tests::shop("GET");
+    let mut chat = Chat { shop: &shop, events: Vec::new() };
+    let value = Act::Attribute { whose: Whose::Conversation, name: "number".into(), value: Some("1234".into()) };
+    for act in [Act::Merge { session: SessionId(1), upto: 4 }, value] {
+        chat.append(EventBody::Act { from: Party::System, device: "".into(), n: 0, cid: "".into(), act });
+    }
+    let record = BotRecord { question_seq: 2, entries: vec!["Parcel".into()], ..BotRecord::default() };
+    let dialog = DialogRecord { step: DialogStep::SignedIn, ..DialogRecord::default() };
+    let seq = chat.append(EventBody::BotTurn(Box::new(BotTurn { bot: BotId(1), name: "".into(), record, dialog })));
+    let dialog = Dialog::from_events(&chat.events);
+    let answer = shop.respond(&Question { messages: Vec::new(), dialog, browser_language: String::new() }).answer;
+    assert_eq!((answer.text.as_str(), answer.record.question_seq), ("Which size?", seq));
 }

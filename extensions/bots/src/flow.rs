@@ -185,6 +185,16 @@ impl<S: Services> Turn<'_, S> {
         Some(Box::pin(self.advance(flow, failures, is_confirmed.then_some(last), response)).await)
     }
 
+    /// Continues the flow that asked the visitor to sign in.
+    pub(crate) async fn resume_signed_in(&self, last: &BotMessage) -> Response {
+        let mut response = Response::default();
+        response.answer.record.question_seq = last.seq;
+        let Some((name, entry)) = self.flow_entry(&last.record.entries) else { return self.greet(response) };
+        let mut flow = Flow { name, entry, values: last.values.clone() };
+        flow.values.retain(|(name, _)| entry.ask.iter().any(|prompt| prompt.attribute == *name));
+        Box::pin(self.advance(flow, 0, None, response)).await
+    }
+
     fn is_small_talk(&self, text: &str) -> bool {
         !text.contains(char::is_numeric) && self.bot.phrases.classify(text).is_some_and(|found| found.rest.is_empty())
     }

@@ -18,6 +18,7 @@ mod http_action;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;
+mod question;
 mod replies;
 mod text_index;
 mod texts;
@@ -27,5 +28,6 @@ pub use dialog::{BotMessage, Dialog, LastAnswer};
 pub use flow::{ActionOutcome, Origin};
 pub use http_action::{ActionRequest, ActionResult, HttpAction, Method};
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
+pub use question::EVENTS_MAX;
 pub use text_index::{TextIndex, group_similar};
 pub use texts::{CustomText, TextName};

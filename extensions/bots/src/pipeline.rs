@@ -137,6 +137,9 @@ impl Pipeline<'_> {
     pub async fn run(&self, question: &Question, services: &impl Services) -> Option<Response> {
         let texts = Texts::new(self.texts, question.dialog.language, &question.browser_language);
         let turn = Turn { bot: self, dialog: &question.dialog, texts, services };
+        if let Some(last) = question.dialog.signed_in() {
+            return Some(Box::pin(turn.resume_signed_in(last)).await);
+        }
         let text = join_messages(&question.messages);
         let mut response = Response::default();
         response.answer.record.question_seq = question.messages.last()?.seq;

@@ -74,19 +74,19 @@ impl<'a> Client<'a> {
 
     /// # Errors
     /// See [`Failure`]. It is never `Token`.
-    pub async fn send(&self, to: &str, part: &Part) -> Result<String, Failure> {
+    pub(crate) async fn send(&self, to: &str, part: &Part) -> Result<String, Failure> {
         self.call(|| self.account.platform.send(self, to, part)).await
     }
 
     /// # Errors
     /// As for `send`.
-    pub async fn send_template(&self, to: &str, reference: &str) -> Result<String, Failure> {
+    pub(crate) async fn send_template(&self, to: &str, reference: &str) -> Result<String, Failure> {
         self.call(|| self.account.platform.send_template(self, to, reference)).await
     }
 
     /// # Errors
     /// As for `send`.
-    pub async fn send_filled_template(
+    pub(crate) async fn send_filled_template(
         &self,
         to: &str,
         content: &serde_json::Value,

@@ -137,6 +137,10 @@ impl Referred {
 /// The seq of the site's message, if this event says that the platform gave it this id.
 fn sent_seq(event: &Event, platform_id: &str) -> Option<u64> {
     match &event.body {
+        // An echo, or the copy of a template.
+        EventBody::Message { from: Party::System, device, cid, .. } if *device == DEVICE => {
+            (cid.as_str() == derive_cid(platform_id)).then_some(event.seq)
+        }
         EventBody::Delivery(delivery) if delivery.platform_id == platform_id => Some(delivery.of),
         _ => None,
     }

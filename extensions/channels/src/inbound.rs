@@ -4,6 +4,7 @@
 
 use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
 use crate::context::Referred;
+use crate::customer;
 use crate::describe::shortened;
 pub use crate::event::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected, Sender};
 use crate::held::{hold, keep_holding};
@@ -11,7 +12,7 @@ use crate::message::{all_cids, hand_off, send_text, send_with_handoff, surplus_c
 pub(crate) use crate::message::{derive_cid, part_cid, propose, text_cid};
 use crate::recall::recall;
 use crate::review::{add_file_note, is_for_review, leave_out_for_review};
-use crate::successor;
+use crate::successor::{self, Delivered};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference, window};
 use chat::admission::DEVICE_QUEUED;
@@ -21,6 +22,7 @@ use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download};
+use proto::model::customer::SenderAddress;
 use proto::model::notice::SystemNote;
 use proto::peer::ShardReply;
 use sha2::{Digest, Sha256};
@@ -183,6 +185,12 @@ async fn store_message(
     if let (Content::Edit { target, .. }, false) = (&event.content, state.is_linked) {
         state.is_erased |= host.find_message(visitor.session, &derive_cid(target)).await?.is_erased;
     }
+    if let Some((_, phone)) = from.facts.iter().find(|(name, _)| *name == "phone")
+        && account.platform.spec().name == "whatsapp"
+    {
+        let block = Box::pin(customer::blocked_until_ms(host, visitor, SenderAddress::Phone(phone.clone())));
+        state.blocked_until_ms = state.blocked_until_ms.max(customer::if_available(host, block).await.flatten());
+    }
     let is_behind = state.held > 0 && written.is_some() && state.earlier.is_none() && !state.is_erased;
     let must_hold = last_delivery_ms.is_some_and(|last_ms| is_behind || age_ms >= last_ms);
     let stored = async {
@@ -202,6 +210,9 @@ async fn store_message(
         }
         if !is_held {
             open(host, account, &from).await?;
+        }
+        if written.is_some() && state.earlier.is_none() {
+            customer::if_available(host, Box::pin(customer::refresh(host, visitor.site, visitor.session))).await;
         }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
         let late = window::is_late(host, account, at_ms).then(|| all_cids(&event.id));
@@ -297,7 +308,10 @@ async fn try_store(
                 .await
                 .map(|_| Outcome::Applied)
         }
-        Content::Receipt { target, is_read } => Box::pin(store_receipt(host, account, &from, target, is_read)).await,
+        Content::Receipt { target, is_read } => {
+            let delivered = Delivered { session: target.session.unwrap_or(session), seq: target.seq, id: &id };
+            Box::pin(store_receipt(host, account, &from, delivered, is_read)).await
+        }
         Content::Successor { previous } => {
             let parent = visitor_of(account, &previous).session;
             Box::pin(successor::join(host, (account, &from), parent, false)).await.map(|()| Outcome::Applied)
@@ -315,12 +329,12 @@ async fn store_receipt(
     host: &impl Host,
     account: &Account,
     from: &Sender,
-    target: Reference,
+    message: Delivered<'_>,
     is_read: bool,
 ) -> Result<Outcome, Error> {
-    let session = target.session.unwrap_or_else(|| visitor_of(account, &from.user).session);
-    change(host, account, session, ChannelChange::Receipt { seq: target.seq, is_read }).await?;
-    successor::join(host, (account, from), session, true).await.map(|()| Outcome::Applied)
+    change(host, account, message.session, ChannelChange::Receipt { seq: message.seq, is_read }).await?;
+    successor::join(host, (account, from), message.session, true).await?;
+    successor::copy_template(host, account, from, message).await.map(|()| Outcome::Applied)
 }
 
 /// The identity of a visitor's message, and the seq that it quotes.

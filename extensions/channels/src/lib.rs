@@ -7,10 +7,12 @@ pub mod platforms;
 
 mod admission;
 mod context;
+/// The customer behind a conversation.
+pub mod customer;
 mod describe;
 mod event;
 pub mod files;
-/// Automatic texts that must not be sent.
+/// Whether a queued message is sent.
 pub mod gate;
 /// Messages that wait in their session.
 pub mod held;

@@ -14,7 +14,7 @@ use proto::model::channel::{ChannelLink, FailureReason, QueuedSend};
 use sha2::{Digest, Sha256};
 
 /// The device name of messages that represent the account's template.
-const TEMPLATE_DEVICE: &str = "channel-template";
+pub(crate) const TEMPLATE_DEVICE: &str = "channel-template";
 /// How much of a quoted message a reply repeats, in bytes.
 const QUOTE_BYTES_MAX: usize = 160;
 const DAY_MS: u64 = 86_400_000;
@@ -99,7 +99,7 @@ impl Reference {
 
 /// What to do with the first message of the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub(crate) enum Step {
     Send {
         piece: Piece,
         /// How many messages are complete after this part.
@@ -147,7 +147,7 @@ pub fn send_limits(spec: &Spec, link: &ChannelLink) -> (Option<u64>, Option<u32>
 }
 
 /// `work` must have a message.
-pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
+pub(crate) fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
     let (spec, (queued, event)) = (account.platform.spec(), &work.messages[0]);
     let Some(event) = event else { return Step::Fail(FailureReason::Expired, "the message is in the archive") };
     if matches!(&event.body, EventBody::Message { from: Party::System, device, .. } if *device == TEMPLATE_DEVICE) {

@@ -253,7 +253,7 @@ fn rules_leave_the_last_two_wechat_messages_to_agents() {
             reply_to: None,
             attachments: Vec::new(),
         };
-        crate::gate::check(Some(&account), &work(quota - left, 0, vec![body]), 0, 0) == crate::gate::Verdict::Send
+        crate::gate::check_automatic(Some(&account), &work(quota - left, 0, vec![body]), 0, 0).is_none()
     };
     assert_eq!([is_sent("rule:1", 3), is_sent("rule:1", 2), is_sent("rest", 1)], [true, false, true]);
 }

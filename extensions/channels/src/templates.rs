@@ -2,7 +2,7 @@
 //! Invariant: a filled template is stored only as the text of a message, so filters, erasure and encryption at rest
 //! cover its variables. That text begins with the name and one line for each variable, and its format never changes.
 
-use crate::outbound::{Piece, Step};
+use crate::outbound::{Piece, Step, TEMPLATE_DEVICE};
 use crate::wire::text;
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::SessionId;
@@ -120,6 +120,12 @@ pub(crate) fn step(event: &Event) -> Option<Step> {
         Some(content) => Step::Send { piece: Piece::FilledTemplate(content), completes: 1, numbered: Vec::new() },
         None => Step::Fail(FailureReason::Unsupported, "the template was recalled, or a message filter changed it"),
     })
+}
+
+/// The stored text of a template of either kind, unless it was recalled.
+pub(crate) fn text_of(event: &Event) -> Option<&str> {
+    let EventBody::Message { from: Party::System, device, text, .. } = &event.body else { return None };
+    ((*device == DEVICE || *device == TEMPLATE_DEVICE) && !text.is_empty()).then_some(text.as_str())
 }
 
 /// The `template` object of the request for a stored message.

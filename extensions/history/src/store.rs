@@ -17,7 +17,7 @@ use proto::model::import::{
     IMPORT_MESSAGES_MAX, IMPORT_NUMBER_MAX, ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage,
     ImportPart,
 };
-use proto::model::thread::{EmailAddress, EmailHeaders};
+use proto::model::thread::{EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket::{self, PRIORITY};
 use proto::peer::{Refused, ShardCall};
 use std::collections::HashMap;
@@ -312,7 +312,7 @@ fn email_headers(headers: Headers) -> EmailHeaders {
         subject,
         message_id: bare(&message_id),
         references: references.iter().map(|id| bare(id)).collect(),
-        is_verified: verified,
+        verification: if verified { Verification::Passed } else { Verification::Unrecorded },
         ..EmailHeaders::default()
     }
 }

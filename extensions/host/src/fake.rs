@@ -5,6 +5,7 @@ use parking_lot::{Mutex, MutexGuard};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, InboundState, ReplyAddress};
+use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::VecDeque;
 
@@ -100,7 +101,11 @@ impl Host for FakeHost {
         })
     }
 
-    async fn visitor_attributes(&self, _: SessionId) -> Result<Vec<(String, String)>, Error> {
+    async fn session_details(&self, _: SiteId, _: SessionId) -> Result<Option<SessionDetails>, Error> {
+        Ok(None)
+    }
+
+    async fn condition_facts(&self, _: SiteId) -> Result<Vec<String>, Error> {
         Ok(Vec::new())
     }
 

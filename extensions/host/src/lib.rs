@@ -14,6 +14,7 @@ pub use takeover::Takeover;
 use proto::ids::{AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Party, Target};
 use proto::model::channel::InboundState;
+use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
@@ -78,13 +79,19 @@ pub trait Host: Send + Sync {
     /// The shard has no leader.
     fn find_message(&self, session: SessionId, cid: &str) -> impl Future<Output = Result<InboundState, Error>> + Send;
 
-    /// The attributes of a session's visitor. Empty if the session does not exist.
+    /// What a session knows about its visitor. `None`: the site has no such session.
     /// # Errors
     /// The shard has no leader.
-    fn visitor_attributes(
+    fn session_details(
         &self,
+        site: SiteId,
         session: SessionId,
-    ) -> impl Future<Output = Result<Vec<(String, String)>, Error>> + Send;
+    ) -> impl Future<Output = Result<Option<SessionDetails>, Error>> + Send;
+
+    /// The facts that the conditions of the site's routes, bots and experiments test. Requires version 6.
+    /// # Errors
+    /// The shard of the site's desk has no leader.
+    fn condition_facts(&self, site: SiteId) -> impl Future<Output = Result<Vec<String>, Error>> + Send;
 
     /// Applies the rate limits and the site's moderation to a visitor's text, as for a message from the widget. A
     /// message that is already stored is not counted.

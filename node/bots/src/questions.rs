@@ -6,9 +6,9 @@ use super::llm_calls::{Llm, LlmError, Purpose, answer_timeout};
 use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
-use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction, Origin};
+use bots::{ActionOutcome, ActionRequest, BotMessage, EVENTS_MAX, HttpAction, Origin};
 use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
-use chat::{HistoryRange, SessionView};
+use chat::SessionView;
 use cluster::shard::Shard;
 use llm::{Call, Format, Task, Turn};
 use matcher::Ranking;
@@ -19,7 +19,6 @@ use proto::ids::{BotId, SessionId};
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
-use proto::model::dialog::DialogRecord;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use std::ops::ControlFlow::{self, Break, Continue};
@@ -27,10 +26,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// How many of a conversation's newest events a bot reads.
-const EVENTS_MAX: u64 = 100;
-/// The maximum number of pending messages that a bot reads.
-const MESSAGES_MAX: usize = 10;
 /// An LLM is asked after this long without a further message, so that several lines form one question.
 const DEBOUNCE_DELAY: Duration = Duration::from_millis(600);
 const META_TIMEOUT: Duration = Duration::from_secs(3);
@@ -72,15 +67,7 @@ fn turn(line: Line) -> Option<(u64, Turn)> {
 
 /// The session, and the newest events of its last conversation.
 fn read(shard: &Shard, session: SessionId) -> Option<(SessionView, Vec<Event>)> {
-    let read = shard.peek(|state, rows| {
-        let Some(view) = state.session(rows, session)? else { return Ok(None) };
-        let Some(open) = view.open else { return Ok(None) };
-        // After a handoff, `first_seq` is the event that queued the conversation.
-        let from = if view.bot.is_some() { open.first_seq - 1 } else { view.erased };
-        let range = HistoryRange::After(from.max(view.head.saturating_sub(EVENTS_MAX)));
-        let events = state.history(rows, session, range, EVENTS_MAX as usize, usize::MAX)?.map(|page| page.events);
-        Ok(Some((view, events.into_iter().flatten().map(Arc::unwrap_or_clone).collect())))
-    });
+    let read = shard.peek(|state, rows| state.bot_input(rows, session, EVENTS_MAX));
     read.inspect_err(|error| shard.unreadable(error)).ok()?
 }
 
@@ -121,8 +108,8 @@ impl Bots {
         };
         let lines = visible(&events);
         let pending = lines.iter().filter(|line| line.from == VISITOR && line.seq > state.answered_seq);
-        let messages =
-            pending.filter_map(|line| Some(Message::new(line.seq, line.text.as_deref()?))).take(MESSAGES_MAX).collect();
+        let messages = pending.filter_map(|line| Some(Message::new(line.seq, line.text.as_deref()?)));
+        let question = Question::new(messages, &events, &view.facts);
         let run = Run {
             bots: self,
             clock,
@@ -131,27 +118,26 @@ impl Bots {
             action: OnceLock::new(),
             model: self.model_of(&site, Some(&bot.name)).await,
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
-            question: question(messages, &events, &view),
+            question,
             history: lines.into_iter().filter_map(turn).collect(),
             conversation: Some((shard, session, &view)),
         };
         let mut recalled = Response::default();
         recalled.answer.record.question_seq = state.asked_seq;
-        let response = if run.question.messages.is_empty() { Some(recalled) } else { run.cached_answer(&base).await };
-        let Some(Response { answer, dialog, can_wait, .. }) = response else { return Break(()) };
-        let last = run.question.messages.last().filter(|last| last.seq == answer.record.question_seq);
-        if can_wait && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
+        // A flow that asked the visitor to sign in continues without a message.
+        let is_recalled = run.question.messages.is_empty() && run.question.dialog.signed_in().is_none();
+        let response = if is_recalled { Some(recalled) } else { run.cached_answer(&base).await };
+        let Some(response) = response else { return Break(()) };
+        let record = &response.answer.record;
+        let last = run.question.messages.last().filter(|last| last.seq == record.question_seq);
+        if response.can_wait && last.is_some_and(|last| !knowledge::detect::has_question_mark(&last.text)) {
             let held = Instant::now();
             self.hold_miss(session, Duration::from_millis(state.due_ms.saturating_sub(clock.now_ms()))).await;
             // The metric measures the bot's work, not its wait for the visitor.
             *started += held.elapsed();
         }
-        let step = answer.record.step.or(answer.record.steps.last().copied()).unwrap_or(Step::Fallback);
-        let command = if dialog == DialogRecord::default() || !run.stores_dialog() {
-            Command::BotAnswer { session, bot: bot.id, answer: Box::new(answer) }
-        } else {
-            Command::BotTurn { session, bot: bot.id, answer: Box::new(answer), dialog: Box::new(dialog) }
-        };
+        let step = record.step.or(record.steps.last().copied()).unwrap_or(Step::Fallback);
+        let command = response.into_command(session, bot.id, run.stores_dialog());
         match self.call(Target::Session(session), ShardCall::Propose(command)).await {
             ShardReply::Done => {
                 metrics::histogram!("chat_bot_answer_seconds", "step" => step.name()).record(started.elapsed())
@@ -233,14 +219,6 @@ impl Bots {
         shard.propose_and_wait(&Command::Act { session, site: Some(site.id), from, device, n: 0, cid, act }).await;
         Some(())
     }
-}
-
-fn question(messages: Vec<Message>, events: &[Event], view: &SessionView) -> Question {
-    let mut dialog = Dialog::from_events(events);
-    // An earlier confirmation may be outside these events, and a conversation must not count twice.
-    dialog.has_confirmed |= events.len() as u64 >= EVENTS_MAX;
-    let language = view.facts.iter().find(|(name, _)| name == "language");
-    Question { messages, dialog, browser_language: language.map(|(_, value)| value.to_lowercase()).unwrap_or_default() }
 }
 
 /// Identifies a session to an LLM service without revealing its id. Some services keep a memory for each user, so

@@ -8,9 +8,9 @@ use super::receive::{count, record};
 use super::transfers::Transfers;
 use super::{email, status};
 use actix_web::web::Data;
-use channels::gate::{self, Verdict};
+use channels::gate::{self, Decision, NextPart, Permit, Queue};
 use channels::inbound::Outcome;
-use channels::outbound::{Piece, Step, add_quote, next_step, quoted_seq};
+use channels::outbound::{Piece, add_quote, quoted_seq};
 use channels::{Body, Failure, LeftOut, Part, held, inbound, window};
 use chat::delivery::webhook_delivery::{PAUSE_MS_MAX, PAUSE_MS_MIN};
 use chat::{ChannelTask, ChannelWork};
@@ -198,21 +198,7 @@ impl Worker {
     /// The message must be tried again.
     async fn send(&self, account: Option<&LiveAccount>, work: &ChannelWork) -> Result<Next, Failure> {
         let queued_send = work.messages[0].0;
-        match gate::check(account.map(|live| &**live), work, self.clock.now_ms(), self.rating_delay_ms) {
-            Verdict::Send => {}
-            Verdict::Wait => return Ok(Next::Wait(BATCH_CHECK_INTERVAL)),
-            Verdict::Remove(change) => {
-                self.log(work, change).await;
-                return Ok(Next::Continue);
-            }
-        }
-        let result = match account {
-            None => Err(Failure::Refused(FailureReason::AccountOff, "the channel is turned off or was deleted".into())),
-            Some(account) if account.platform.spec().name == "email" => {
-                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work, self.clock.now_ms())).await
-            }
-            Some(account) => self.send_part(account, work).await.map(Some),
-        };
+        let result = Box::pin(self.attempt(account, work)).await;
         let retried_since_ms =
             || queued_send.since_ms.max(account.map_or(0, |account| email::retries_since_ms(&self.app, account)));
         let (reason, detail) = match result {
@@ -225,16 +211,7 @@ impl Worker {
             Err(failure) if self.has_expired(retried_since_ms()) => (FailureReason::Expired, failure.to_string()),
             Err(failure) => return Err(failure),
         };
-        self.log(
-            work,
-            ChannelChange::Failed {
-                seq: queued_send.seq,
-                attempt: queued_send.attempt,
-                reason,
-                detail: detail.clone(),
-            },
-        )
-        .await;
+        self.log(work, gate::failed(work, reason, detail.clone())).await;
         // The failure is recorded even if the account is turned off.
         if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
             count(&account, "out", "failed");
@@ -243,13 +220,35 @@ impl Worker {
         Ok(Next::Continue)
     }
 
-    async fn send_part(&self, account: &LiveAccount, work: &ChannelWork) -> Result<ChannelChange, Failure> {
+    /// Does what the gate decides. Returns the change to log, or `None` if the message must wait.
+    async fn attempt(
+        &self,
+        account: Option<&LiveAccount>,
+        work: &ChannelWork,
+    ) -> Result<Option<ChannelChange>, Failure> {
+        let host = NodeHost(self.app.clone());
+        let queue = Queue { session: self.session, work, account: account.map(|live| &**live) };
+        let decision = Box::pin(gate::decide(&host, queue, self.clock.now_ms(), self.rating_delay_ms)).await?;
+        match (decision, account) {
+            (Decision::Log(change), _) => Ok(Some(change)),
+            (Decision::Email(permit, batch), Some(account)) => {
+                Box::pin(email::send(&self.app, account, (&self.shard, self.session), work, permit, *batch)).await
+            }
+            (Decision::Part(permit, part), Some(account)) => {
+                Box::pin(self.send_part(account, work, &permit, part)).await.map(Some)
+            }
+            (Decision::Wait, _) | (_, None) => Ok(None),
+        }
+    }
+
+    async fn send_part(
+        &self,
+        account: &LiveAccount,
+        work: &ChannelWork,
+        permit: &Permit,
+        NextPart { mut piece, completes, numbered: choices }: NextPart,
+    ) -> Result<ChannelChange, Failure> {
         let queued_send = work.messages[0].0;
-        let (mut piece, completes, choices) = match next_step(account, work, self.clock.now_ms()) {
-            Step::Send { piece, completes, numbered } => (piece, completes, numbered),
-            Step::Fail(reason, detail) => return Err(Failure::Refused(reason, detail.into())),
-            Step::Skip => return Ok(gate::skipped(work)),
-        };
         let (host, to) = (NodeHost(self.app.clone()), &work.link.to.address);
         let is_timed = account.needs_timed_keys() || self.app.cluster.outgoing_ids().is_timed(queued_send.since_ms);
         let new_part = if is_timed { Part::timed } else { Part::new };
@@ -259,7 +258,7 @@ impl Worker {
             && let Some(text) = add_quote(account, &mut piece, &quoted)
         {
             let quote = Part { body: Body::Text { text, choices: Vec::new() }, ..empty.clone() };
-            Box::pin(self.send_quote((&host, account), work, &quote)).await?;
+            Box::pin(self.send_quote((&host, account), work, permit, &quote)).await?;
         }
         let _turn = match piece {
             Piece::File(_) | Piece::Captioned { .. } => self.transfers.turn(account, &empty.key).await,
@@ -271,14 +270,17 @@ impl Worker {
         let client = account.client(&host);
         let mut id = match piece {
             Piece::Text { text, choices } => {
-                client.send(to, &Part { body: Body::Text { text, choices }, ..empty }).await?
+                permit.send(&client, to, &Part { body: Body::Text { text, choices }, ..empty }).await?
             }
-            Piece::File(file) => Box::pin(self.transfers.upload((&host, account), to, empty, &file)).await?,
+            Piece::File(file) => Box::pin(self.transfers.upload((&host, account), permit, to, empty, &file)).await?,
             Piece::Captioned { text, file } => {
-                Box::pin(self.transfers.upload((&host, account), to, Part { caption: text, ..empty }, &file)).await?
+                let part = Part { caption: text, ..empty };
+                Box::pin(self.transfers.upload((&host, account), permit, to, part, &file)).await?
             }
-            Piece::FilledTemplate(content) => client.send_filled_template(to, &content, &empty.reference()).await?,
-            Piece::Template => client.send_template(to, &empty.reference()).await?,
+            Piece::FilledTemplate(content) => {
+                permit.send_template(&client, to, Some(&content), &empty.reference()).await?
+            }
+            Piece::Template => permit.send_template(&client, to, None, &empty.reference()).await?,
         };
         id.truncate(id.floor_char_boundary(256));
         count(account, "out", "sent");
@@ -290,13 +292,14 @@ impl Worker {
         &self,
         (host, account): (&NodeHost, &LiveAccount),
         work: &ChannelWork,
+        permit: &Permit,
         quote: &Part,
     ) -> Result<(), Failure> {
         let part = Some(work.messages[0].0);
         let _turn = account.calls.acquire().await.ok();
         let is_sent = *self.sent_quote.lock() == part;
         if !is_sent && self.shard.serving() == Some(self.epoch) {
-            account.client(host).send(&work.link.to.address, quote).await?;
+            permit.send(&account.client(host), &work.link.to.address, quote).await?;
             *self.sent_quote.lock() = part;
             count(account, "out", "sent");
         }

@@ -7,6 +7,7 @@ pub mod filtered;
 mod imap;
 mod in_flight;
 mod polling;
+pub mod sender_test;
 mod tokens;
 
 pub use check::{MailboxCheck, MailboxCheckState, test};
@@ -17,10 +18,11 @@ pub(super) use tokens::retries_since_ms;
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record, report_deferred};
-use crate::mailer::{Site, site_email_settings};
+use crate::site::{Site, site_email_settings};
 use actix_web::web::Data;
 use bytes::Bytes;
 use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, probe};
+use channels::gate::Permit;
 use channels::inbound::Outcome;
 use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
 use chat::ChannelWork;
@@ -92,9 +94,11 @@ pub async fn receive(
 }
 
 async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
-    if let Some(id) = probe::id_of(&email)
-        && Box::pin(check::record_arrival(app, account, id)).await?
-    {
+    let is_test = match probe::id_of(&email) {
+        Some(id) => Box::pin(check::record_arrival(app, account, id)).await?,
+        None => Box::pin(sender_test::record_arrival(app, account, &email)).await?,
+    };
+    if is_test {
         return Ok(Arrival::Ignored(LeftOut::new("test", Reason::Automatic, "this email is a connection test")));
     }
     if let Some(mailer) = &app.mailer {
@@ -149,7 +153,7 @@ pub(super) fn provide_tokens(app: &Data<App>) {
     }));
 }
 
-/// Sends the session's waiting messages as one email. `None`: further messages may still join it.
+/// Sends the session's waiting messages as one email. `None`: the session has refused to start it.
 /// # Errors
 /// The email was not sent.
 pub async fn send(
@@ -157,11 +161,9 @@ pub async fn send(
     account: &LiveAccount,
     (shard, session): (&Arc<Shard>, SessionId),
     work: &ChannelWork,
-    now_ms: u64,
+    _: Permit,
+    mut batch: Batch,
 ) -> Result<Option<ChannelChange>, Failure> {
-    let Some(mut batch) = Batch::next(account, work, now_ms)? else {
-        return Ok(None);
-    };
     let (queued_send, completes) = (batch.queued_send, batch.completes);
     if work.email.is_some() {
         let sends = work.messages.iter().take(completes as usize).map(|(queued, _)| *queued).collect();
@@ -198,6 +200,7 @@ pub async fn send(
     }
     let host = NodeHost(app.clone());
     let erased = Box::pin(batch.remove_erased(&host, account, work)).await?;
+    Box::pin(batch.add_quote(&host, account, session, work)).await?;
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
     let choices = batch.choices;
     let sent = move |refused: Vec<String>| match [refused, erased].concat() {
@@ -248,6 +251,13 @@ async fn deliver(
         Ok::<ChannelChange, Failure>(sent(refused))
     };
     in_flight::deliver(app, (Account::clone(account), session), Box::pin(delivery)).await
+}
+
+/// Sends one of the site's own emails through the mailbox's SMTP server.
+pub(crate) async fn send_site_email(app: &Data<App>, account: &LiveAccount, message: &Message) -> Result<(), Failure> {
+    let _turn = account.calls.acquire().await;
+    let server = Box::pin(smtp_server(app, account, &sender(app, account)?)).await?.ok_or_else(no_mailer)?;
+    Box::pin(server.deliver(message)).await.map(drop).map_err(|failure| smtp_failure(account, &failure))
 }
 
 async fn send_through_cluster(app: &App, site: SiteId, message: Message) -> Result<Vec<String>, Failure> {

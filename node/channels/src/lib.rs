@@ -8,10 +8,13 @@ mod callback;
 mod delivery;
 pub mod email;
 mod expiry;
+mod inbound_slots;
 pub mod mailer;
 mod polling;
+mod proposals;
 mod receive;
 pub mod refusals;
+mod site;
 pub mod status;
 mod transfers;
 mod welcome;
@@ -29,5 +32,6 @@ pub fn start(app: &Data<App>, day: Duration) {
     let weak = std::sync::Arc::downgrade(&app.clone().into_inner());
     app.hub.supervise("channels", weak.clone(), move |app| delivery::watch(app, day));
     app.hub.supervise("channel-expiry", weak.clone(), move |app| expiry::watch(app, day));
+    app.hub.supervise("email", weak.clone(), mailer::watch);
     app.hub.supervise("channel-polling", weak, polling::watch);
 }

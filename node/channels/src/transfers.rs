@@ -3,8 +3,9 @@
 //! Invariant: a file is sent, sent as a link, or refused with a reason. The attempts are counted per leader.
 
 use super::accounts::{LiveAccount, TRANSFERS_MAX};
-use crate::mailer::site_email_settings;
+use crate::site::site_email_settings;
 use channels::files::{self, Attempts};
+use channels::gate::Permit;
 use channels::{Body, Failure, Media, OutboundFile, Part};
 use chat::limits::ATTACHMENT_BYTES_MAX;
 use cluster::shard::now_ms;
@@ -52,6 +53,7 @@ impl Transfers {
     pub async fn upload(
         &self,
         (host, account): (&NodeHost, &LiveAccount),
+        permit: &Permit,
         to: &str,
         part: Part,
         file: &Attachment,
@@ -60,7 +62,7 @@ impl Transfers {
         let sent = match Box::pin(prepare(host, account, part.session, file)).await {
             Ok(prepared) => {
                 let (started, part) = (Instant::now(), Part { body: Body::File(prepared), ..part.clone() });
-                let sent = client.send(to, &part).await;
+                let sent = permit.send(&client, to, &part).await;
                 self.record(&part.key, started, sent, Attempts::ends_upload)
             }
             Err(failure) => Err(failure),
@@ -75,7 +77,7 @@ impl Transfers {
         let path = attachment_urls::for_email(part.session, file, now_ms());
         let text = format!("{}\n{}\n{}{path}", part.caption, file.name, rules.base_url.trim_end_matches('/'));
         let body = Body::Text { text: text.trim_start_matches('\n').into(), choices: Vec::new() };
-        client.send(to, &Part { body, caption: String::new(), ..part }).await
+        permit.send(&client, to, &Part { body, caption: String::new(), ..part }).await
     }
 
     /// Downloads a file. Agents get a note if that takes long.

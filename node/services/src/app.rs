@@ -45,6 +45,8 @@ pub struct App {
     pub geo: Arc<GeoIp>,
     /// `None` when this node sends no email.
     pub mailer: Option<Arc<Mailer>>,
+    /// Without a mailer, this limits the emails that sites send through a mailbox instead.
+    pub mailbox_limit: crate::smtp::HourlyLimit,
     pub downloads: Downloads,
     pub archive: Arc<Archive>,
 }

@@ -130,6 +130,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         uploads: Default::default(),
         geo: Arc::new(geo),
         mailer,
+        mailbox_limit: node_services::smtp::HourlyLimit::new(config.smtp.mails_per_hour),
         downloads: Default::default(),
         archive,
     });

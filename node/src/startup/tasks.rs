@@ -19,7 +19,6 @@ use node_base::supervisor::{self, supervise};
 use node_base::util::egress::Allowed;
 use node_base::{telemetry, util};
 use node_bots::Bots;
-use node_channels::mailer;
 use node_search::Indexes;
 use node_services::activity::{RecentActivity, leader_history, recent_metrics};
 use node_services::app::App;
@@ -83,9 +82,7 @@ pub fn start_with_hooks(
         let subscribers = hooks.subscribers();
         let activity = retention::Activity {
             is_connected: Arc::new(move |session| !subscribers.of_session(session).is_empty()),
-            of_customer: |node, site, session, since_ms| {
-                Box::pin(customer_activity::find(node, site, session, since_ms))
-            },
+            confirm: |node, site, candidate| Box::pin(customer_activity::confirm(node, site, candidate)),
         };
         hub.supervise("retention", handle(), move |handle| retention::watch(handle, day, activity.clone()));
         let archiving = (handle(), archive);
@@ -98,7 +95,6 @@ pub fn start_with_hooks(
         hub.supervise("notification-recipients", weak_hub(), notices::poll_recipients);
         let contact = contact(mailer.as_deref());
         hub.supervise("notifications", weak_hub(), move |hub| notices::watch(hub, allowed.clone(), contact.clone()));
-        hub.supervise("email", weak_hub(), move |hub| mailer::watch(hub, mailer.clone()));
         hub.supervise("search", handle(), move |handle| node_search::watch(handle, indexes.clone(), day));
         hooks
     }

@@ -290,6 +290,14 @@ pub enum Command {
     PruneAudit { site: SiteId, upto: u64 },
     /// Changes how a site's agents keep their tickets. Idempotent. Version 6.
     Ownership { site: SiteId, change: OwnershipChange },
+    /// Merges an email thread into the thread `into`. Refused if someone has written to it after event `seen`.
+    /// Idempotent. Version 6.
+    MergeTicket { session: SessionId, site: SiteId, by: Party, into: SessionId, seen: u64 },
+    /// Makes two conversations list each other as linked. Idempotent. Version 6.
+    LinkTicket { session: SessionId, site: SiteId, other: SessionId },
+    /// Records that the visitor of a live chat is gone, which makes it a ticket, or that they have returned.
+    /// Idempotent. Version 6.
+    LeftChat { session: SessionId, has_left: bool },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -303,15 +311,38 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 7,
-            Command::Ownership { .. } => Feature::Ownership.since(),
+            Command::Ownership { .. } | Command::LeftChat { .. } => Feature::Ownership.since(),
+            Command::MergeTicket { .. } | Command::LinkTicket { .. } => Feature::TicketMoves.since(),
+            Command::Directory { change, .. } if matches!(**change, DirectoryChange::NewCustomer(_)) => {
+                Feature::TicketMoves.since()
+            }
             Command::Thread { change, .. } if matches!(**change, ThreadChange::Link(_)) => Feature::Audiences.since(),
             Command::Channel { change, .. } if matches!(**change, ChannelChange::SentByAgent { .. }) => {
                 Feature::Turns.since()
+            }
+            Command::Channel { change, .. }
+                if matches!(
+                    **change,
+                    ChannelChange::TemplateCopied { .. } | ChannelChange::Address { .. } | ChannelChange::Quote { .. }
+                ) =>
+            {
+                Feature::Audiences.since()
+            }
+            Command::Channel { change, .. } if matches!(**change, ChannelChange::AllowAcknowledgment { .. }) => {
+                Feature::AutomaticGate.since()
+            }
+            Command::Directory { change, .. } if matches!(**change, DirectoryChange::CountEmail(_)) => {
+                Feature::AutomaticGate.since()
             }
             Command::QueuedAudit { .. } => Feature::AuditQueue.since(),
             Command::PruneAudit { .. } => Feature::AuditPruning.since(),
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => Feature::LargeFiles.since(),
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => Feature::Directory.since(),
+            Command::Customer { change, .. }
+                if matches!(**change, CustomerChange::Copy(_) | CustomerChange::VerifyEmail(_)) =>
+            {
+                Feature::KnownCustomer.since()
+            }
             Command::Customer { change, .. }
                 if matches!(**change, CustomerChange::Tombstone | CustomerChange::Erase { .. }) =>
             {
@@ -327,7 +358,8 @@ impl Command {
             }
             Command::RunRule { .. } => Feature::Automation.since(),
             Command::BotTurn { .. } => Feature::Dialog.since(),
-            Command::SendEmail { .. } | Command::Thread { .. } => Feature::Threads.since(),
+            Command::SendEmail { email, .. } => email.headers.verification.since(),
+            Command::Thread { .. } => Feature::Threads.since(),
             Command::Channel { change, .. }
                 if matches!(**change, ChannelChange::Start { .. } | ChannelChange::SentToSome { .. }) =>
             {
@@ -425,6 +457,9 @@ impl Command {
             | Command::BotTurn { session, .. }
             | Command::Handoff { session, .. }
             | Command::VisitorLeft { session, .. }
+            | Command::LeftChat { session, .. }
+            | Command::MergeTicket { session, .. }
+            | Command::LinkTicket { session, .. }
             | Command::Ticket { session, .. }
             | Command::RunRule { session, .. }
             | Command::NoteWithFiles { session, .. }

@@ -5,6 +5,7 @@ use crate::ids::{AgentId, SessionId, SiteId, TeamId};
 use crate::model::desk::{About, RoutingRequest, SeatState};
 use crate::model::directory::Identifiers;
 use crate::model::ownership::{Load, OwnerRequest};
+use crate::model::ticket_move::{Continuation, TicketMessage};
 use crate::placement::Target;
 use bincode::{Decode, Encode};
 
@@ -78,7 +79,7 @@ pub enum Mail {
     /// Session to desk: the conversation's priority has changed or, with `team`, it must wait for that team. If it is
     /// queued, it keeps its age. Since version 5.
     Reroute { site: SiteId, session: SessionId, conversation: u64, request: Box<RoutingRequest>, team: Option<TeamId> },
-    /// Session to desk: the conversation is spam, so it leaves the desk without counting as abandoned. Since version 5.
+    /// Session to desk: the conversation is spam or was merged, so it does not count as abandoned. Since version 5.
     Discarded { site: SiteId, session: SessionId, conversation: u64 },
     /// To the site's audit log: this session may still have details of an erased visitor. Since version 5.
     ReviewMerge { site: SiteId, session: SessionId },
@@ -90,6 +91,18 @@ pub enum Mail {
     ToOwned { session: SessionId, conversation: u64, agent: AgentId, request: OwnerRequest },
     /// Linked thread to its original: it was created, or has received an email. Since version 6.
     Linked { session: SessionId, site: SiteId, from: SessionId, has_email: bool },
+    /// To a session: a ticket moves between it and the session `from`, or to another customer. Since version 6.
+    Ticket { session: SessionId, site: SiteId, from: SessionId, message: Box<TicketMessage> },
+    /// Session to desk: a conversation continues here with its number, agent and place in the queue. Since version 6.
+    Continued { site: SiteId, continuation: Box<Continuation> },
+    /// Session to desk: the customer's attributes have arrived after the conversation was queued. Since version 6.
+    Rematch {
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+        before: Box<RoutingRequest>,
+        after: Box<RoutingRequest>,
+    },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -153,9 +166,11 @@ impl Mail {
             | Mail::Thread { site, .. }
             | Mail::Review { site, .. }
             | Mail::Reroute { site, .. }
+            | Mail::Rematch { site, .. }
             | Mail::Discarded { site, .. }
             | Mail::ReviewMerge { site, .. }
             | Mail::Load { site, .. }
+            | Mail::Continued { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
@@ -166,6 +181,7 @@ impl Mail {
             | Mail::Block { session, .. }
             | Mail::ToOwned { session, .. }
             | Mail::Linked { session, .. }
+            | Mail::Ticket { session, .. }
             | Mail::Encrypted { session, .. }
             | Mail::MergeErased { session, .. }
             | Mail::ScanMerges { after: session }

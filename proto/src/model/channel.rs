@@ -55,6 +55,9 @@ pub struct InboundState {
     /// When the reply window started, in milliseconds since 1970.
     #[serde(default)]
     pub inbound_ms: u64,
+    /// The seq and author of the last template that an agent sent.
+    #[serde(default)]
+    pub template: Option<(u64, AgentId)>,
 }
 
 /// Where the replies to a visitor go.
@@ -207,6 +210,27 @@ pub enum ChannelChange {
     SentByAgent {
         seq: u64,
         agent: AgentId,
+    },
+    /// Lets a rule acknowledge the unverified email that is about to be stored with this cid. Version 6.
+    AllowAcknowledgment {
+        cid: String,
+    },
+    /// The message at `seq` repeats a template that this agent sent to another ID of the same user. Version 6.
+    TemplateCopied {
+        seq: u64,
+        agent: AgentId,
+    },
+    /// Sets the recipients of a reply that quotes an archived message. If `to` is empty, that message belongs to no
+    /// email, and the usual recipients apply. Version 6.
+    Address {
+        seq: u64,
+        to: Vec<String>,
+        cc: Vec<String>,
+    },
+    /// The author's choice of whether the reply at `seq` quotes the email that it answers. Version 6.
+    Quote {
+        seq: u64,
+        on: bool,
     },
 }
 

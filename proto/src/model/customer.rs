@@ -1,10 +1,13 @@
-//! What agents and imports change about a customer.
+//! What agents and imports change about a customer, and what a session knows about its customer.
 //! These types require cluster format version 4 or later.
 //! Invariant: enums grow only at their end.
 
 use crate::ids::{SessionId, VisitorId};
 use crate::log::command::Party;
+use crate::model::thread::Verification;
 use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum CustomerChange {
@@ -19,4 +22,63 @@ pub enum CustomerChange {
     /// One step of the erasure under a seal: closes any open conversation with `reason`, and erases like
     /// `Command::Erase`. Repeat it until the reply is `Done`. After that, only a later seal changes the session. Version 5.
     Erase { sealed_ms: u64, reason: String },
+    /// Replaces the session's copy of its customer's attributes, and reroutes a queued conversation. Version 6.
+    Copy(CopiedAttributes),
+    /// The address that the visitor's latest token marks as verified, if any. Version 6.
+    VerifyEmail(Option<String>),
+}
+
+/// The attributes that routes and bot conditions name, and that other sessions of the customer hold. Version 6.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct CopiedAttributes {
+    pub attributes: BTreeMap<String, String>,
+    /// Whether the sender is verified, so that bot conditions see them too.
+    pub is_disclosed: bool,
+}
+
+/// How sure it is that the sender is the customer. `verified`: a verified email, a platform's user, or a token with
+/// `email_verified`. `unverified`: any other token, or an email of unknown authenticity. `failed`: an email that failed
+/// verification.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum Trust {
+    Verified,
+    Unverified,
+    Failed,
+    #[default]
+    Anonymous,
+}
+
+impl From<Verification> for Trust {
+    fn from(verification: Verification) -> Trust {
+        match verification {
+            Verification::Passed => Trust::Verified,
+            Verification::Failed => Trust::Failed,
+            Verification::Unknown | Verification::Unrecorded => Trust::Unverified,
+        }
+    }
+}
+
+/// The address by which the directory links a sender to their customer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SenderAddress {
+    Email(String),
+    Phone(String),
+    /// The email address in a signed-in user's token.
+    User(String),
+}
+
+/// What one session knows about its visitor.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SessionDetails {
+    pub trust: Trust,
+    pub address: Option<SenderAddress>,
+    /// The visitor attributes.
+    pub attributes: BTreeMap<String, String>,
+    /// What the visitor's page or platform has reported.
+    pub facts: BTreeMap<String, String>,
+    /// Whether the session was merged into another one.
+    pub is_merged: bool,
+    pub copy: CopiedAttributes,
 }

@@ -59,6 +59,8 @@ pub enum DialogStep {
         name: String,
         status: Option<u16>,
     },
+    /// The visitor has signed in as the record's entry requested, so its flow continues. Version 6.
+    SignedIn,
 }
 
 /// What happens when the visitor picks a choice.

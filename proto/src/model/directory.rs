@@ -3,7 +3,9 @@
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::SessionId;
+use crate::model::email::AutomaticEmail;
 use crate::model::import::ImportLink;
+use crate::model::ticket_move::NewCustomer;
 use crate::version::Feature;
 use bincode::{Decode, Encode};
 
@@ -47,6 +49,10 @@ pub enum DirectoryChange {
     Review {
         sessions: Vec<SessionId>,
     },
+    /// Refused while either customer is sealed. Version 6.
+    NewCustomer(NewCustomer),
+    /// Counts an email against the limits of its recipient, or refuses it with `LimitReached`. Version 6.
+    CountEmail(AutomaticEmail),
 }
 
 /// Records the thread of an email. If `email` is already pinned, nothing changes.

@@ -226,3 +226,15 @@ impl EmailChange {
         }
     }
 }
+
+/// An automatic email that is about to be sent. Version 6.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct AutomaticEmail {
+    /// The hash of the recipient's address, which includes the site.
+    pub address: u128,
+    pub session: SessionId,
+    /// Identifies the email within its session, so that it counts once.
+    pub number: u64,
+    /// Whether the address is neither verified nor answered.
+    pub is_unverified: bool,
+}

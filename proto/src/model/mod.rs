@@ -27,4 +27,5 @@ pub mod sign_in;
 pub mod sla;
 pub mod thread;
 pub mod ticket;
+pub mod ticket_move;
 pub mod webhook;

@@ -44,6 +44,8 @@ pub enum Load {
         warn_ms: Option<u64>,
     },
     Idle,
+    /// The visitor of a chat has returned, so it uses a chat slot again.
+    Live,
 }
 
 /// What the desk requests of an agent's conversations. Those to which it does not apply ignore it.

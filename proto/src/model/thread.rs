@@ -38,13 +38,48 @@ pub struct EmailHeaders {
     pub message_id: String,
     /// The Message-IDs of earlier emails, oldest first.
     pub references: Vec<String>,
-    /// Whether DMARC confirms `author`.
-    pub is_verified: bool,
+    pub verification: Verification,
     /// The Markdown below the text of an email that we send. May be empty.
     pub signature: String,
 }
 
+/// Whether DMARC confirms an email's author. Version 5 stored a `bool`, which has the bytes of the first two variants.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub enum Verification {
+    /// Failed or unknown. Version 5 and imports do not record which.
+    #[default]
+    Unrecorded,
+    Passed,
+    /// Version 6.
+    Failed,
+    /// Version 6.
+    Unknown,
+}
+
+impl Verification {
+    /// Replaces `Unrecorded`, which keeps its warning at a mailbox that could have verified the email.
+    pub fn resolved(self, has_trusted_server: bool) -> Verification {
+        match self {
+            Verification::Unrecorded if has_trusted_server => Verification::Failed,
+            Verification::Unrecorded => Verification::Unknown,
+            recorded => recorded,
+        }
+    }
+
+    /// The first format version that can store this value.
+    pub fn since(self) -> u16 {
+        match self {
+            Verification::Unrecorded | Verification::Passed => Feature::Threads.since(),
+            Verification::Failed | Verification::Unknown => Feature::Audiences.since(),
+        }
+    }
+}
+
 impl EmailHeaders {
+    pub fn is_verified(&self) -> bool {
+        self.verification == Verification::Passed
+    }
+
     pub fn addresses(&self) -> impl Iterator<Item = &EmailAddress> {
         self.from.iter().chain(&self.reply_to).chain(&self.to).chain(&self.cc).chain(&self.bcc)
     }
@@ -101,7 +136,7 @@ pub struct EmailSend {
     pub recipients: Vec<String>,
     /// The hashes under which the directory has pinned the email.
     pub pins: Vec<u128>,
-    /// The attributes of a verified contact's customer. They route the conversation, and are not stored.
+    /// Before version 6, the attributes of a verified contact's customer. They route the conversation, and are not stored.
     pub customer_attributes: Vec<(String, String)>,
     /// Whether an agent released it from the Filtered list. It then passes the session's block.
     pub is_released: bool,
@@ -205,11 +240,17 @@ pub struct EmailState {
     /// `None` in a sender's session.
     pub thread: Option<EmailThread>,
     pub is_always_allowed: bool,
+    /// That of the contact's newest email.
+    #[serde(default)]
+    pub verification: Verification,
     #[serde(default)]
     pub is_side: bool,
     /// The agent who has the conversation, or had it last.
     #[serde(default)]
     pub owner: Option<AgentId>,
+    /// The thread that this one was merged into.
+    #[serde(default)]
+    pub merge_target: Option<SessionId>,
 }
 
 /// An entry of a site's Filtered list.

@@ -13,6 +13,10 @@ pub const STATUS: &str = "$status";
 pub const UNREAD: &str = "$unread";
 /// Names the recipient of an agent's message that failed on a channel.
 pub const UNDELIVERED: &str = "$undelivered";
+/// Set while the visitor of a live chat is gone. Version 6.
+pub const LEFT: &str = "$left";
+/// The sessions that a live chat is linked to, separated by commas. Version 6.
+pub const LINKED: &str = "$linked";
 /// The values of [`STATUS`].
 pub const WAITING: &str = "waiting";
 pub const SPAM: &str = "spam";

@@ -63,10 +63,14 @@ pub enum Mutant {
     WaitRestarts,
     /// Automatic texts go to spam and side conversations.
     GateOpen,
+    /// Retention erases a customer's details although they are active in another session.
+    ExpiryIgnoresCustomer,
+    /// A merged conversation's wait does not move to its target.
+    MergeDropsWait,
 }
 
 impl Mutant {
-    pub const ALL: [(&'static str, Mutant); 28] = [
+    pub const ALL: [(&'static str, Mutant); 30] = [
         ("ack-before-commit", Mutant::AckBeforeCommit),
         ("no-fsync", Mutant::NoFsync),
         ("vote-not-synced", Mutant::VoteNotSynced),
@@ -95,6 +99,8 @@ impl Mutant {
         ("reply-adds-customer", Mutant::ReplyAddsCustomer),
         ("wait-restarts", Mutant::WaitRestarts),
         ("gate-open", Mutant::GateOpen),
+        ("expiry-ignores-customer", Mutant::ExpiryIgnoresCustomer),
+        ("merge-drops-wait", Mutant::MergeDropsWait),
     ];
 
     /// Whether this bug is switched on.

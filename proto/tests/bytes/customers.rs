@@ -10,17 +10,20 @@ use proptest::prelude::*;
 use proto::ids::{AgentId, AttachmentId, SessionId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::{Act, PrivateAct};
-use proto::model::customer::CustomerChange;
+use proto::model::customer::{CopiedAttributes, CustomerChange};
 
 const ADA: Party = Party::Agent(AgentId(4));
 
 pub fn changes() -> Vec<(&'static str, CustomerChange)> {
     let values = vec![("name".into(), Some("Mia".into())), ("phone".into(), None)];
+    let attributes = [("plan".into(), "gold".into())].into();
     vec![
         ("set customer", CustomerChange::Set { by: ADA, create: Some(VisitorId(9)), values }),
         ("merge customer", CustomerChange::Merge { into: SessionId(9) }),
         ("tombstone", CustomerChange::Tombstone),
         ("erase under seal", CustomerChange::Erase { sealed_ms: 9, reason: "a".into() }),
+        ("copy attributes", CustomerChange::Copy(CopiedAttributes { attributes, is_disclosed: true })),
+        ("verify email", CustomerChange::VerifyEmail(Some("mia@home.example".into()))),
     ]
 }
 

@@ -16,6 +16,7 @@ mod arbitrary;
 mod archive;
 mod attachments;
 mod audit;
+mod automatic;
 mod bots;
 mod channels;
 mod customers;

@@ -1,34 +1,67 @@
 //! Samples for ticket ownership and linked threads, which came with version 6.
 
 use super::samples::{NOW_MS, SESSION, SITE};
-use proto::ids::AgentId;
-use proto::log::command::{Command, Mail};
+use proto::ids::{AgentId, SessionId};
+use proto::log::command::{Command, Mail, Party, SecretBytes};
 use proto::model::channel::ChannelChange;
+use proto::model::desk::RoutingRequest;
+use proto::model::directory::DirectoryChange;
 use proto::model::ownership::{Load, OwnerRequest, OwnershipChange, OwnershipRules};
-use proto::model::thread::{ThreadChange, ThreadOrigin};
+use proto::model::thread::{EmailAddress, ThreadChange, ThreadOrigin};
+use proto::model::ticket_move::{Continuation, NewCustomer, TicketMessage};
 
 const AGENT: AgentId = AgentId(300);
+const OTHER: SessionId = SessionId(301);
 
 pub fn command_samples() -> Vec<(&'static str, Command)> {
     let ownership = |change| Command::Ownership { site: SITE, change };
     let link = Box::new(ThreadChange::Link(ThreadOrigin { original: SESSION, is_side: true, owner: Some(AGENT) }));
+    let channel =
+        |change| Command::Channel { session: SESSION, site: SITE, account: "shop".into(), change: Box::new(change) };
+    let contact = EmailAddress { address: "ada@example.org".into(), name: "Ada".into() };
+    let new_customer = NewCustomer { thread: SESSION, sides: vec![OTHER], parent: OTHER, contact };
     let sent = Box::new(ChannelChange::SentByAgent { seq: 7, agent: AGENT });
     vec![
         ("ownership rules", ownership(OwnershipChange::Rules(OwnershipRules::default()))),
         ("out of office", ownership(OwnershipChange::OutOfOffice { agent: AGENT, on: true })),
         ("link thread", Command::Thread { session: SESSION, site: SITE, change: link }),
         ("sent by agent", Command::Channel { session: SESSION, site: SITE, account: "shop".into(), change: sent }),
+        (
+            "merge ticket",
+            Command::MergeTicket { session: SESSION, site: SITE, by: Party::System, into: OTHER, seen: 7 },
+        ),
+        ("link ticket", Command::LinkTicket { session: SESSION, site: SITE, other: OTHER }),
+        ("left chat", Command::LeftChat { session: SESSION, has_left: true }),
+        (
+            "new customer",
+            Command::Directory { site: SITE, change: Box::new(DirectoryChange::NewCustomer(new_customer)) },
+        ),
+        ("template copied", channel(ChannelChange::TemplateCopied { seq: 7, agent: AGENT })),
+        ("address", channel(ChannelChange::Address { seq: 7, to: vec!["a@a.org".into()], cc: vec!["b@a.org".into()] })),
+        ("quote", channel(ChannelChange::Quote { seq: 7, on: true })),
     ]
 }
 
 pub fn mail_samples() -> Vec<(&'static str, Mail)> {
     let load = Load::Active { warn_ms: Some(NOW_MS) };
+    let message = TicketMessage::Merge { ticket: SecretBytes(vec![1, 2]) };
+    let continuation = Continuation {
+        from: OTHER,
+        from_conversation: 4,
+        session: SESSION,
+        conversation: 2,
+        part: 3,
+        agent: Some(AGENT),
+        request: RoutingRequest::default(),
+    };
     let request = OwnerRequest::RequeueUnanswered { part: 3 };
     vec![
         ("load", Mail::Load { site: SITE, session: SESSION, conversation: 2, part: 3, load }),
         ("to all owned", Mail::ToAllOwned { agent: AGENT, request: OwnerRequest::RequeueChat }),
         ("to owned", Mail::ToOwned { session: SESSION, conversation: 2, agent: AGENT, request }),
         ("linked", Mail::Linked { session: SESSION, site: SITE, from: SESSION, has_email: true }),
+        ("ticket", Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message: Box::new(message) }),
+        ("continued", Mail::Continued { site: SITE, continuation: Box::new(continuation) }),
     ]
 }
 

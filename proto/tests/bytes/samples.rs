@@ -106,6 +106,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::import::command_samples());
     commands.push(audit::prune_sample());
     commands.extend(super::ownership::command_samples());
+    commands.extend(super::automatic::command_samples());
     commands
 }
 
@@ -256,6 +257,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
     ]
     .into_iter()
     .chain(super::ownership::mail_samples())
+    .chain([super::tickets::rematch()])
     .collect()
 }
 

@@ -21,7 +21,7 @@ fn headers() -> EmailHeaders {
         subject: "Hi".into(),
         message_id: "2@a.org".into(),
         references: vec!["1@a.org".into()],
-        is_verified: true,
+        verification: Verification::Passed,
         signature: "Ann".into(),
     }
 }
@@ -69,4 +69,12 @@ pub fn body_sample() -> (&'static str, EventBody) {
 
 pub fn mail_sample() -> (&'static str, Mail) {
     ("thread", Mail::Thread { site: SITE, session: SESSION, parent: Some(SESSION), pins: vec![7], is_filtered: true })
+}
+
+#[test]
+fn verification_extends_the_bytes_of_a_bool() {
+    use proto::codec::encode_bare;
+    let values = [Verification::Unrecorded, Verification::Passed, Verification::Failed, Verification::Unknown];
+    assert_eq!(values.map(|value| encode_bare(&value)), [encode_bare(&false), encode_bare(&true), vec![2], vec![3]]);
+    assert_eq!(values.map(Verification::since), [5, 5, 6, 6]);
 }

@@ -41,6 +41,12 @@ pub fn reroute() -> (&'static str, Mail) {
     ("reroute", Mail::Reroute { site: SITE, session: SESSION, conversation: 3, request, team: Some(TeamId(2)) })
 }
 
+pub fn rematch() -> (&'static str, Mail) {
+    let facts = vec![("attribute.plan".into(), "gold".into())];
+    let after = Box::new(RoutingRequest { facts, ..RoutingRequest::default() });
+    ("rematch", Mail::Rematch { site: SITE, session: SESSION, conversation: 3, before: Box::default(), after })
+}
+
 pub fn discarded() -> (&'static str, Mail) {
     ("discarded", Mail::Discarded { site: SITE, session: SESSION, conversation: 3 })
 }

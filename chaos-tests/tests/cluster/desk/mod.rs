@@ -14,6 +14,7 @@ mod devices;
 mod events;
 mod filters;
 mod inbox;
+mod known_customer;
 mod macros;
 mod notifications;
 mod presence;

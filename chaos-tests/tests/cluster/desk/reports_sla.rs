@@ -203,6 +203,7 @@ async fn exports_match_the_report_and_list_every_conversation() -> anyhow::Resul
     let cells =
         ["Agent", "Labels", "Channel", "Agent messages", "Rating", "Comment"].map(|header| row[header].as_str());
     ensure!(cells == ["ann", "'=退款", "Website", "1", "4", "good, \"fast\"\nthanks"], "{row:?}");
+    ensure!((1..=206).contains(&row["Ticket number"].parse::<u64>()?), "{row:?}");
     ensure!(row["Resolution time (seconds)"].parse::<u64>()? >= row["First response (seconds)"].parse()?, "{row:?}");
     let log =
         admin_call(&site.cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit?limit=1000"), &Value::Null).await?;

@@ -122,8 +122,13 @@ pub fn token(key: &[u8], user: &str, jti: &str) -> String {
 
 /// Like `token`, for any user, name and email address.
 pub fn token_of(key: &[u8], (user, name, email): (&str, &str, &str), jti: &str) -> String {
-    let exp = cluster::shard::now_ms() / 1_000 + 600;
-    let claims = json!({ "sub": user, "aud": SITE, "exp": exp, "jti": jti, "name": name, "email": email });
+    signed_token(key, json!({ "sub": user, "jti": jti, "name": name, "email": email }))
+}
+
+/// Adds `aud` and `exp` to the claims, and signs them.
+pub fn signed_token(key: &[u8], mut claims: Value) -> String {
+    claims["aud"] = SITE.into();
+    claims["exp"] = (cluster::shard::now_ms() / 1_000 + 600).into();
     let part = |value: Value| Base64UrlUnpadded::encode_string(value.to_string().as_bytes());
     let message = format!("{}.{}", part(json!({ "alg": "HS256" })), part(claims));
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), message.as_bytes());

@@ -1,5 +1,6 @@
 //! Tests of the email channel, in which an email starts a conversation.
 
+mod automatic;
 mod connection;
 mod dovecot_oauth;
 mod provider;

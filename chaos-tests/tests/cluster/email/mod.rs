@@ -16,6 +16,7 @@ mod replies;
 mod reply_limits;
 mod site_isolation;
 mod threads;
+mod ticket_moves;
 mod tickets;
 pub mod tls;
 mod write_only_keys;

@@ -60,3 +60,31 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
     ensure!(transfer().await?.status == 200);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sender_test_proposes_the_server_that_then_verifies_emails() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let fields = json!({ "address": MAILBOX, "threading": "threads", "quoting": "on" });
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
+    let account = "/v1/channel-accounts/support";
+    let receive = async |subject: &str, result: &str| {
+        let results = format!("Authentication-Results: mx.shop.example; dmarc={result} header.from=example.org");
+        let email = format!("{results}\r\nFrom: mia@example.org\r\nTo: {MAILBOX}\r\nSubject: {subject}\r\n\r\nHi\r\n");
+        json_of(&deliver(&mail, &bearer, &email).await?)
+    };
+    let body = json!({ "public_url": "https://chat.shop.example", "test_sender": true });
+    let started = mail.call_ok("POST", &format!("{account}/test"), Some(body)).await?;
+    let outside = receive(started["sender_test"]["subject"].as_str().context("no subject")?, "pass").await?;
+    ensure!(outside["session"].is_null(), "{outside}");
+    let tested = mail.call_ok("GET", "/v1/channel-accounts", None).await?["accounts"][0].take();
+    ensure!(tested["fields"]["trusted_authserv"].is_null(), "{tested}");
+    let confirmed = json!({ "fields": { "trusted_authserv": tested["sender_test"]["authserv"] } });
+    mail.call_ok("PUT", account, Some(confirmed)).await?;
+    for (result, expected) in [("pass", "passed"), ("none", "unknown"), ("fail", "failed")] {
+        let stored = receive(result, result).await?;
+        let path = format!("/v1/conversations/{}/emails", stored["session"].as_str().context("no session")?);
+        let listed = mail.call_ok("GET", &path, None).await?;
+        ensure!(listed["emails"][0]["verification"] == expected && listed["thread"]["quoting"] == true, "{listed}");
+    }
+    Ok(())
+}

@@ -1,8 +1,10 @@
 //! Reads an email's body against the latest events of its session, and writes the texts that accompany it.
-//! Invariant: nothing here reads the archive.
+//! Invariant: no incoming email waits for the archive.
 
 use super::headers::one_line;
 use super::incoming::Incoming;
+use super::mailbox::Mailbox;
+use super::quote::possible_quotes;
 use super::reply_body::{Content, SUBJECT_OMISSION, content_of};
 use super::reply_text::SentText;
 use crate::inbound::derive_cid;
@@ -90,6 +92,9 @@ pub(super) fn sent_text(account: &Account, session: SessionId, events: &[Event],
         });
         let signatures = signatures.chain([account.get("signature")]).filter(|text| !text.is_empty());
         paragraphs.extend(signatures.map(|text| to_plain_with(text, Mode::Typed)));
+        if Mailbox::has_quoting(account) {
+            paragraphs.extend(possible_quotes(account, events));
+        }
     }
     let address = if paragraphs.is_empty() { String::new() } else { sent_from.to_ascii_lowercase() };
     SentText { address, session: session.to_string(), paragraphs, ..SentText::default() }

@@ -1,7 +1,6 @@
 //! Reads the header of an email to a mailbox: its sender, its thread, and whether it is automatic or a bounce.
-//! Invariant: a sender is verified only by the newest `Authentication-Results` header of the server that the account
-//! trusts.
 
+use super::authentication::Authentication;
 use super::contact::{self, Contact};
 use super::envelope::Envelope;
 use super::headers::address;
@@ -16,10 +15,9 @@ use bytes::Bytes;
 use host::Error;
 use mail_parser::DateTime;
 use proto::ids::SessionId;
+use proto::model::thread::Verification;
 use sha2::{Digest, Sha256};
 
-/// As `trusted_authserv`, it selects the first `Authentication-Results` header. That of Microsoft 365 has no name.
-const TOPMOST: &str = "topmost";
 /// Bytes of a header that are read if the whole email cannot be.
 const PARTIAL_BYTES_MAX: usize = 64 << 10;
 const ABSENCE_SUBJECTS: [&str; 5] = ["auto:", "out of the office", "out of office", "automatic reply", "自动回复"];
@@ -60,6 +58,7 @@ pub struct Incoming {
     pub(super) automatic: Option<&'static str>,
     pub(super) report: Option<Report>,
     pub(super) envelope: Envelope,
+    pub(super) authentication: Authentication,
     pub(super) raw: Bytes,
     /// The whole email. Empty if it was too large.
     pub(super) original: Bytes,
@@ -101,6 +100,7 @@ impl Incoming {
             suppresses_replies,
             id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
             envelope: Envelope::read(&email, &thread),
+            authentication: Authentication::read(&email),
             thread,
             automatic: automatic_reply_or_bulk(&email).or(generated_answer).or(is_report.then_some("From")),
             report,
@@ -193,37 +193,9 @@ impl Incoming {
         if let Some(Report::Bounce(bounce)) = &self.report { Some(bounce.session) } else { None }
     }
 
-    /// Whether the topmost `Authentication-Results` header reports a DMARC failure. It needs no trusted server, because
-    /// a sender gains nothing by forging it.
-    pub(super) fn fails_dmarc(&self) -> bool {
-        let Ok(email) = Part::parse_email_header(&self.raw) else { return false };
-        let topmost = email.fields().find(|(name, _)| name.eq_ignore_ascii_case("Authentication-Results"));
-        topmost.is_some_and(|(_, value)| {
-            without_comments(&value).split(';').any(|result| result.trim().starts_with("dmarc=fail"))
-        })
-    }
-
-    /// Whether the server `authserv` reports a DMARC pass for the sender's domain. Source: RFC 8601, RFC 7489.
-    pub(super) fn passes_dmarc(&self, authserv: &str) -> bool {
-        let (Ok(email), Some(from)) = (Part::parse_email_header(&self.raw), &self.from) else { return false };
-        let named = |wanted: &'static str| email.fields().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
-        // The server may have checked a different sender from the one that we read.
-        if named("From").count() != 1 || email.headers.from().is_none_or(|from| from.iter().count() != 1) {
-            return false;
-        }
-        let is_trusted = |value: &String| {
-            let id = value.split(';').next().and_then(|start| start.split_whitespace().next());
-            authserv == TOPMOST || id.is_some_and(|id| id.eq_ignore_ascii_case(authserv))
-        };
-        let mut headers = named("Authentication-Results").map(|(_, value)| without_comments(&value));
-        let header = headers.find(is_trusted).unwrap_or_default();
-        let results = header.split(';').skip(usize::from(authserv != TOPMOST)).map(str::trim);
-        let [dmarc] = results.filter(|result| result.starts_with("dmarc=")).collect::<Vec<_>>()[..] else {
-            return false;
-        };
-        let domain = format!("header.from={}", from.rsplit('@').next().unwrap_or_default());
-        let mut words = dmarc.split_whitespace();
-        words.next() == Some("dmarc=pass") && words.any(|word| word == domain)
+    /// Whether DMARC confirms `author`. Only the address in `From` can pass.
+    pub(super) fn verify(&self, author: &str, authserv: &str) -> Verification {
+        self.authentication.verify(self.from.as_deref().filter(|from| *from == author), authserv)
     }
 }
 
@@ -233,20 +205,4 @@ fn header_ms(email: &Part<'_>) -> Option<u64> {
     let received = topmost.and_then(|(_, value)| DateTime::parse_rfc822(value.rsplit_once(';')?.1));
     let seconds = received.as_ref().or(email.headers.date()).filter(|date| date.is_valid())?.to_timestamp();
     Some(u64::try_from(seconds).ok()?.saturating_mul(1_000))
-}
-
-/// A header's value in lower case, without comments and quoted strings, which can contain text that the sender chose.
-fn without_comments(value: &str) -> String {
-    let (mut out, mut depth, mut is_quoted, mut chars) = (String::new(), 0_usize, false, value.chars());
-    while let Some(next) = chars.next() {
-        match next {
-            '\\' => _ = chars.next(),
-            '"' if depth == 0 => is_quoted = !is_quoted,
-            '(' if !is_quoted => depth += 1,
-            ')' if !is_quoted => depth = depth.saturating_sub(1),
-            _ if depth == 0 && !is_quoted => out.push(next.to_ascii_lowercase()),
-            _ => {}
-        }
-    }
-    out
 }

@@ -16,9 +16,7 @@ use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
-use super::placement::{
-    EMAILS_PER_HOUR_MAX, Place, Placement, customer_attributes, may_be_erased, open_thread, pin_of, relink,
-};
+use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, may_be_erased, open_thread, pin_of, relink};
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
 use crate::admission::{MAYBE_ERASED_TEXT, leave_out, remember_left_out, visitor_of};
@@ -30,7 +28,7 @@ use proto::log::command::{Command, Event, Party};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, InboundState, ReplyAddress};
 use proto::model::experiment::Opening;
-use proto::model::thread::{EmailHeaders, EmailSend};
+use proto::model::thread::{EmailHeaders, EmailSend, Verification};
 use proto::version::Feature;
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
@@ -192,7 +190,9 @@ impl<H: Host> Intake<'_, H> {
         }
         content.html = content.html.take().filter(|_| self.has_headers && place.state.earlier.is_none());
         // Threads have the block and the rate limits of their sender.
-        let blocked_until_ms = own.state.blocked_until_ms.max(place.state.blocked_until_ms);
+        let address = proto::model::customer::SenderAddress::Email(sender.user.clone());
+        let customer_ms = Box::pin(crate::customer::blocked_until_ms(host, own.visitor, address)).await?;
+        let blocked_until_ms = own.state.blocked_until_ms.max(place.state.blocked_until_ms).max(customer_ms);
         let state = InboundState { blocked_until_ms, ..place.state.clone() };
         if email.is_released && !state.is_erased {
             drop_unfiltered(host, own.visitor, &mut content).await?;
@@ -249,24 +249,32 @@ impl<H: Host> Intake<'_, H> {
         let (place, is_flood) = Box::pin(placement.pin(host, place)).await?;
         let (session, id, authserv) = (place.visitor.session, email.id.as_str(), account.get("trusted_authserv"));
         let is_from = email.from.as_ref() == Some(&contact.address);
-        (headers.author, headers.is_verified) = (contact.address.clone(), is_from && email.passes_dmarc(authserv));
+        let verification = email.verify(&contact.address, authserv);
+        headers.author.clone_from(&contact.address);
+        if verification.since() <= host.version() || verification == Verification::Passed {
+            headers.verification = verification;
+        }
         // During an upgrade, an older leader does not report earlier deliveries.
         let earlier = place.state.earlier.as_ref().map(|(device, _)| device.as_str());
         let earlier = earlier.or(find_message_device(&events, &cid));
         let is_over_limit =
             earlier.is_none() && (is_flood || count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX as usize);
         let is_contact = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
-        let is_trusted = headers.is_verified && is_contact;
+        let is_trusted = headers.is_verified() && is_contact;
         let may_be_answered = is_exempt || host.takeover(session).follows(email.received_ms);
         let mut is_for_bots = is_trusted && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
-            let opened = self.open((own, &place), (contact, headers.is_verified), thread, placement.pins[0]);
+            let opened = self.open((own, &place), (contact, headers.is_verified()), thread, placement.pins[0]);
             if place.state.is_erased || !Box::pin(opened).await? {
                 return Ok(known_arrival(&place, &cid));
             }
             is_for_bots &= !Box::pin(placement.link_to_cited(host, &place)).await?;
+            let is_from_person = email.automatic.is_none() && !email.is_relayed && !is_over_limit;
+            if verification == Verification::Unknown && is_contact && is_from_person && !may_be_answered {
+                Box::pin(crate::gate::allow_acknowledgment(host, account, session, &cid)).await?;
+            }
             if !is_for_bots {
                 let handoff = Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence };
                 inbound::propose(host, session, handoff).await?;
@@ -274,16 +282,16 @@ impl<H: Host> Intake<'_, H> {
         }
         // A session recognizes a duplicate only on the same device.
         let device = earlier.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
-        let is_verified = headers.is_verified;
         let mut whole = self.has_headers.then(|| self.command(&email, headers, device, placement));
-        if let Some(whole) = whole.as_mut().filter(|_| place.is_thread && is_trusted) {
-            whole.customer_attributes = Box::pin(customer_attributes(host, own.visitor)).await?;
+        if let Some(whole) = whole.as_mut().filter(|_| is_contact && earlier.is_none()) {
+            let trust = whole.headers.verification.into();
+            whole.customer_attributes = Box::pin(crate::customer::route_email(host, place.visitor, trust)).await?;
         }
         let stored = Box::pin(store(host, (account.site, session, device), self.identity, content, whole)).await?;
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
         set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
-        if !is_from || !is_verified && (!authserv.is_empty() || email.fails_dmarc()) {
+        if !is_from || verification == Verification::Failed {
             let (key, text) = (format!("{id}\nunverified"), unverified_text(&email, is_from));
             add_note(host, account.site, session, &key, text).await?;
         }
@@ -350,8 +358,8 @@ impl<H: Host> Intake<'_, H> {
         let mailboxes = email.mailboxes.iter().map(String::as_str);
         let own: Vec<&str> = mailboxes.chain([self.account.get("address"), self.sent_from]).collect();
         // Otherwise anyone could name a customer as the sender, and get a copy of the reply.
-        let names_recipients =
-            headers.is_verified || email.from.as_ref() == Some(&headers.author) && !email.fails_dmarc();
+        let names_recipients = email.from.as_ref() == Some(&headers.author)
+            && email.verify(&headers.author, self.account.get("trusted_authserv")) != Verification::Failed;
         Box::new(EmailSend {
             reply_to: None,
             from: Party::Visitor,

@@ -126,38 +126,51 @@ fn short_quoted_reply_is_not_reported_as_omitted() {
     assert_eq!(stored(&fixture), ["channel: Thanks!", "subject: Order 7"]);
 }
 
+fn verify(headers: &str, authserv: &str) -> Verification {
+    email(headers, 1, "").verify("ada@example.org", authserv)
+}
+
 #[test]
 fn only_dmarc_pass_from_trusted_server_verifies_sender() {
-    assert!(email(PASS, 1, "").passes_dmarc("MX.shop.example"));
-    assert!(!email(PASS, 1, "").passes_dmarc(""));
-    for headers in [
-        PASS.replace("mx.shop", "mx.other"),
-        PASS.replace("example.org", "example.org.other.example"),
-        format!("{}{PASS}", PASS.replace("dmarc=pass", "dmarc=fail")),
-        format!("{PASS}From: eve@other.example\r\n"),
-        "Authentication-Results: mx.shop.example; spf=pass smtp.mailfrom=\"; dmarc=pass header.from=example.org \"\r\n"
-            .into(),
-        "Authentication-Results: mx.shop.example; spf=pass (; dmarc=pass header.from=example.org )\r\n".into(),
+    use Verification::{Failed, Passed, Unknown};
+    let fail = PASS.replace("dmarc=pass", "dmarc=fail");
+    let header = "Authentication-Results: mx.shop.example; spf=pass";
+    for (headers, expected) in [
+        (PASS.to_owned(), Passed),
+        (PASS.replace("dmarc=pass", "dmarc=bestguesspass"), Passed),
+        (PASS.replace("dmarc=pass", "dmarc=none"), Unknown),
+        (PASS.replace("mx.shop", "mx.other"), Unknown),
+        (PASS.replace("example.org", "example.org.other.example"), Unknown),
+        (format!("{header} smtp.mailfrom=\"; dmarc=pass header.from=example.org \"\r\n"), Unknown),
+        (format!("{header} (; dmarc=pass header.from=example.org )\r\n"), Unknown),
+        (format!("{fail}{PASS}"), Failed),
+        (format!("{}{fail}", PASS.replace("mx.shop", "mx.other")), Failed),
+        (format!("{PASS}From: eve@other.example\r\n"), Failed),
     ] {
-        assert!(!email(&headers, 1, "").passes_dmarc("mx.shop.example"), "{headers}");
+        assert_eq!(verify(&headers, "MX.shop.example"), expected, "{headers}");
     }
+    assert_eq!([verify(PASS, ""), verify(&fail, "")], [Unknown, Failed]);
+    assert_eq!(email(PASS, 1, "").verify("mia@example.org", "mx.shop.example"), Unknown, "she is not in From");
 }
 
 #[test]
 fn nameless_header_of_microsoft_counts_only_at_the_top() {
     let pass = "Authentication-Results: spf=pass (sender IP is 192.0.2.1)\r\n smtp.mailfrom=example.org;\
         dmarc=pass action=none header.from=example.org;compauth=pass\r\n";
-    assert!(email(pass, 1, "").passes_dmarc("topmost"));
     let forged = format!("{}{pass}{PASS}", pass.replace("dmarc=pass", "dmarc=fail"));
-    assert!(!email(&forged, 1, "").passes_dmarc("topmost") && !email("", 1, "").passes_dmarc("topmost"));
+    let results = [pass, forged.as_str(), ""].map(|headers| verify(headers, "topmost"));
+    assert_eq!(results, [Verification::Passed, Verification::Failed, Verification::Unknown]);
 }
 
 #[test]
-fn an_unverified_sender_gets_no_bot_and_agents_get_a_note() {
-    let fixture = fixture();
-    accept_after(&fixture, &[], email("", 1, "Hello"));
-    let stored = stored(&fixture);
-    assert!(stored[0] == "channel-direct: Hello" && stored[2].contains("did not pass DMARC"), "{stored:?}");
+fn an_unverified_sender_gets_no_bot_and_only_a_failure_gets_a_note() {
+    for result in ["dmarc=none", "dmarc=fail"] {
+        let fixture = fixture();
+        accept_after(&fixture, &[], email(&PASS.replace("dmarc=pass", result), 1, "Hello"));
+        let stored = stored(&fixture);
+        assert_eq!(stored[0], "channel-direct: Hello");
+        assert_eq!(stored.iter().any(|text| text.contains("did not pass DMARC")), result == "dmarc=fail", "{stored:?}");
+    }
 }
 
 #[test]

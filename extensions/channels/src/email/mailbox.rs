@@ -22,6 +22,8 @@ static SPEC: Spec = Spec {
         Field::setting("trusted_authserv").optional(),
         Field::setting("threading").optional(),
         Field::setting("signature").optional(),
+        Field::setting("acknowledgment").optional(),
+        Field::setting("quoting").optional(),
     ],
     poll_interval: Some(Duration::from_secs(15)),
     ..Spec::DEFAULT
@@ -72,6 +74,16 @@ impl Mailbox {
         account.get("signature").replace("{{site}}", site).replace("{{agent.name}}", agent)
     }
 
+    /// Whether the account can verify senders.
+    pub fn has_trusted_server(account: &Account) -> bool {
+        !account.get("trusted_authserv").is_empty()
+    }
+
+    /// Whether a reply quotes the email that it answers, if all its recipients were on that email.
+    pub fn has_quoting(account: &Account) -> bool {
+        account.get("quoting") == "on"
+    }
+
     /// Whether each thread gets its own conversation. Otherwise each sender has one.
     pub fn has_threads(account: &Account) -> bool {
         account.get("threading") == "threads"
@@ -90,10 +102,16 @@ impl Platform for Mailbox {
         if !["", "sender", "threads"].contains(&account.get("threading")) {
             return Err("threading must be sender or threads".into());
         }
+        if !["", "on", "off"].contains(&account.get("quoting")) {
+            return Err("quoting must be on or off".into());
+        }
         for (name, server) in [("imap_server", MailServer::imap(account)), ("smtp_server", MailServer::smtp(account))] {
             if server.is_none() && !account.get(name).is_empty() {
                 return Err(format!("{name} must be a host, or a host and a port such as mail.example.com:587"));
             }
+        }
+        if !["", "off", "on"].contains(&account.get("acknowledgment")) {
+            return Err("acknowledgment must be on or off".into());
         }
         oauth::validate(account)?;
         let has_login = Provider::of(account).is_some() || !account.get("password").is_empty();

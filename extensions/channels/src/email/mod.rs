@@ -3,6 +3,8 @@
 //! It is also the `email` channel: [`accept`] stores an email to a [`Mailbox`], and a [`Batch`] of replies becomes an
 //! email.
 
+mod answered;
+mod authentication;
 mod bounce;
 mod charset;
 mod comparison;
@@ -19,11 +21,13 @@ mod incoming;
 mod intake;
 mod mailbox;
 mod mime;
+mod new_customer;
 pub mod oauth;
 mod outgoing;
 mod own_links;
 mod placement;
 pub mod probe;
+mod quote;
 mod reply;
 pub mod reply_address;
 mod reply_body;
@@ -31,16 +35,18 @@ mod reply_text;
 mod report;
 pub mod safe_html;
 #[cfg(test)]
-mod shard_host;
+pub(crate) mod shard_host;
 mod thread;
 mod wrapped_credentials;
 
+pub use answered::{Answered, late_recipients};
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
 pub use erased_recipients::{erased_address_id, is_erased_since, take_erased};
 pub use headers::{address, one_line, subject_line};
 pub use incoming::Incoming;
 pub use intake::{Arrival, accept};
 pub use mailbox::{MailServer, Mailbox};
+pub use new_customer::change_customer;
 pub use outgoing::Batch;
 pub use placement::{email_pin, erased_thread_ids, mark_as_side, message_pin, start_thread};
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};

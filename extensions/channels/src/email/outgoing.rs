@@ -2,8 +2,10 @@
 //! Invariant: the same messages always give the same Message-ID, so mail systems can drop the duplicate after a
 //! failover.
 
+use super::answered::reply_to;
 use super::erased_recipients::is_erased_since;
 use super::headers::{address, one_line};
+use super::quote::Quote;
 use super::safe_html::escape;
 use super::thread::Thread;
 use crate::outbound::{content_of, trim_keeping_indent};
@@ -43,6 +45,7 @@ pub struct Batch {
     texts: Vec<String>,
     /// `None` before version 5.
     html: Option<String>,
+    quote: Option<Quote>,
     is_automatic: bool,
     is_thread: bool,
     /// `None` before version 5.
@@ -53,7 +56,7 @@ impl Batch {
     /// `None`: further messages may still join. `work` must have a message.
     /// # Errors
     /// The first message cannot be sent.
-    pub fn next(account: &Account, work: &ChannelWork, now_ms: u64) -> Result<Option<Batch>, Failure> {
+    pub(crate) fn next(account: &Account, work: &ChannelWork, now_ms: u64) -> Result<Option<Batch>, Failure> {
         let queued_send = work.messages[0].0;
         if now_ms < queued_send.since_ms + EMAIL_WAIT_MS {
             return Ok(None);
@@ -69,6 +72,7 @@ impl Batch {
             signature: composed.clone().unwrap_or_default(),
             texts: vec![],
             html: headers.is_some().then(String::new),
+            quote: None,
             is_automatic: true,
             is_thread: work.email.as_ref().is_some_and(|email| email.is_thread),
             headers,
@@ -123,10 +127,7 @@ impl Batch {
         let Some(headers) = &mut self.headers else { return Ok(Vec::new()) };
         let chosen_ms = work.messages[0].1.as_ref().filter(|_| headers.signature.is_some()).map(|event| event.ts_ms);
         // A quoted email may be older than an erasure.
-        let has_quote = matches!(
-            work.messages[0].1.as_deref(),
-            Some(Event { body: EventBody::Message { reply_to: Some(_), .. }, .. })
-        );
+        let has_quote = work.messages[0].1.as_deref().and_then(reply_to).is_some();
         let default_ms = if has_quote { 0 } else { work.link.inbound_ms };
         let mut erased = Vec::new();
         for one in headers.to.iter().chain(&headers.cc).chain(&headers.bcc) {
@@ -147,6 +148,30 @@ impl Batch {
             erased.clear();
         }
         Ok(erased.iter().map(|address| format!("{address}: this person was erased")).collect())
+    }
+
+    /// Quotes the answered email if the author chose so, or if the mailbox quotes and every recipient was on it.
+    /// # Errors
+    /// The author chose to quote an email that cannot be read now. Other replies do not wait for their quote.
+    pub async fn add_quote(
+        &mut self,
+        host: &impl Host,
+        account: &Account,
+        session: SessionId,
+        work: &ChannelWork,
+    ) -> Result<(), Failure> {
+        let choice = work.email.as_ref().and_then(|email| email.quote);
+        let is_wanted = choice.unwrap_or_else(|| super::Mailbox::has_quoting(account));
+        let reply = work.messages[0].1.as_deref().filter(|event| is_wanted && is_reply(event));
+        let Some((reply, headers)) = reply.zip(self.headers.as_ref()) else { return Ok(()) };
+        let quote = match Quote::find(host, account, session, reply).await {
+            Err(error) if error.is_temporary() && choice.is_some() => return Err(Failure::retry(error.detail)),
+            found => found.ok().flatten(),
+        };
+        let mut recipients = headers.to.iter().chain(&headers.cc).chain(&headers.bcc);
+        self.quote = quote
+            .filter(|quote| choice.is_some() || recipients.all(|one| chat::is_on_email(&quote.email.headers, one)));
+        Ok(())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -225,6 +250,9 @@ impl Batch {
         if !self.signature.is_empty() {
             text = format!("{text}\n{}\n", to_plain_with(&self.signature, Mode::Typed));
         }
+        if let Some(quote) = &self.quote {
+            text = format!("{text}\n{}", quote.plain());
+        }
         let attach = |all: MultiPart, file: OutboundFile| {
             let media = ContentType::parse(&file.media).unwrap_or(ContentType::TEXT_PLAIN);
             // Any other encoding could change the line breaks of a text file.
@@ -237,7 +265,8 @@ impl Batch {
             None => MultiPart::mixed().singlepart(SinglePart::plain(text)),
             Some(html) => {
                 let signature = to_html_with(&self.signature, Mode::Typed);
-                let html = format!(r#"<div dir="auto" style="white-space: pre-wrap">{html}{signature}</div>"#);
+                let quote = self.quote.as_ref().map(Quote::html).unwrap_or_default();
+                let html = format!(r#"<div dir="auto" style="white-space: pre-wrap">{html}{signature}{quote}</div>"#);
                 let both = MultiPart::alternative_plain_html(text, html);
                 if files.is_empty() {
                     return builder.multipart(both);

@@ -25,6 +25,8 @@ use sha2::{Digest, Sha256};
 pub(super) const EMAILS_PER_HOUR_MAX: u32 = 20;
 /// How many emails per hour one sender can add to threads. Further ones are deferred.
 const THREAD_EMAILS_PER_HOUR_MAX: u32 = 200;
+/// How many merges in a row an email follows. It reopens the thread at which it stops.
+const MERGE_DEPTH_MAX: usize = 8;
 
 /// A session that an email can go to.
 #[derive(Debug, Clone)]
@@ -102,15 +104,13 @@ impl<'a> Placement<'a> {
             if session == sender.visitor.session && sender.state.is_linked {
                 return Ok(sender.clone());
             }
-            let state = host.find_message(session, &self.cid).await?;
-            let thread = state.email.as_ref().filter(|email| email.site == account.site).and_then(|email| {
-                let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
-                let is_participant = thread.participants.iter().any(|known| known == author);
-                (is_participant && thread.mailbox == mailbox_of(account)).then_some(email.visitor)
-            });
-            if let Some(id) = thread {
-                let visitor = Visitor { session, id, ..sender.visitor };
-                return Ok(Place { visitor, state, is_thread: true, is_pinned: false });
+            if let Some(mut place) = self.thread_with(host, session, author).await? {
+                for _ in 0..MERGE_DEPTH_MAX {
+                    let Some(target) = place.state.email.as_ref().and_then(|email| email.merge_target) else { break };
+                    let Some(next) = self.thread_with(host, target, author).await? else { break };
+                    place = next;
+                }
+                return Ok(place);
             }
         }
         if !has_threads {
@@ -119,6 +119,18 @@ impl<'a> Placement<'a> {
         let visitor = thread_visitor(account, self.pins[0]);
         let state = host.find_message(visitor.session, &self.cid).await?;
         Ok(Place { visitor, state, is_thread: true, is_pinned: false })
+    }
+
+    /// Returns the session if it is a thread at this mailbox in which the author takes part.
+    async fn thread_with(&self, host: &impl Host, session: SessionId, author: &str) -> Result<Option<Place>, Error> {
+        let state = host.find_message(session, &self.cid).await?;
+        let id = state.email.as_ref().filter(|email| email.site == self.account.site).and_then(|email| {
+            let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
+            let is_participant = thread.participants.iter().any(|known| known == author);
+            (is_participant && thread.mailbox == mailbox_of(self.account)).then_some(email.visitor)
+        });
+        let visitor = id.map(|id| Visitor { session, id, ..self.sender.visitor });
+        Ok(visitor.map(|visitor| Place { visitor, state, is_thread: true, is_pinned: false }))
     }
 
     /// Stores the choice, unless another node was first. Returns the session that won, and whether the sender has
@@ -345,12 +357,6 @@ pub(super) async fn read_site_pins(
         ShardReply::Directory(DirectoryAnswer::Pins(found)) => Ok(found),
         _ => Err(Error::new(500, "the shard returned an unexpected reply")),
     }
-}
-
-/// The attributes of the customer to whom this session belongs.
-pub(super) async fn customer_attributes(host: &impl Host, sender: Visitor) -> Result<Vec<(String, String)>, Error> {
-    let root = tree_of(host, sender.site, sender.session).await?.map(|tree| tree.root());
-    host.visitor_attributes(root.unwrap_or(sender.session)).await
 }
 
 async fn tree_of(host: &impl Host, site: SiteId, session: SessionId) -> Result<Option<Tree>, Error> {

@@ -187,7 +187,7 @@ pub fn fuzz(bytes: &[u8]) {
         subjects: vec!["New messages from Shop".into()],
     };
     if let Ok(email) = super::Incoming::read(Bytes::copy_from_slice(bytes)) {
-        email.passes_dmarc("mx.shop.example");
+        email.verify(email.from.as_deref().unwrap_or_default(), "mx.shop.example");
         assert!(email.thread.stored().len() < 4_096);
     }
     for wrapping in [Wrapping::None, Wrapping::UrlEncoded, Wrapping::Multipart { boundary: "form".into() }] {

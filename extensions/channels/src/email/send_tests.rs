@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::Failure;
-use crate::email::erased_address_id;
+use crate::email::{erased_address_id, late_recipients};
 use chat::ChannelWork;
 use proto::ids::AgentId;
 use proto::model::directory::IdentifierKind;
@@ -58,7 +58,8 @@ impl Desk {
     /// What a leader would send next: the command that starts it, the email, its recipients and its Message-ID.
     fn next_email(&self, session: SessionId) -> (ChannelChange, String, Vec<String>, String) {
         let (work, from) = (self.work(session), address(MAILBOX).unwrap());
-        let batch = Batch::next(&self.account, &work, 60_000).unwrap().unwrap();
+        let mut batch = Batch::next(&self.account, &work, 60_000).unwrap().unwrap();
+        ready(batch.add_quote(&self.host, &self.account, session, &work)).unwrap();
         let (message, id) = batch.compose(&self.account, (session, &work.link.to), ("Shop", &from), vec![]).unwrap();
         let start = ChannelChange::Start { sends: work.link.queue[..batch.completes as usize].to_vec() };
         let recipients = message.envelope().to().iter().map(ToString::to_string).collect();
@@ -255,4 +256,105 @@ fn erased_recipient_of_a_forward_gets_no_email_until_they_return() {
     }
     desk.receive(email(MIA, 2, "", "I am back"));
     assert_eq!([plain, composed].map(|session| desk.count_recipients(session).unwrap()), [(1, 0), (3, 0)]);
+}
+
+/// A mailbox at version 6 that quotes.
+fn quoting_desk() -> Desk {
+    let mut account = mailbox("threads");
+    account.settings.fields.insert("quoting".into(), "on".into());
+    Desk { host: ShardHost::new(Feature::Audiences.since()), account }
+}
+
+/// The text and the HTML of an email.
+fn bodies(raw: &str) -> [String; 2] {
+    let parsed = mail_parser::MessageParser::default().parse(raw).unwrap();
+    [parsed.body_text(0), parsed.body_html(0)].map(|body| body.unwrap().replace("\r\n", "\n"))
+}
+
+#[test]
+fn verification_is_stored_from_version_6_and_follows_the_contact() {
+    let fail = PASS.replace("dmarc=pass", "dmarc=fail");
+    let state = |desk: &Desk, thread| ready(desk.host.find_message(thread, "")).unwrap().email.unwrap().verification;
+    let old = Desk::new();
+    let thread = old.receive(email(MIA, 1, &fail, "Hello"));
+    assert_eq!([old.headers(thread)[0].headers.verification, state(&old, thread)], [Verification::Unrecorded; 2]);
+    let desk = quoting_desk();
+    let thread = desk.receive(email(MIA, 1, WITH_NOA, "Hello"));
+    assert_eq!(state(&desk, thread), Verification::Unknown);
+    for (id, from, results, expected) in [
+        (2, MIA, fail.as_str(), Verification::Failed),
+        (3, NOA, PASS, Verification::Failed),
+        (4, MIA, PASS, Verification::Passed),
+        (5, NOA, "", Verification::Unknown),
+    ] {
+        assert_eq!(desk.receive(email(from, id, &format!("{results}{}", answering(1)), "More")), thread);
+        assert_eq!(state(&desk, thread), expected, "{id}");
+    }
+    assert_eq!(desk.headers(thread)[1].headers.verification, Verification::Failed);
+}
+
+#[test]
+fn reply_to_an_archived_email_is_accepted_and_goes_only_to_its_audience() {
+    let desk = quoting_desk();
+    let thread = desk.receive(email(MIA, 1, WITH_NOA, "Hello"));
+    desk.receive(email(NOA, 2, &answering(1), "My trade price?"));
+    let emails = desk.headers(thread);
+    desk.host.archive(thread);
+    for (at, expected) in [(1, vec![NOA]), (0, vec![MIA, NOA])] {
+        desk.write(thread, &format!("Answer {at}"), Some(emails[at].of));
+        let address = || ready(late_recipients(&desk.host, &desk.account, thread, &desk.work(thread))).unwrap();
+        assert!(desk.work(thread).email.unwrap().headers[0].to.is_empty());
+        assert!(desk.log(thread, address().unwrap()) && address().is_none());
+        assert_eq!(desk.next_email(thread).2, expected);
+        assert_eq!(desk.send_next(thread).contains("trade price"), at == 1);
+    }
+}
+
+#[test]
+fn reply_quotes_the_answered_email_and_its_echo_is_removed() {
+    let desk = quoting_desk();
+    let thread = desk.receive(email(MIA, 1, "", "Is 1 < 2?\r\n\r\nBye"));
+    desk.write(thread, "Yes, it certainly is.", None);
+    let [text, html] = bodies(&desk.send_next(thread));
+    let quote = "1970-01-01 00:00 UTC, <mia@example.org>:\n> Is 1 < 2?\n>\n> Bye";
+    assert_eq!(text.trim_end(), format!("Yes, it certainly is.\n\n{quote}"));
+    assert!(html.contains("Is 1 &lt; 2?<br><br>Bye</blockquote>"), "{html}");
+    let echo: String = text.lines().flat_map(|line| ["> ", line, "\n"]).collect();
+    desk.receive(email(MIA, 2, &answering(1), &format!("Thanks!\n\nOn 3 Nov, Shop <{MAILBOX}> wrote:\n{echo}")));
+    assert_eq!(desk.texts(thread)[1], "Thanks!");
+    assert!(!format!("{:?}", desk.host.events(thread)).contains("may not show the whole email"));
+}
+
+#[test]
+fn email_is_quoted_only_to_those_who_were_on_it_unless_the_author_chooses() {
+    let desk = quoting_desk();
+    let thread = desk.receive(email(MIA, 1, WITH_NOA, "My secret"));
+    let is_quoted = |desk: &Desk| bodies(&desk.next_email(thread).1).map(|body| body.contains("My secret"));
+    let seq = desk.compose(thread, "With the boss in Bcc");
+    assert_eq!(is_quoted(&desk), [false; 2]);
+    assert!(desk.log(thread, ChannelChange::Quote { seq, on: true }));
+    assert_eq!(is_quoted(&desk), [true; 2]);
+    desk.send_next(thread);
+    desk.write(thread, "To Mia and Noa", None);
+    assert_eq!(is_quoted(&desk), [true; 2]);
+    let plain = Desk { account: mailbox("threads"), ..desk };
+    assert_eq!(is_quoted(&plain), [false; 2]);
+}
+
+#[test]
+fn recalled_or_erased_email_is_never_quoted() {
+    let desk = quoting_desk();
+    let recalled = desk.receive(email(MIA, 1, "", "My secret"));
+    let erased = desk.receive(email(MIA, 2, WITH_NOA, "Hello"));
+    desk.receive(email(NOA, 3, &answering(2), "My secret"));
+    for thread in [recalled, erased] {
+        let seq = desk.compose(thread, "Answer");
+        assert!(desk.log(thread, ChannelChange::Quote { seq, on: true }));
+        assert!(desk.next_email(thread).1.contains("My secret"));
+    }
+    desk.undo(recalled, Party::Visitor, 1).unwrap();
+    desk.erase_address(NOA, 50_000);
+    for thread in [recalled, erased] {
+        assert!(!desk.next_email(thread).1.contains("My secret"));
+    }
 }

@@ -1,21 +1,25 @@
 //! A host for tests that applies commands to a real shard, and can fail like a node that dies.
 
 use chat::fuzzing::RowMap;
-use chat::{HistoryRange, Rejection, Reply, Shard};
+use chat::{Archived, HistoryRange, Rejection, Reply, Shard, WithObjects};
 use host::{Error, FakeHost, FetchError, File, Host, Request, Response, Takeover, Visitor};
 use parking_lot::Mutex;
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event, Party, SecretBytes, Target};
+use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::model::channel::InboundState;
+use proto::model::customer::SessionDetails;
 use proto::peer::{Page, ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-pub(super) struct ShardHost {
+pub(crate) struct ShardHost {
     /// Has the filter, the moderation and the version.
     pub fake: FakeHost,
     shard: Mutex<(Shard, RowMap)>,
+    objects: Mutex<BTreeMap<String, Archived>>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
     /// Whether it reports no earlier deliveries, like a leader of an earlier release.
@@ -24,6 +28,8 @@ pub(super) struct ShardHost {
     pub erasures: Mutex<BTreeMap<SessionId, u64>>,
     /// When the cluster was restored, in milliseconds since 1970. 0: never.
     pub restored_ms: u64,
+    /// A session whose details cannot be read.
+    pub unreadable: Mutex<Option<SessionId>>,
 }
 
 impl ShardHost {
@@ -33,10 +39,12 @@ impl ShardHost {
         let host = ShardHost {
             fake: FakeHost::default(),
             shard,
+            objects: Mutex::default(),
             commands_left: Mutex::new(None),
             hides_deliveries: Mutex::new(false),
             erasures: Mutex::default(),
             restored_ms: 0,
+            unreadable: Mutex::new(None),
         };
         host.set_version(version);
         host
@@ -64,6 +72,19 @@ impl ShardHost {
         }
     }
 
+    /// Restores the shard from its own rows, which discards the mail that is on its way.
+    pub fn restore_without_mail(&self) {
+        let mut guard = self.shard.lock();
+        let (shard, rows) = &mut *guard;
+        let mut reconciliation = chat::Reconciliation::new(1);
+        reconciliation.read(&*rows).unwrap();
+        let (changes, _) = reconciliation.changes(ShardId(1), &*rows, &|_| None).unwrap();
+        chat::fuzzing::write(rows, changes);
+        *shard = Shard::open(ShardId(1), 1, &*rows).unwrap();
+        drop(guard);
+        self.apply(Command::Tick).unwrap();
+    }
+
     pub fn read<T>(&self, read: impl FnOnce(&Shard, &RowMap) -> T) -> T {
         let guard = self.shard.lock();
         read(&guard.0, &guard.1)
@@ -72,6 +93,19 @@ impl ShardHost {
     pub fn events(&self, session: SessionId) -> Vec<Event> {
         let page = self.read(|shard, rows| shard.history(rows, session, HistoryRange::After(0), 1_000, usize::MAX));
         page.unwrap().into_iter().flat_map(|page| page.events).map(|event| Event::clone(&event)).collect()
+    }
+
+    /// Closes the conversation, and moves all its events to the archive.
+    pub fn archive(&self, session: SessionId) {
+        self.apply(Command::Close { session, by: Party::System }).unwrap();
+        let events: Vec<Arc<Event>> = self.events(session).into_iter().map(Arc::new).collect();
+        let name = session.to_string();
+        let object = ArchivedObject { name: name.clone(), sha256: [3; 32], bytes: 10, plain_bytes: 20 };
+        let ranges = vec![ArchivedRange { object: Some(object), ..chat::archived_range(&events).unwrap() }];
+        for change in [ArchiveChange::Begin { objects: vec![name.clone()] }, ArchiveChange::Moved { ranges }] {
+            self.apply(Command::Archive { session, change: Box::new(change) }).unwrap();
+        }
+        self.objects.lock().insert(name, Archived::Events(Arc::new(events)));
     }
 
     fn propose(&self, command: Command) -> Result<ShardReply, Error> {
@@ -92,7 +126,10 @@ impl Host for ShardHost {
                     Page::Before(seq) => HistoryRange::Before(seq),
                     Page::Latest => HistoryRange::Latest,
                 };
-                let page = self.read(|shard, rows| shard.history(rows, session, range, limit as usize, usize::MAX));
+                let objects = self.objects.lock();
+                let page = self.read(|shard, rows| {
+                    shard.history(&WithObjects::new(rows, &objects), session, range, limit as usize, usize::MAX)
+                });
                 let events = page.unwrap().into_iter().flat_map(|page| page.events).map(|event| Event::clone(&event));
                 Ok(ShardReply::History { events: events.collect(), head: 0 })
             }
@@ -118,8 +155,15 @@ impl Host for ShardHost {
         Ok(self.read(|shard, rows| shard.inbound_state(rows, session, cid)).unwrap())
     }
 
-    async fn visitor_attributes(&self, _: SessionId) -> Result<Vec<(String, String)>, Error> {
-        Ok(vec![("plan".into(), "gold".into())])
+    async fn session_details(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
+        if *self.unreadable.lock() == Some(session) {
+            return Err(Error::new(503, "no leader"));
+        }
+        Ok(self.read(|shard, rows| shard.session_details(rows, site, session)).unwrap())
+    }
+
+    async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
+        Ok(self.read(|shard, rows| shard.route_facts(rows, site)).unwrap())
     }
 
     async fn moderate(&self, _: Visitor, state: &InboundState, _: &str) -> Result<(), Error> {

@@ -15,10 +15,16 @@ use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
 use proto::version::Feature;
 
+#[path = "customer_tests.rs"]
+mod customer_tests;
+#[path = "gate_tests.rs"]
+mod gate_tests;
 #[path = "identity_tests.rs"]
 mod identity_tests;
 #[path = "import_tests.rs"]
 mod import_tests;
+#[path = "move_tests.rs"]
+mod move_tests;
 #[path = "restore_tests.rs"]
 mod restore_tests;
 #[path = "send_tests.rs"]
@@ -303,6 +309,10 @@ fn repeated_delivery_does_not_bring_back_the_files_of_a_recalled_email() {
 #[test]
 fn reply_reopens_a_closed_thread_with_its_labels() {
     let desk = Desk::new();
+    let sender = visitor_of(&desk.account, MIA);
+    let values = vec![("plan".to_owned(), Some("gold".to_owned()))];
+    let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(sender.id), values });
+    desk.host.apply(Command::Customer { session: sender.session, site: sender.site, change }).unwrap();
     let session = desk.receive(email(MIA, 1, PASS, "Hello"));
     let (site, act) = (Some(desk.account.site), Act::Label { label: "vip".into(), on: true });
     let label = Command::Act { session, site, from: Party::System, device: "d".into(), n: 0, cid: "l".into(), act };

@@ -9,23 +9,27 @@ use chat::session_of;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
+use host::Host as _;
 use node_base::http::refusal::{refuse, refuse_with, refuse_with_challenge};
 use node_base::shedding::{self, Work};
 use node_base::util::client_address;
 use node_base::util::secrets::{self, Bearer, IdentityKey, Secret};
 use node_services::app::App;
 use node_services::auth::restore_record::sign_out;
+use node_services::extensions::NodeHost;
 use node_sockets::calls::meta::find_site;
 use node_sockets::calls::sessions::read_session;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::connection::error_of;
 use node_sockets::identity::tokens::{self, Given, VerifiedIdentity};
+use node_sockets::reads::known_customer;
 use node_sockets::site::storage_quota;
 use proto::client::http::SiteState;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
+use proto::model::customer::{CustomerChange, Trust};
 use proto::model::identity::IDENTITY_NAMES;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
@@ -151,7 +155,7 @@ async fn verified_visitor(
     proven: VerifiedIdentity,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let VerifiedIdentity { identity, proof, until_ms, signed_by } = proven;
+    let VerifiedIdentity { identity, is_email_verified, proof, until_ms, signed_by } = proven;
     let visitor = node_helpdesk::customers::derive_visitor_id(site, "user", identity.user());
     let session = session_of(site, visitor);
     // Nodes of version 1 cannot read a token that names its key.
@@ -194,11 +198,40 @@ async fn verified_visitor(
         )
         .await;
     }
+    let verified_email = identity.get("email").filter(|_| is_email_verified).map(str::to_owned);
+    Box::pin(find_customer(app, site, session, verified_email)).await?;
     let mut body = created(visitor, session, &token);
     if let Some(was) = was {
         body["merged"] = (has_room && merge(app, site, was, session).await?).into();
     }
     Ok(body)
+}
+
+/// Stores whether the token's address is verified, and copies the customer's attributes for the first message.
+async fn find_customer(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    verified_email: Option<String>,
+) -> Result<(), ErrorInfo<'static>> {
+    if !app.cluster.has(Feature::KnownCustomer) {
+        return Ok(());
+    }
+    let host = NodeHost(app.clone());
+    let known = host.session_details(site, session).await.ok().flatten();
+    if known.is_none_or(|known| (known.trust == Trust::Verified) != verified_email.is_some()) {
+        let command =
+            Command::Customer { session, site, change: Box::new(CustomerChange::VerifyEmail(verified_email)) };
+        match call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await
+        {
+            ShardReply::Done => {}
+            refused => return Err(error_of(&refused)),
+        }
+    }
+    // If this is slow, it finishes in the background, and reroutes the conversation.
+    let copy = app.on_cluster_runtime(known_customer::refresh(app.cluster.clone(), site, session));
+    drop(tokio::time::timeout(channels::customer::READ_TIMEOUT, copy).await);
+    Ok(())
 }
 
 /// Merges the session of the previous token (`was`) into the verified visitor's session. Returns false unless that

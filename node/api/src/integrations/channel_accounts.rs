@@ -10,6 +10,7 @@ use chat::text::is_same;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts::{self, LiveAccount, key_of};
+use node_channels::email::sender_test::{self, SenderTest};
 use node_channels::email::{self, MailboxCheck, MailboxCheckState};
 use node_channels::refusals::{self, ChannelRefusals};
 use node_channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, Statuses};
@@ -115,6 +116,9 @@ pub struct ChannelAccount {
     left_out_dropped: u64,
     /// The callbacks that were not accepted recently, such as during an outage. Null after 7 days without one.
     refused_callbacks: Option<ChannelRefusals>,
+    /// For a mailbox, the newest test that `test_sender` started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sender_test: Option<SenderTest>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -138,9 +142,12 @@ pub struct ChannelTestBody {
     /// For a mailbox, sends an email to it and waits up to 40 s for that email. Default: only signs in.
     #[serde(default)]
     send_email: bool,
+    /// For a mailbox, starts a test that proposes `trusted_authserv`. The account's `sender_test` has its result.
+    #[serde(default)]
+    test_sender: bool,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Default, Serialize, ToSchema)]
 pub struct ChannelTest {
     ok: bool,
     error: Option<String>,
@@ -150,6 +157,9 @@ pub struct ChannelTest {
     /// For a mailbox, the result for replies.
     #[serde(skip_serializing_if = "Option::is_none")]
     sending: Option<MailboxCheck>,
+    /// The test that `test_sender` started.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sender_test: Option<SenderTest>,
     /// The permissions and settings that the account lacks.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing: Option<Vec<ChannelFinding>>,
@@ -160,7 +170,7 @@ pub struct ChannelTest {
 
 impl ChannelTest {
     pub(super) fn new(error: Option<String>) -> ChannelTest {
-        ChannelTest { ok: error.is_none(), error, receiving: None, sending: None, missing: None, accounts: None }
+        ChannelTest { ok: error.is_none(), error, ..ChannelTest::default() }
     }
 
     fn of_findings(findings: Findings) -> ChannelTest {
@@ -245,7 +255,8 @@ pub async fn test(
         "email" => {
             let checks = Box::pin(email::test(&app, &account, body.send_email)).await;
             let checks = checks.map_err(|error| Problem::unavailable(error.detail))?;
-            ChannelTest::of_mailbox(checks, body.send_email)
+            let sender_test = if body.test_sender { Some(sender_test::start(&app, &account).await?) } else { None };
+            ChannelTest { sender_test, ..ChannelTest::of_mailbox(checks, body.send_email) }
         }
         _ => {
             let client = account.client(&host);
@@ -410,6 +421,7 @@ fn view(app: &App, account: &Account, statuses: &Statuses) -> Result<ChannelAcco
         left_out: statuses.left_out(&format!("{name}/")).into_iter().map(|(_, entry)| entry).collect(),
         left_out_dropped: statuses.get(&name, "dropped").unwrap_or(0),
         refused_callbacks: refusals::recent(statuses, &name),
+        sender_test: sender_test::newest(statuses, &name),
         name,
     })
 }

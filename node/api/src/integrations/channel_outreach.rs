@@ -34,6 +34,8 @@ use utoipa::ToSchema;
 pub struct Mailboxes {
     /// The email channels that are on, sorted by name.
     mailboxes: Vec<MailboxView>,
+    /// Whether a reply is emailed to a chat visitor who has left.
+    emails_missed_replies: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -77,7 +79,10 @@ pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes
         name: one.name.clone(),
         address: one.get("address").to_owned(),
     };
-    Ok(Json(Mailboxes { mailboxes: email_accounts(&app, site).await.into_iter().map(view).collect() }))
+    let mailboxes = email_accounts(&app, site).await.into_iter().map(view).collect();
+    let (_, rules) = node_channels::mailer::site_email_settings(&app, site)?;
+    let has_server = node_channels::mailer::Transport::of_site(&app, site).is_some();
+    Ok(Json(Mailboxes { mailboxes, emails_missed_replies: rules.on && rules.missed_after_s > 0 && has_server }))
 }
 
 pub async fn new_email(

@@ -6,11 +6,12 @@ use crate::members::password_links::addresses::approve_base_url;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
+use channels::email::MailServer;
 use chat::limits::EMAIL_ADDRESS_BYTES_MAX;
 use cluster::shard::now_ms;
 use lettre::Address;
 use node_base::http::problem::Problem;
-use node_channels::mailer::{self, address, site_email_settings};
+use node_channels::mailer::{self, Transport, address, site_email_settings};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::check_unchanged;
@@ -27,6 +28,7 @@ use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
 use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use url::Url;
@@ -81,6 +83,11 @@ pub struct MailBody {
     /// The language of the text that Everdesk adds. The `language` reported by the visitor's page takes precedence.
     #[serde(default)]
     pub language: Option<Language>,
+    /// The name of an email channel with an `smtp_server`. Nodes without `--smtp-url` send missed messages and
+    /// `forms_to` emails through it. If empty, they send none.
+    #[serde(default)]
+    #[schema(max_length = 64)]
+    pub mailbox: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -92,7 +99,8 @@ pub struct MailView {
     pub sender: String,
     pub base_url: String,
     pub language: Language,
-    /// Whether this node has an SMTP server configured. If not, it leaves sending to other nodes.
+    pub mailbox: String,
+    /// Whether this node has an SMTP server configured. If not, it uses `mailbox`, or leaves sending to other nodes.
     pub can_send: bool,
 }
 
@@ -106,20 +114,37 @@ fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
 
 fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
     let rules = rules_of(app, site)?;
-    let tag = etag_of(&rules);
+    let mailbox = mailbox_of(app, site);
+    let tag = etag_of(&rules, &mailbox);
     let EmailRules { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, .. } = rules;
     let language = match language {
         EmailLanguage::English => Language::English,
         EmailLanguage::Chinese => Language::Chinese,
     };
     let can_send = app.mailer.is_some();
-    let view = MailView { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, can_send };
+    let view = MailView { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, mailbox, can_send };
     Ok(HttpResponse::Ok().insert_header((header::ETAG, tag)).json(view))
 }
 
 /// The `ETag` of these settings, the same at every node.
-fn etag_of(rules: &EmailRules) -> String {
-    node_services::appearance::etag_of(&codec::encode_bare(rules))
+fn etag_of(rules: &EmailRules, mailbox: &str) -> String {
+    node_services::appearance::etag_of(&[codec::encode_bare(rules).as_slice(), mailbox.as_bytes()].concat())
+}
+
+fn mailbox_of(app: &App, site: SiteId) -> String {
+    mailer::site_mailbox(app, site).map(|account| account.name.clone()).unwrap_or_default()
+}
+
+/// Returns the stored spelling of a mailbox's name.
+async fn check_mailbox(app: &App, site: SiteId, name: &str) -> Result<String, Problem> {
+    if name.is_empty() {
+        return Ok(String::new());
+    }
+    app.cluster.require(Feature::AutomaticGate).map_err(Problem::refused)?;
+    let account = super::channel_accounts::find(app, site, name).await;
+    let account = account.filter(|account| MailServer::smtp(account).is_some());
+    let account = account.ok_or_else(|| Problem::refused("mailbox must name an email channel with an smtp_server"))?;
+    Ok(account.name.clone())
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
@@ -136,7 +161,12 @@ pub async fn set(
     let (site, body) = (caller.site, body.into_inner());
     let sets_url = body.base_url.is_some();
     let before = rules_of(&app, site)?;
-    check_unchanged(&request, &etag_of(&before), "the settings")?;
+    let mailbox_before = mailbox_of(&app, site);
+    check_unchanged(&request, &etag_of(&before, &mailbox_before), "the settings")?;
+    let mailbox = match body.mailbox.filter(|name| *name != mailbox_before) {
+        Some(name) => Some(check_mailbox(&app, site, &name).await?),
+        None => None,
+    };
     let mut rules = before.clone();
     rules.on = body.on.unwrap_or(rules.on);
     rules.missed_after_s = body.missed_after_s.unwrap_or(rules.missed_after_s);
@@ -154,11 +184,15 @@ pub async fn set(
     if turns_on(|rules| rules.on)
         || turns_on(|rules| rules.missed_after_s > 0)
         || turns_on(|rules| !rules.forms_to.is_empty())
+        || mailbox.is_some() && mailbox_before.is_empty() && app.mailer.is_none()
     {
         rules.since_ms = now_ms();
     }
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Email { rules } }).await?;
     catch_up(&app).await;
+    if let Some(name) = mailbox {
+        Box::pin(mailer::set_site_mailbox(&app, site, &name)).await?;
+    }
     if sets_url {
         approve_base_url(&app, &caller).await?;
     }
@@ -219,22 +253,22 @@ pub struct MailTestResult {
 
 pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<MailTestResult> {
     let to = address(&body.to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?;
-    let Some(mailer) = app.mailer.clone() else {
+    let Some(transport) = Transport::of_site(&app, site) else {
         return Ok(Json(MailTestResult {
             sent: false,
-            why: Some("this node has no SMTP server: set --smtp-url".to_owned()),
+            why: Some("this node has no SMTP server: set --smtp-url, or choose a mailbox".to_owned()),
         }));
     };
-    if !mailer.has_room(site) {
+    if !transport.has_room(site) {
         return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
     }
     let (name, rules) = site_email_settings(&app, site)?;
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let message =
-        mailer::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
-    let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, Origin { site, email: None }, false)).await
-    {
+        mailer::test(transport.sender(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
+    let sending = Box::pin(transport.send(message, Origin { site, email: None }, false));
+    let why = match tokio::time::timeout(TEST_TIMEOUT, sending).await {
         Ok(sent) => sent.err().map(|failed| failed.reason),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };

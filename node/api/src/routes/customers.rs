@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use node_helpdesk::customers;
-use node_helpdesk::customers::directory::{links, person, profile, timeline};
+use node_helpdesk::customers::directory::{links, panel, person, profile, timeline};
 use node_helpdesk::customers::visitors;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -66,6 +66,14 @@ fn directory_routes(read: Access, manage: Access) -> Vec<Route<Access>> {
             || web::get().to(profile::show),
         )
         .answers::<profile::CustomerProfile>(200),
+        Route::get(
+            "/v1/conversations/{session}/customer",
+            read,
+            "conversations customer",
+            "Get a conversation's customer",
+            || web::get().to(panel::show),
+        )
+        .answers::<panel::ConversationCustomer>(200),
         Route::get(
             "/v1/customers/{session}/timeline",
             read,

@@ -5,6 +5,7 @@
 use super::round::{Round, SLICE, TIME_PER_TURN};
 use crate::archive::Archive;
 use chat::ExpiryCheck;
+use chat::retention::{Candidate, Cutoffs};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
@@ -46,23 +47,16 @@ impl RetentionConfig {
     }
 }
 
-/// The times before which a site's data has expired, in milliseconds since 1970.
-struct Cutoffs {
-    /// `None` if the site keeps its events forever.
-    events: Option<u64>,
-    others: Vec<(ExpiryKind, u64)>,
-}
-
 /// The activity that a session's own shard does not store.
 #[derive(Clone)]
 pub struct Activity {
     /// Whether any socket follows a session.
     pub is_connected: Arc<dyn Fn(SessionId) -> bool + Send + Sync>,
-    pub of_customer: FindActivity,
+    pub confirm: Confirm,
 }
 
-/// Returns a time from the given one on at which a session's customer was active elsewhere, or 0. `None`: unknown.
-type FindActivity = fn(Arc<ClusterNode>, SiteId, SessionId, u64) -> BoxFuture<'static, Option<u64>>;
+/// See [`chat::retention::confirm`].
+type Confirm = fn(Arc<ClusterNode>, SiteId, Candidate) -> BoxFuture<'static, Option<Command>>;
 
 /// Erases expired data in the shards that this node leads, until the node stops. `day` is the length of a day.
 pub async fn watch(weak: Weak<NodeHandle>, day: Duration, activity: Activity) {
@@ -84,7 +78,7 @@ struct Scanner {
 
 /// The commands for one slice of sessions, each with its site.
 struct Slice {
-    commands: Vec<(SiteId, Command)>,
+    commands: Vec<(SiteId, Candidate)>,
     /// Where the next slice begins.
     next: Option<SessionId>,
 }
@@ -113,7 +107,7 @@ impl Scanner {
         while !round.is_paused(started) && proposed < COMMANDS_PER_TURN {
             let Slice { commands, next } = self.scan(&sites, round.after, now_ms)?;
             proposed += commands.len();
-            let propose = |(site, command)| self.propose(node.clone(), site, command);
+            let propose = |(site, candidate)| self.propose(node.clone(), site, candidate);
             stream::iter(commands).for_each_concurrent(CUSTOMER_CHECKS_MAX, propose).await;
             if !round.advance(next, Instant::now(), self.day) || started.elapsed() >= TIME_PER_TURN {
                 break;
@@ -133,32 +127,27 @@ impl Scanner {
         let page = self.shard.peek(|state, rows| state.find_sessions(rows, after, SLICE, wanted))?;
         let mut commands = Vec::new();
         // The lock is released between two reads, because each takes a block or two from the disk.
-        for chat::SessionSummary { session, site, head, .. } in page.sessions {
+        for summary in page.sessions {
+            let chat::SessionSummary { session, site, .. } = summary;
             let cutoffs = &sites[&site];
-            if let Some(before_ms) = cutoffs.events.filter(|_| head > 0)
-                && let Some(upto) = self.shard.peek(|state, rows| state.erasable(rows, session, before_ms))?
-            {
-                commands.push((site, Command::Erase { session, upto, forget: false }));
-            }
+            let erase = self.shard.peek(|state, rows| cutoffs.erase_command(state, rows, &summary))?;
+            let mut due = Vec::from_iter(erase);
             if !cutoffs.others.is_empty() {
                 let is_connected = (self.activity.is_connected)(session);
                 let check = ExpiryCheck { cutoffs: &cutoffs.others, is_connected, now_ms, day_ms: self.day_ms() };
-                let due = self.shard.peek(|state, rows| state.expiry_commands(rows, session, check))?;
-                commands.extend(due.into_iter().map(|command| (site, command)));
+                due.extend(self.shard.peek(|state, rows| state.expiry_commands(rows, session, check))?);
+            }
+            if !due.is_empty() {
+                let kept_with = self.shard.peek(|state, rows| state.kept_with(rows, session))?;
+                commands.extend(due.into_iter().map(|command| (site, Candidate { command, kept_with })));
             }
         }
         Ok(Slice { commands, next: page.next })
     }
 
     /// No command needs a reply, because the next round retries if it failed.
-    async fn propose(&self, node: Arc<ClusterNode>, site: SiteId, mut command: Command) {
-        if let Command::Expire { session, kind: ExpiryKind::Customer | ExpiryKind::FormAnswers, before_ms } = command {
-            let Some(at_ms) = (self.activity.of_customer)(node, site, session, before_ms).await else { return };
-            if at_ms >= before_ms {
-                // The session then needs no further check until that activity is old too.
-                command = Command::RecordUse { session, at_ms };
-            }
-        }
+    async fn propose(&self, node: Arc<ClusterNode>, site: SiteId, candidate: Candidate) {
+        let Some(command) = (self.activity.confirm)(node, site, candidate).await else { return };
         if !matches!(command, Command::RecordUse { .. }) {
             metrics::counter!("chat_retention_erased_total").increment(1);
         }

@@ -2,7 +2,7 @@
 //! Invariant: this node starts no other email of the session until the result is in the log. A slow delivery also
 //! holds a lease in the account's status, for which a new leader waits.
 
-use crate::mailer::propose_until_answered;
+use crate::proposals::propose_until_answered;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;
 use channels::{Account, Failure};

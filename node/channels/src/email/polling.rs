@@ -5,7 +5,7 @@
 use super::imap::{ImapError, Inbox, LISTED_MAX, MessageInfo};
 use super::{printable, resolve, store, tokens};
 use crate::accounts::LiveAccount;
-use crate::mailer::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
+use crate::inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 use crate::receive::record;
 use crate::status::{self, Statuses};
 use actix_web::web::Data;

@@ -3,6 +3,8 @@
 //! email again gives the same result.
 
 use super::encrypted::EncryptedChat;
+pub use crate::site::Site;
+pub(super) use crate::site::sender_name;
 use channels::email::reply_address::{self, epoch_day};
 use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
@@ -12,16 +14,13 @@ use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 use node_services::transcript::texts;
-use node_services::transcript::{DisplayNames, Line, Reader, Transcript, document, lines};
+use node_services::transcript::{Line, Reader, Transcript, document, lines};
 use node_sockets::attachment_urls::{for_email, preview_for_email};
-use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, Party};
 use proto::model::action::Whose;
 use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
 
-/// The maximum characters of a sender name that the site chose. The site's own name follows it.
-const SENDER_CHARS_MAX: usize = 60;
 /// The maximum messages in one email, and their total characters. A longer transcript keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
 const CHARS_MAX: usize = 200_000;
@@ -102,45 +101,12 @@ impl EmailContext {
     }
 }
 
-/// A site, as its emails present it.
-pub struct Site<'a> {
-    pub id: SiteId,
-    pub name: &'a str,
-    pub rules: &'a EmailRules,
-    pub clock: &'a SiteClock,
-    pub names: &'a DisplayNames,
-    /// The reply address, without a signature. `None`: replies do not reach the conversation.
-    pub replies_to: Option<&'a Address>,
-}
-
 impl Site<'_> {
-    /// The name that is used in subjects, and for agents who have no display name.
-    pub fn sender(&self) -> String {
-        let chosen = Some(self.rules.sender.as_str()).filter(|sender| !sender.is_empty());
-        one_line(chosen.or(self.names.site.as_deref()).unwrap_or(self.name))
-    }
-
-    /// The name in `From` of the cluster's emails.
-    pub fn sender_name(&self) -> String {
-        sender_name(self.name, &self.sender())
-    }
-
     /// The messages among the events, under the names that a visitor sees.
     fn lines(&self, events: &[Event], reader: &Reader, visitor: Option<&str>) -> Vec<Line> {
         let mut lines = lines(events, false, names(&self.sender(), reader.texts.visitor));
         self.names.apply(&mut lines, &one_line(visitor.unwrap_or(reader.texts.visitor)));
         lines
-    }
-}
-
-/// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own
-/// name.
-pub(super) fn sender_name(site: &str, chosen: &str) -> String {
-    let (chosen, own) = (one_line(chosen), one_line(site));
-    match chosen.to_lowercase() {
-        folded if folded.is_empty() => own,
-        folded if folded == own.to_lowercase() => chosen,
-        _ => format!("{} ({own})", chosen.chars().take(SENDER_CHARS_MAX).collect::<String>()),
     }
 }
 

@@ -3,6 +3,8 @@
 use super::*;
 use cluster::meta::{MetaState, SettingRow};
 use mail_parser::MessageParser;
+use node_services::transcript::DisplayNames;
+use node_sockets::site::site_clock::SiteClock;
 use proto::ids::AgentId;
 use proto::log::command::{EventBody, SecretBytes};
 use proto::model::email::EmailStage;

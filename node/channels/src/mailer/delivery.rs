@@ -6,16 +6,20 @@
 use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
 use super::in_flight::{InFlight, key_of, lease, result_of};
 use super::missed::MissedReporter;
+use super::transport::Transport;
 use super::{encrypted, presence};
+use actix_web::web::Data;
+use channels::gate::{self, Permit, Recipient};
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::clock::Clock;
 use node_base::util::circuit_breaker::State;
+use node_services::app::App;
+use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
 use node_services::transcript::DisplayNames;
-use node_sockets::push::Hub;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
@@ -73,13 +77,13 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum wait for a reply from a site's desk.
 const DESK_TIMEOUT: Duration = Duration::from_secs(3);
+const NO_SERVER_TEXT: &str = "this node has no SMTP server for this email: set --smtp-url";
 
 /// The sender of one shard's emails.
 struct EmailWorker {
     shard: Arc<Shard>,
-    hub: Arc<Hub>,
+    app: Data<App>,
     node: Arc<ClusterNode>,
-    mailer: Arc<Mailer>,
     clock: Clock,
     /// The sites that send emails.
     sites: BTreeMap<SiteId, SiteSettings>,
@@ -88,9 +92,9 @@ struct EmailWorker {
 /// The next step for an email.
 enum Next {
     Record(EmailOutcome),
-    Send(Box<lettre::Message>),
-    /// Asks the recipient to confirm the address first.
-    Ask(Box<lettre::Message>),
+    Send(Transport, Box<lettre::Message>),
+    /// Asks the recipient to confirm the address first. That is an automatic email.
+    Ask(Transport, Box<lettre::Message>, Permit),
 }
 
 /// The name and the email settings of a site that sends emails.
@@ -106,23 +110,27 @@ struct FeedProgress {
 }
 
 /// Runs until it is dropped, or until this node no longer leads the shard.
-pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>, in_flight: Arc<InFlight>) {
+pub async fn run(shard: Arc<Shard>, epoch: Epoch, app: Weak<App>, in_flight: Arc<InFlight>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
     let mut missed = MissedReporter::default();
     missed.report(&shard);
     while shard.serving() == Some(epoch) {
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else { return };
+        let Some(app) = app.upgrade().map(Data::<App>::from) else { return };
+        let node = app.cluster.clone();
         let sites = sites(&node);
-        let worker =
-            EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), clock: Clock::SYSTEM, sites };
-        let has_more = worker.step(&mut read, &in_flight).await;
+        let worker = EmailWorker { shard: shard.clone(), app, node, clock: Clock::SYSTEM, sites };
+        let has_more = can_send(&worker.app) && Box::pin(worker.step(&mut read, &in_flight)).await;
         missed.report(&shard);
         drop(worker);
         if !has_more {
             in_flight.wait(CHECK_INTERVAL).await;
         }
     }
+}
+
+/// Whether this node has an SMTP server for any site.
+pub fn can_send(app: &Data<App>) -> bool {
+    app.mailer.is_some() || sites(&app.cluster).keys().any(|site| Transport::of_site(app, *site).is_some())
 }
 
 /// The sites that send emails.
@@ -239,10 +247,11 @@ impl EmailWorker {
     /// before its result is logged.
     async fn send_due(&self, in_flight: &Arc<InFlight>) -> Result<bool, chat::ApplyError> {
         self.requeue().await;
-        if self.mailer.is_paused() && self.postpone().await? {
+        let mailer = self.app.mailer.as_ref();
+        if mailer.is_some_and(|mailer| mailer.is_paused()) && self.postpone().await? {
             return Ok(true);
         }
-        let (is_trial, limit) = match self.mailer.state() {
+        let (is_trial, limit) = match mailer.map_or(State::Closed, |mailer| mailer.state()) {
             State::Open(_) => return Ok(false),
             State::Trial => (true, 1),
             State::Closed => (false, DUE_MAX),
@@ -258,11 +267,11 @@ impl EmailWorker {
             match next {
                 None => {}
                 Some(Next::Record(outcome)) => results.push(result_of(&email, outcome)),
-                Some(Next::Send(message)) => ready.push((email, message, EmailOutcome::Finished)),
-                Some(Next::Ask(message)) => {
+                Some(Next::Send(transport, message)) => ready.push((email, transport, message, EmailOutcome::Finished)),
+                Some(Next::Ask(transport, message, _permit)) => {
                     let request =
                         EmailOutcome::ConfirmationRequested { due_ms: self.clock.now_ms() + CONFIRMATION_TIMEOUT_MS };
-                    ready.push((email, message, request));
+                    ready.push((email, transport, message, request));
                 }
             }
         }
@@ -270,8 +279,8 @@ impl EmailWorker {
         if results.is_empty() || !self.log_results(&results).await {
             return Ok(false);
         }
-        for (email, message, on_success) in ready {
-            let sending = self.mailer.clone().send(*message, origin_of(&email), is_trial);
+        for (email, transport, message, on_success) in ready {
+            let sending = Box::pin(transport.send(*message, origin_of(&email), is_trial));
             let attempt = email.clone();
             let clock = self.clock;
             let outcome = async move {
@@ -297,7 +306,7 @@ impl EmailWorker {
     /// Requeues the emails that were marked as failed when the fault was the account's.
     async fn requeue(&self) {
         let router = &self.node.router;
-        for (session, number) in self.mailer.take_requeued() {
+        for (session, number) in self.app.mailer.as_ref().map(|mailer| mailer.take_requeued()).unwrap_or_default() {
             let again = Command::Email { change: EmailChange::Retry { session, number } };
             let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
             if !matches!(tokio::time::timeout(COMMIT_TIMEOUT, call).await, Ok(ShardReply::Done)) {
@@ -330,13 +339,11 @@ impl EmailWorker {
     /// Decides the next step for an email that is due. `None`: it must wait.
     async fn next_step(&self, email: &Email, is_trial: bool) -> Option<Next> {
         let record = |outcome| Some(Next::Record(outcome));
-        let mailer = &self.mailer;
         let session = email.session;
         let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
         let preferences = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
         let Some(view) = view else { return record(EmailOutcome::Finished) };
         let Some(settings) = self.load_site_settings(email.site).await? else { return record(EmailOutcome::Finished) };
-        let (name, rules) = settings.as_ref();
         let promoted_ms = self.node.with_meta(MetaState::promoted_ms).flatten().unwrap_or(0);
         let is_stale = email.tries == 0 && email.due_ms.max(promoted_ms) + STALE_MS < self.clock.now_ms();
         if email.stage == EmailStage::Dead || is_stale {
@@ -358,7 +365,7 @@ impl EmailWorker {
             if email.kind == EmailKind::Form && !has_no_recipient(&view) {
                 return record(EmailOutcome::Finished);
             }
-            if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
+            if is_missed && presence::anywhere(&self.app.hub, &self.node, session).await {
                 return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + PRESENT_RETRY_MS });
             }
         }
@@ -369,37 +376,70 @@ impl EmailWorker {
             getrandom::fill(&mut secret).ok()?;
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
-        if let Some(pause) = mailer.site_pause(origin_of(email)) {
+        Box::pin(self.prepare(email, &view, &settings, preferences.key, is_trial)).await
+    }
+
+    /// Composes a sealed email, if it may be sent now.
+    async fn prepare(
+        &self,
+        email: &Email,
+        view: &SessionView,
+        (name, rules): &SiteSettings,
+        key: Option<EmailKey>,
+        is_trial: bool,
+    ) -> Option<Next> {
+        let record = |outcome| Some(Next::Record(outcome));
+        let mailer = self.app.mailer.as_deref();
+        // Visitors can request transcripts, which must not use up a mailbox's quota.
+        let is_allowed = mailer.is_some() || email.kind != EmailKind::Transcript;
+        let Some(transport) = Transport::of_site(&self.app, email.site).filter(|_| is_allowed) else {
+            return record(failed(email, NO_SERVER_TEXT.to_owned(), self.clock.now_ms()));
+        };
+        if let Some(pause) = mailer.and_then(|mailer| mailer.site_pause(origin_of(email))) {
             return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + pause.as_millis() as u64 });
-        }
-        if !mailer.has_room(email.site) {
-            return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + RATE_LIMIT_RETRY_MS });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of a reply.
         let replies_to = mailer
-            .replies_to(name)
+            .and_then(|mailer| mailer.replies_to(name))
             .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
-        let Ok(mut facts) = self.facts(email, &view, preferences.key) else {
+        let Ok(mut facts) = self.facts(email, view, key) else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
-        facts.encrypted = encrypted::chat_of(&self.node, &view, &rules.base_url).await;
+        facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         // Builds of version 1 do not know the outcome `ConfirmationRequested`.
-        let may_confirm = is_missed && self.node.has(Feature::AddressConfirmation);
-        let confirmation = if may_confirm { compose::ask(mailer.from(), &site, email, &facts) } else { None };
+        let may_confirm = email.kind == EmailKind::Missed && self.node.has(Feature::AddressConfirmation);
+        let confirmation = if may_confirm { compose::ask(transport.sender(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
-        let message = match confirmation.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
+        let message = match confirmation.or_else(|| compose::write(transport.sender(), &site, email, &facts)) {
             None => return record(EmailOutcome::Finished),
             Some(Err(reason)) => return record(dead(reason, self.clock.now_ms())),
-            Some(Ok(message)) => message,
+            Some(Ok(message)) => Box::new(message),
         };
-        // Another task is already testing whether the server is back.
-        if is_trial && !mailer.try_once() {
-            return None;
+        let permit = if is_confirmation {
+            let address = facts.address()?.to_string();
+            let Email { site, session, number, .. } = *email;
+            let to = Recipient { site, address: &address, session, number, is_unverified: true };
+            match gate::count_email(&NodeHost(self.app.clone()), to).await {
+                Ok(Some(permit)) => Some(permit),
+                Ok(None) => return record(dead(gate::TOO_MANY_TEXT.to_owned(), self.clock.now_ms())),
+                Err(error) => return record(failed(email, error.detail, self.clock.now_ms())),
+            }
+        } else {
+            None
+        };
+        // This follows the gate, so that refused confirmations do not use up the site's limit.
+        if !transport.has_room(email.site) {
+            return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + RATE_LIMIT_RETRY_MS });
         }
-        Some(if is_confirmation { Next::Ask(Box::new(message)) } else { Next::Send(Box::new(message)) })
+        let next = match permit {
+            Some(permit) => Next::Ask(transport, message, permit),
+            None => Next::Send(transport, message),
+        };
+        // Another task may already be testing whether the server is back.
+        (!is_trial || mailer.is_some_and(Mailer::try_once)).then_some(next)
     }
 
     /// Reads the shard's data about the conversation of an email.

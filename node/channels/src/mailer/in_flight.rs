@@ -3,6 +3,7 @@
 //! Invariant: until its result is in the log, an email stays here and its due time in the log is renewed as a lease.
 //! So no leader sends it again, unless this node stops or is cut off.
 
+use crate::proposals::{propose, propose_until_answered};
 use cluster::node::ClusterNode;
 use futures_util::future::{Either, select};
 use node_base::clock::Clock;
@@ -11,7 +12,6 @@ use parking_lot::Mutex;
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::Command;
 use proto::model::email::{Email, EmailChange, EmailKind, EmailOutcome, EmailResult};
-use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,9 +21,6 @@ use tokio::time::timeout;
 /// How long other leaders wait for an email after its sender's last renewal.
 const LEASE_MS: u64 = 30_000;
 const RENEW_INTERVAL: Duration = Duration::from_secs(3);
-/// The maximum wait for a proposal, and the pause before it is repeated.
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
-const PROPOSE_PAUSE: Duration = Duration::from_millis(500);
 
 type Key = (SessionId, EmailKind, u64);
 
@@ -92,19 +89,4 @@ pub fn lease(email: &Email, clock: Clock) -> EmailResult {
 
 pub fn result_of(email: &Email, delivery_outcome: EmailOutcome) -> EmailResult {
     EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, delivery_outcome }
-}
-
-/// Logs an idempotent command at whichever node leads the shard. Returns false if it was refused.
-pub async fn propose_until_answered(node: &ClusterNode, shard: ShardId, command: Command) -> bool {
-    loop {
-        match propose(node, shard, command.clone()).await {
-            Some(ShardReply::Done) => return true,
-            Some(ShardReply::Refused(_)) => return false,
-            _ => tokio::time::sleep(PROPOSE_PAUSE).await,
-        }
-    }
-}
-
-async fn propose(node: &ClusterNode, shard: ShardId, command: Command) -> Option<ShardReply> {
-    timeout(PROPOSE_TIMEOUT, node.router.call(shard, ShardCall::Propose(command))).await.ok()
 }

@@ -3,6 +3,7 @@
 //! Invariant: nothing is stored or sent to the visitor, and only a summary reads private notes.
 
 use super::run;
+use crate::customers::directory::panel::known_or_session;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Json, Path, ReqData};
@@ -85,14 +86,12 @@ fn notes(events: &[Event]) -> Vec<String> {
 }
 
 /// The lowercase names of the bots whose conditions the visitor meets.
-fn bots_for(app: &App, bots: &Bots, site: SiteId, view: &SessionView) -> Vec<String> {
-    let facts = view.facts.iter().map(|fact| (fact.name.clone(), fact.value.clone()));
-    let attributes = view.attributes.visitor.iter().map(|(name, value)| (format!("attribute.{name}"), value.clone()));
-    let mut facts: Vec<(String, String)> = facts.chain(attributes).collect();
-    facts.sort();
+async fn bots_for(app: &Data<App>, bots: &Bots, site: SiteId, view: &SessionView) -> Result<Vec<String>, Problem> {
+    let facts = Box::pin(known_or_session(app, site, view.session)).await?.0.internal.facts();
     let visitor = RoutingRequest { facts, channel: view.channel.channel(), ..RoutingRequest::default() };
     let all = bots.bots_of(&bots.site(site));
-    all.iter().filter(|bot| bot.is_for(&visitor, app.cluster.version())).map(|bot| bot.name.to_lowercase()).collect()
+    let matching = all.iter().filter(|bot| bot.is_for(&visitor, app.cluster.version()));
+    Ok(matching.map(|bot| bot.name.to_lowercase()).collect())
 }
 
 /// An entry that is limited to some bots applies only to their visitors.
@@ -119,7 +118,8 @@ pub async fn suggestions(
 ) -> Answer<Suggestions> {
     let site = caller.site;
     let view = read_site_session(&app, site, &path.session).await?;
-    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
+    let session = view.session;
+    let bot_names = bots_for(&app, &bots, site, &view).await?;
     let query = text.clone().unwrap_or_default();
     let text = match text {
         Some(text) => text,
@@ -215,7 +215,8 @@ pub async fn assist(
     Json(body): Json<AssistBody>,
 ) -> Result<HttpResponse, Problem> {
     let view = read_site_session(&app, site, &path.session).await?;
-    let (session, bot_names) = (view.session, bots_for(&app, &bots, site, &view));
+    let session = view.session;
+    let bot_names = bots_for(&app, &bots, site, &view).await?;
     shedding::admit(Work::Llm)?;
     let llm = assist_llm(&bots, site)
         .ok_or_else(|| Problem::refused("agent assist is off: an admin can turn it on for an LLM"))?;

@@ -1,6 +1,7 @@
 //! The routes for canned replies: texts with a shortcut, for the whole site, a team or one agent.
 //! Invariant: nobody else can see or change an agent's own replies.
 
+use crate::customers::directory::panel::known_or_session;
 use crate::names::{Named, team_filter};
 use crate::routing::desk::desk_of;
 use actix_web::HttpResponse;
@@ -13,6 +14,7 @@ use node_services::http::extractors::Answer;
 use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionView, read_site_session};
+use node_sockets::calls::ticket_numbers;
 use proto::ids::{AgentId, TeamId};
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
@@ -230,13 +232,22 @@ pub async fn filled(
         None => Vec::new(),
     };
     let reply = preferred(all, &teams).ok_or_else(|| Problem::not_found("no such canned reply"))?;
-    Ok(Json(RenderedReply { text: fill(&app, &caller, &view, &reply.text)? }))
+    Ok(Json(RenderedReply { text: fill(&app, &caller, &view, &reply.text).await? }))
 }
 
-/// Replaces the variables in a text with values from the session and the caller.
+/// Replaces the variables in a text with values from the customer and the caller.
 /// # Errors
-/// This node has no replica of the meta group yet.
-pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+/// The session cannot be read, or this node has no replica of the meta group yet.
+pub async fn fill(app: &Data<App>, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
+    let customer = match text.contains("visitor.") {
+        true => Some(Box::pin(known_or_session(app, caller.site, view.session)).await?.0.internal),
+        false => None,
+    };
+    let mut number = None;
+    if text.contains(variables::TICKET_NUMBER) {
+        let numbers = Box::pin(ticket_numbers::read_for_route(app, caller.site, vec![view.session])).await?;
+        number = numbers.get(&(view.session, view.conversations)).copied();
+    }
     let (site, display_name, username) = read_meta(app, |state| {
         let display_name = agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned);
         let username = agent_of(caller).and_then(|agent| state.agents.get(&agent)).map(|row| row.name.clone());
@@ -245,7 +256,8 @@ pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Resul
     let value = |name: &str| match name {
         "site" => site.clone(),
         "agent.name" => display_name.clone(),
-        _ => view.visitor_value(name.strip_prefix("visitor.")?),
+        variables::TICKET_NUMBER => number.map(|number| number.to_string()),
+        _ => customer.as_ref()?.value(name.strip_prefix("visitor.")?).map(str::to_owned),
     };
     Ok(variables::fill_or(text, value, |name| username.clone().filter(|_| name == "agent.name")))
 }

@@ -234,7 +234,7 @@ async fn run_action(
     let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
         Action::Say(text) => {
-            let text = canned::fill(app, caller, &writer.view, text)?;
+            let text = canned::fill(app, caller, &writer.view, text).await?;
             let message = match recipients {
                 Some(recipients) => {
                     Box::pin(recipients.clone().compose(app, caller, writer.view.session, text)).await?
@@ -244,7 +244,7 @@ async fn run_action(
             writer.write_event(part, message).await.map(drop)
         }
         Action::Note(text) => {
-            let text = canned::fill(app, caller, &writer.view, text)?;
+            let text = canned::fill(app, caller, &writer.view, text).await?;
             writer.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
         }
         Action::Label(text) => writer.write_event(part, label(text, true)).await.map(drop),

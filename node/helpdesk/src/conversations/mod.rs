@@ -9,6 +9,7 @@ pub mod inbox;
 pub mod reads;
 pub mod search;
 mod send_body;
+mod ticket_moves;
 pub mod tickets;
 pub mod transcript;
 pub mod views;

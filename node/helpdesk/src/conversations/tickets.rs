@@ -26,7 +26,7 @@ use utoipa::{IntoParams, ToSchema};
 
 pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
-    vec![
+    let mut routes = vec![
         Route::get("/v1/tickets", read, "tickets list", "Get tickets by session or by number", || web::get().to(list))
             .query::<TicketsQuery>()
             .answers::<Tickets>(200),
@@ -40,7 +40,9 @@ pub fn routes() -> Vec<Route<Access>> {
         .unaudited()
         .takes::<MarkBody>()
         .answers::<Conversation>(200),
-    ]
+    ];
+    routes.extend(super::ticket_moves::routes());
+    routes
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -72,7 +74,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) 
     Ok(Json(found))
 }
 
-async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
+pub(super) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
     let request = TicketsRequest { site, sessions, number: None };
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
     let ticket_of = |session: &SessionId| {

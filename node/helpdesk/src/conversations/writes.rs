@@ -24,6 +24,7 @@ use node_sockets::calls::shards::{call_session, done};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party, Target};
 use proto::model::action::Act;
+use proto::model::ticket::LEFT;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Deserialize;
@@ -106,7 +107,9 @@ impl<'a> SessionWriter<'a> {
         let seen = seen.unwrap_or(self.view.head);
         if let Party::Agent(agent) = self.caller.party()
             && self.view.state == SessionState::Waiting
-            && self.view.channel.channel().has_tickets()
+            && (self.view.channel.channel().has_tickets() || self.view.attributes.conversation.contains_key(LEFT))
+            // A retry must not take a conversation that has returned to the queue since.
+            && self.view.open_from.is_some_and(|from| from <= seen)
             // Without the desk, supervisors can still work on the ticket.
             && let Ok(desk) = read_desk(self.app, self.caller.site, Some(agent)).await
             && desk.rules.ticket_ownership == Some(true)
@@ -115,7 +118,6 @@ impl<'a> SessionWriter<'a> {
             let take = Command::ReassignIfUnchanged { session, agent, seen };
             call_session(self.app, session, ShardCall::Propose(take)).await?;
             self.view = read_session(self.app, session).await?;
-            // A retry succeeds without taking anything, and must not affect a later conversation.
             if self.is_own() {
                 return Ok(self.view.head);
             }

@@ -1,9 +1,9 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
-use super::directory::if_exists;
 use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_views};
 use super::directory::scan::wait_for_links;
+use super::directory::{if_exists, links, panel};
 use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -77,10 +77,18 @@ pub(super) async fn block_session(app: &App, session: SessionId, until_ms: Optio
 async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Conversation> {
     let view = read_site_session(app, caller.site, session).await?;
     block_session(app, view.session, until_ms).await?;
+    // Only a supervisor links an anonymous visitor, and blocks them on the customer's page.
+    let is_known = view.identified || view.link.is_some();
+    if is_known
+        && app.cluster.has(Feature::KnownCustomer)
+        && let Some(root) = Box::pin(panel::known(app, caller.site, view.session)).await?.root
+    {
+        Box::pin(links::block_customer(app, caller.site, root, until_ms)).await?;
+    }
     Ok(Json(conversation_for(caller, read_session(app, view.session).await?.shown)))
 }
 
-/// Refuses everything that the visitor sends from now on.
+/// Refuses everything that the visitor sends from now on, on all channels of their customer.
 pub async fn block(
     app: Data<App>,
     caller: ReqData<Caller>,
@@ -183,7 +191,7 @@ pub async fn export(
 
 /// Returns a page of the sessions' events. The last session is the main one.
 pub(super) async fn export_sessions(
-    app: &App,
+    app: &Data<App>,
     site: SiteId,
     mut views: Vec<SessionView>,
     query: &ExportQuery,

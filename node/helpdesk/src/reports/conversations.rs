@@ -14,6 +14,7 @@ use node_services::app::App;
 use node_services::http::query::QueryTime;
 use node_services::http::stream_limits::StreamPermit;
 use node_sockets::calls::ask::ask_all;
+use node_sockets::calls::ticket_numbers::{self, Numbers};
 use node_sockets::reads::inbox::LINES_MAX;
 use node_sockets::reads::reports::ConversationTimesRequest;
 use node_sockets::site::desk::ChannelName;
@@ -32,7 +33,7 @@ use utoipa::IntoParams;
 const RETRIES_MAX: u32 = 10;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-const HEADERS: [Words; 18] = [
+const HEADERS: [Words; 19] = [
     ("Session ID", "会话 ID"),
     ("Customer", "客户"),
     ("Email", "邮箱"),
@@ -51,6 +52,7 @@ const HEADERS: [Words; 18] = [
     ("Agent messages", "客服消息数"),
     ("Rating", "评分"),
     ("Comment", "评价内容"),
+    ("Ticket number", "工单编号"),
 ];
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -120,13 +122,17 @@ struct Export {
     _permit: StreamPermit,
 }
 
-type Page = (InboxView, BTreeMap<SessionId, ConversationTimes>);
+struct Page {
+    view: InboxView,
+    times: BTreeMap<SessionId, ConversationTimes>,
+    numbers: Numbers,
+}
 
 impl Export {
     async fn next_page(&mut self) -> Result<Option<Vec<u8>>, Problem> {
         let Some(mut query) = self.query.take() else { return Ok(None) };
         let mut retries = 0;
-        let (view, times) = loop {
+        let Page { view, times, numbers } = loop {
             match self.read(&query).await {
                 Err(problem) if problem.status == 503 && retries < RETRIES_MAX => retries += 1,
                 page => break page?,
@@ -137,7 +143,10 @@ impl Export {
             query["after"] = next.to_string().into();
             self.query = Some(query);
         }
-        let rows = view.lines.iter().map(|line| row(&self.sheet, line, times.get(&line.session)));
+        let rows = view.lines.iter().map(|line| {
+            let number = numbers.get(&(line.session, line.conversation)).copied();
+            row(&self.sheet, line, times.get(&line.session), number)
+        });
         sheet::lines("", rows).map(Some)
     }
 
@@ -147,9 +156,9 @@ impl Export {
         let view = inbox::list(app.clone(), Tenant(site), Query(query)).await?.into_inner();
         let mut is_complete = !view.partial;
         let mut times = BTreeMap::new();
+        let sessions: Vec<SessionId> = view.lines.iter().map(|line| line.session).collect();
         // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
         if app.cluster.has(Feature::Sla) {
-            let sessions: Vec<SessionId> = view.lines.iter().map(|line| line.session).collect();
             let request = ConversationTimesRequest { site, sessions: sessions.clone() };
             let found = ask_all(app, &request);
             let found: BTreeMap<_, _> = found.await.into_iter().flat_map(|(_, found)| found).collect();
@@ -159,12 +168,13 @@ impl Export {
         if !is_complete {
             return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
         }
-        Ok((view, times))
+        let numbers = Box::pin(ticket_numbers::read_for_route(app, site, sessions)).await?;
+        Ok(Page { view, times, numbers })
     }
 }
 
 /// The cells below [`HEADERS`].
-fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>) -> Vec<String> {
+fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>, number: Option<u64>) -> Vec<String> {
     let text = |text: &Option<String>| text.as_deref().map(text_cell).unwrap_or_default();
     let time = |ms: Option<u64>| ms.map(|ms| sheet.time(ms)).unwrap_or_default();
     let status = match line.state {
@@ -193,5 +203,6 @@ fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>) -> Ve
         number_cell(times.map(|times| times.from_agents)),
         number_cell(times.map_or(line.score, |times| times.score)),
         text(&line.comment.clone().filter(|_| times.is_none_or(|times| times.score.is_some()))),
+        number_cell(number),
     ]
 }

@@ -1,9 +1,10 @@
 //! Keeps the rules of all sites on this node. It sends one request per leader, and reads only the rules that changed.
 //! Invariant: the catalog is empty until every shard has reported, so an unknown rule is never taken for a missing one.
 
-use super::rule::Rule;
+use super::rule::prepare;
 use super::settings::StoredAutomation;
 use crate::resources;
+use chat::automation::Rule;
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -36,7 +37,7 @@ impl SiteRules {
     fn of(items: Vec<Item>) -> SiteRules {
         let digest = chat::list_digest(&items);
         let stored = resources::parse::<StoredAutomation>(items).into_iter().filter(|(_, stored)| stored.settings.on);
-        let mut rules: Vec<Rule> = stored.filter_map(|(name, stored)| Rule::new(name, stored)).collect();
+        let mut rules: Vec<Rule> = stored.filter_map(|(name, stored)| prepare(name, stored)).collect();
         // The items are sorted by name, and this sort is stable.
         rules.sort_by_key(|rule| rule.order);
         let (on_time, on_events): (Vec<Rule>, Vec<Rule>) = rules.into_iter().partition(|rule| rule.trigger.is_timed());

@@ -3,8 +3,8 @@
 
 use super::CHECK_INTERVAL;
 use super::catalog::{SiteRules, Sites};
-use super::rule::Rule;
 use super::runner::{Runner, TryAgain};
+use chat::automation::{Rule, is_anchor};
 use futures_util::future::join_all;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
@@ -118,8 +118,7 @@ async fn run_page(runner: &Runner, sites: &Sites, after: u64, limit: usize) -> R
     let mut anchors: BTreeMap<(SiteId, SessionId), Vec<u64>> = BTreeMap::new();
     for entry in &page.events {
         let (Some(event), Some(rules)) = (&entry.event, sites.get(&entry.site)) else { continue };
-        let triggers = chat::possible_triggers(&event.body);
-        if rules.on_events.iter().any(|rule| triggers.contains(&rule.trigger)) {
+        if is_anchor(&rules.on_events, &event.body) {
             anchors.entry((entry.site, entry.session)).or_default().push(entry.seq);
         }
     }

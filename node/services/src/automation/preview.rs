@@ -2,15 +2,18 @@
 //! Invariant: it uses the same evaluation as a run.
 
 use super::elapsed::open_sessions;
-use super::rule::Rule;
+use super::rule::prepare;
 use super::settings::{AutomationSettings, StoredAutomation};
+use chat::automation::Rule;
 use chat::{ApplyError, InboxFilter, InboxOrder};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
+use node_sockets::reads::known_customer::ClusterSource;
 use proto::ids::{SessionId, ShardId, SiteId};
 use serde::{Deserialize, Serialize};
+use tokio::runtime::Handle;
 
 /// For elapsed time, a shard checks this many open conversations, least recently active first.
 const OPEN_MAX: usize = 1_000;
@@ -43,34 +46,51 @@ pub fn local(
     node: &ClusterNode,
     RulePreviewRequest { site, settings }: RulePreviewRequest,
 ) -> Result<PartialPreview, Problem> {
-    let rule = Rule::new(String::new(), StoredAutomation { settings, since_ms: 0 });
+    let rule = prepare(String::new(), StoredAutomation { settings, since_ms: 0 });
     let rule = rule.ok_or_else(|| Problem::refused("a condition is malformed"))?;
     let mut found = PartialPreview::default();
     for shard in node.router.led() {
         found.shards.push(shard.id);
-        check_shard(&shard, site, &rule, &mut found).map_err(|error| {
-            shard.unreadable(&error);
-            Problem::unavailable("conversations cannot be read: try again")
-        })?;
+        check_shard(node, &shard, site, &rule, &mut found)?;
     }
     Ok(found)
 }
 
-fn check_shard(shard: &Shard, site: SiteId, rule: &Rule, found: &mut PartialPreview) -> Result<(), ApplyError> {
+/// Runs on a blocking thread.
+fn check_shard(
+    node: &ClusterNode,
+    shard: &Shard,
+    site: SiteId,
+    rule: &Rule,
+    found: &mut PartialPreview,
+) -> Result<(), Problem> {
+    let unreadable = |error: ApplyError| {
+        shard.unreadable(&error);
+        Problem::unavailable("conversations cannot be read: try again")
+    };
     let is_timed = rule.trigger.is_timed();
-    for session in if is_timed { least_active(shard, site)? } else { most_active(shard, site)? } {
+    let promoted_ms = node.with_meta(cluster::meta::MetaState::promoted_ms).flatten().unwrap_or(0);
+    for session in if is_timed { least_active(shard, site) } else { most_active(shard, site) }.map_err(unreadable)? {
         found.checked += 1;
         let anchors: Vec<Option<u64>> = if is_timed {
             vec![None]
         } else {
-            let seqs = shard.peek(|state, rows| state.recent_anchors(rows, session, rule.trigger, RECENT_MAX.1))?;
-            seqs.into_iter().map(Some).collect()
+            let seqs = shard.peek(|state, rows| state.recent_anchors(rows, session, rule.trigger, RECENT_MAX.1));
+            seqs.map_err(unreadable)?.into_iter().map(Some).collect()
         };
+        let mut customer: Option<chat::KnownCustomer> = None;
         for anchor in anchors {
-            let context = shard.peek(|state, rows| state.rule_context(rows, session, anchor))?;
-            if let Some(context) =
-                context.filter(|context| rule.due_ms(context).is_some_and(|due_ms| due_ms <= now_ms()))
-            {
+            let context = shard.peek(|state, rows| state.rule_context(rows, session, anchor));
+            let Some(mut context) = context.map_err(unreadable)? else { continue };
+            context.restart_periods(promoted_ms);
+            if let Some(known) = &customer {
+                context.customer = known.clone();
+            } else if rule.needs_customer(&context, 0) {
+                let source = ClusterSource(node);
+                Handle::current().block_on(channels::customer::add_to(&source, site, session, &mut context))?;
+                customer = Some(context.customer.clone());
+            }
+            if rule.due_ms(&context).is_some_and(|due_ms| due_ms <= now_ms()) {
                 found.matches.push((context.anchor_ms, session));
                 break;
             }

@@ -1,14 +1,17 @@
-//! Runs the rules that are due at one anchor, in order. Each rule sees what the earlier ones changed. An anchor is the
-//! event that triggers a rule or, for a rule on elapsed time, the last message.
+//! Runs the rules that are due at one anchor: reads the conversation, and proposes each run.
 
 use super::catalog::Catalog;
-use super::rule::Rule;
-use chat::{ApplyError, Rows};
+use super::rule::LocalSite;
+use chat::automation::{Rule, RulePass};
+use chat::{ApplyError, Rows, RuleContext};
+use cluster::meta::MetaState;
 use cluster::shard::Shard;
 use node_base::clock::Clock;
 use node_sockets::calls::agents::SeatRequest;
 use node_sockets::calls::ask::ask_leader;
+use node_sockets::calls::ticket_numbers::{self, Wanted};
 use node_sockets::push::Hub;
+use node_sockets::reads::known_customer::ClusterSource;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::automation::{RuleAction, RuleRun};
@@ -41,49 +44,66 @@ impl Runner {
         anchor: Option<u64>,
         rules: &[Rule],
     ) -> Result<u64, TryAgain> {
-        let (mut next, mut refusals, mut next_due_ms) = (0, 0, u64::MAX);
-        while let Some((at, mut run)) = self.next_run((site, session), anchor, &rules[next..], &mut next_due_ms)? {
+        let mut pass = RulePass::new(rules);
+        let mut refusals = 0;
+        while let Some(context) = self.context(site, session, anchor, pass.remaining()).await? {
+            let Some(mut run) = self.next_run(site, session, &context, &mut pass)? else { break };
             Box::pin(self.skip_unknown_agents(&mut run)).await?;
             match self.propose(Command::RunRule { session, site, run: Box::new(run) }).await {
-                ShardReply::Done => next += at + 1,
-                ShardReply::Refused(Refused::Changed) if refusals < REFUSALS_MAX => {
-                    (next, refusals) = (next + at, refusals + 1);
-                }
+                ShardReply::Done => pass.advance(),
+                ShardReply::Refused(Refused::Changed) if refusals < REFUSALS_MAX => refusals += 1,
                 ShardReply::Refused(refusal) if !matches!(refusal, Refused::Changed) => {
                     tracing::warn!(%site, %session, ?refusal, "a session refused an automation rule");
-                    next += at + 1;
+                    pass.advance();
                 }
                 _ => return Err(TryAgain),
             }
         }
-        Ok(next_due_ms)
+        Ok(pass.next_due_ms)
     }
 
-    /// Returns the first rule that must run now, with its position. Lowers `next_due_ms` for those that are not due yet.
-    fn next_run(
+    /// Reads what these rules need to know. Returns `None` if no trigger applies.
+    async fn context(
         &self,
-        (site, session): (SiteId, SessionId),
+        site: SiteId,
+        session: SessionId,
         anchor: Option<u64>,
         rules: &[Rule],
-        next_due_ms: &mut u64,
-    ) -> Result<Option<(usize, RuleRun)>, TryAgain> {
-        let Some(context) = self.read(|state, rows| state.rule_context(rows, session, anchor))? else {
+    ) -> Result<Option<RuleContext>, TryAgain> {
+        let Some(mut context) = self.read(|state, rows| state.rule_context(rows, session, anchor))? else {
             return Ok(None);
         };
-        for (at, rule) in rules.iter().enumerate() {
-            let Some(due_ms) = rule.due_ms(&context) else { continue };
-            if due_ms > self.clock.now_ms() {
-                *next_due_ms = due_ms.min(*next_due_ms);
-                continue;
-            }
-            let hub = self.hub.upgrade().ok_or(TryAgain)?;
-            let node = hub.node().ok_or(TryAgain)?;
-            let (actions, anchor) = (rule.actions((&*node, &*hub), site, &context), context.anchor);
-            if !actions.is_empty() && !self.read(|state, rows| state.has_rule_run(rows, session, &rule.name, anchor))? {
-                return Ok(Some((at, RuleRun { rule: rule.name.clone(), anchor, seen: context.seen, actions })));
-            }
+        let node = self.hub.upgrade().and_then(|hub| hub.node()).ok_or(TryAgain)?;
+        if anchor.is_none() {
+            context.restart_periods(node.with_meta(MetaState::promoted_ms).ok_or(TryAgain)?.unwrap_or(0));
         }
-        Ok(None)
+        let now_ms = self.clock.now_ms();
+        if rules.iter().any(|rule| rule.needs_customer(&context, now_ms)) {
+            let source = ClusterSource(&node);
+            Box::pin(channels::customer::add_to(&source, site, session, &mut context)).await.map_err(|_| TryAgain)?;
+        }
+        if rules.iter().any(|rule| rule.needs_number(&context, now_ms))
+            && let Some(latest) = self.read(|state, rows| state.latest_conversation(rows, session))?
+        {
+            let wanted = Wanted { latest, age_ms: now_ms.saturating_sub(context.anchor_ms) };
+            let numbers = Box::pin(ticket_numbers::wait_for(&node, site, &[wanted])).await;
+            context.ticket_number = wanted.number(&numbers.filter(|found| !wanted.is_pending(found)).ok_or(TryAgain)?);
+        }
+        Ok(Some(context))
+    }
+
+    fn next_run(
+        &self,
+        site: SiteId,
+        session: SessionId,
+        context: &RuleContext,
+        pass: &mut RulePass<'_>,
+    ) -> Result<Option<RuleRun>, TryAgain> {
+        let hub = self.hub.upgrade().ok_or(TryAgain)?;
+        let node = hub.node().ok_or(TryAgain)?;
+        let site = LocalSite { node: &node, hub: &hub, id: site };
+        let has_run = |rule: &str| self.read(|state, rows| state.has_rule_run(rows, session, rule, context.anchor));
+        pass.next_run(context, &site, self.clock.now_ms(), has_run)
     }
 
     /// An agent's shard knows them only after their first login. Before that, it would not record the conversation, so

@@ -8,6 +8,7 @@ use crate::app::App;
 use crate::attachments::{from_channel, moderate};
 use crate::plugins::FilterRequest;
 use actix_web::web::Data;
+use channels::customer::CustomerSource;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use host::{Error, FetchError, File, Host, Request, Response, Visitor};
 use node_base::http::problem::Problem;
@@ -17,9 +18,11 @@ use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::sessions;
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::connection::WayIn;
+use node_sockets::reads::known_customer::ClusterSource;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, InboundState};
+use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use tokio::sync::Semaphore;
@@ -68,11 +71,16 @@ impl Host for NodeHost {
         Ok(Box::pin(inbound::find(&self.0, &request)).await?)
     }
 
-    async fn visitor_attributes(&self, session: SessionId) -> Result<Vec<(String, String)>, Error> {
-        match Box::pin(sessions::read_session(&self.0, session)).await {
-            Err(problem) if problem.status == 404 => Ok(Vec::new()),
-            view => Ok(view?.shown.attributes.visitor.into_iter().collect()),
-        }
+    async fn session_details(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
+        let node = self.0.cluster.clone();
+        let read = Box::pin(async move { ClusterSource(&node).details(site, session).await });
+        self.0.on_cluster_runtime(read).await.unwrap_or_else(|| Err(stopping()))
+    }
+
+    async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
+        let node = self.0.cluster.clone();
+        let read = Box::pin(async move { ClusterSource(&node).tested_facts(site).await });
+        self.0.on_cluster_runtime(read).await.unwrap_or_else(|| Err(stopping()))
     }
 
     async fn moderate(&self, from: Visitor, state: &InboundState, text: &str) -> Result<(), Error> {
@@ -136,4 +144,8 @@ impl Host for NodeHost {
         });
         known.unwrap_or_default()
     }
+}
+
+fn stopping() -> Error {
+    Error::new(503, "the node is stopping: try again")
 }

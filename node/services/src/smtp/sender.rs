@@ -3,10 +3,10 @@
 //! senders pause.
 
 use super::client::{Failure, Server, Stage};
+use super::hourly_limit::HourlyLimit;
 use super::refusals::{Fault, Origin, Refusals, Refused};
 use channels::email::oauth::Login;
 use channels::email::reply_address::{self, ReplyAddressConfig};
-use cluster::shard::now_ms;
 use futures_util::future::BoxFuture;
 use lettre::{Address, Message};
 use node_base::supervisor::catch;
@@ -16,7 +16,6 @@ use node_base::util::saved_text::{password_hint, read_secret_file};
 use node_base::util::secrets::Secret;
 use parking_lot::Mutex;
 use proto::ids::SiteId;
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -29,7 +28,6 @@ const TRIAL_TIMEOUT: Duration = Duration::from_secs(60);
 const CONNECTIONS_MAX: usize = 4;
 /// The maximum size of an encoded email, in bytes.
 const EMAIL_BYTES_MAX: usize = 2 << 20;
-const HOUR_MS: u64 = 3_600_000;
 /// The environment variable with the password. It is used when no password file is given.
 const PASSWORD_VARIABLE: &str = "EVERDESK_SMTP_PASSWORD";
 /// The results of attempts, as labels in `/metrics`.
@@ -39,7 +37,7 @@ const RESULTS: [&str; 4] = ["sent", "failed", "refused", "account"];
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct SmtpSettings {
     /// SMTP server for outgoing email: smtp://USER@HOST:PORT (STARTTLS), smtps://USER@HOST:PORT (implicit TLS), or
-    /// smtp-plain://HOST:PORT (no TLS, for a relay on the same machine). If unset, this node sends no email. The
+    /// smtp-plain://HOST:PORT (no TLS, for a relay on the same machine). If unset, only mailboxes send email. The
     /// password is read from --smtp-password-file or the EVERDESK_SMTP_PASSWORD environment variable.
     #[arg(long, env = "EVERDESK_SMTP_URL", value_name = "URL", requires = "mail_from")]
     pub smtp_url: Option<String>,
@@ -82,9 +80,7 @@ pub struct Mailer {
     breaker: Mutex<Breaker>,
     refusals: Mutex<Refusals>,
     connections: Semaphore,
-    per_hour: u32,
-    /// For each site the current hour, and how many emails were sent in it.
-    sent: Mutex<BTreeMap<SiteId, (u64, u32)>>,
+    limit: HourlyLimit,
 }
 
 /// Why an email was not sent.
@@ -131,8 +127,7 @@ impl Mailer {
             breaker: Mutex::new(Breaker::default().named("email")),
             refusals: Mutex::default(),
             connections: Semaphore::new(CONNECTIONS_MAX),
-            per_hour: settings.mails_per_hour,
-            sent: Mutex::default(),
+            limit: HourlyLimit::new(settings.mails_per_hour),
         })))
     }
 
@@ -200,13 +195,7 @@ impl Mailer {
 
     /// Counts one more email for the site in this hour. Returns false if the limit is reached.
     pub fn has_room(&self, site: SiteId) -> bool {
-        let hour = now_ms() / HOUR_MS;
-        let mut sent = self.sent.lock();
-        sent.retain(|_, (counted_hour, _)| *counted_hour == hour);
-        let (_, count) = sent.entry(site).or_insert((hour, 0));
-        let has_room = *count < self.per_hour;
-        *count += u32::from(has_room);
-        has_room
+        self.limit.has_room(site)
     }
 
     /// Sends an email in its own task, so that a caller who stops waiting does not interrupt an email that the server
@@ -374,6 +363,6 @@ mod tests {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let created = runtime.block_on(async { mailer("smtp-plain://127.0.0.1:1", 1) }).unwrap();
         drop(runtime);
-        assert_eq!(created.map(|mailer| mailer.per_hour), Some(1));
+        assert!(created.is_some());
     }
 }

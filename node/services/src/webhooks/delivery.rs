@@ -9,6 +9,7 @@ use chat::delivery::webhook_delivery::{BatchSource, DeliveryQueue, DeliveryResul
 use cluster::meta::WebhookRow;
 use cluster::shard::{Shard, now_ms};
 use node_base::util::circuit_breaker::State;
+use node_sockets::calls::ticket_numbers::{self, Wanted};
 use node_sockets::connection::client_event;
 use proto::client;
 use proto::ids::{Epoch, SessionId, VisitorId};
@@ -17,6 +18,7 @@ use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -93,8 +95,12 @@ async fn round(
     if is_trial && batches.iter().all(|batch| batch.events.is_empty()) {
         target.breaker.lock().release_trial(Instant::now());
     }
+    let tickets = Box::pin(read_tickets(shard, target, &batches)).await;
     let until = Instant::now() + ROUND;
-    let sent = batches.into_iter().map(|batch| deliver(target, batch, until, is_trial));
+    let sent = batches.into_iter().map(|batch| {
+        let ticket = tickets.get(&batch.session).copied();
+        deliver(target, batch, ticket, until, is_trial)
+    });
     let mut results = futures_util::future::join_all(sent).await;
     results.extend(lost);
     let has_more = is_behind || !results.is_empty();
@@ -182,8 +188,40 @@ fn read_delayed(
     Ok(Some((EventBatch { source, session, visitor, events, upto }, is_lost)))
 }
 
+/// The number of a session's latest conversation. Its events are those from `opened_ms` on.
+#[derive(Clone, Copy)]
+struct Ticket {
+    number: u64,
+    opened_ms: u64,
+}
+
+/// Reads the tickets of a round with one request. If they cannot be read, the events are sent without their numbers.
+async fn read_tickets(shard: &Shard, target: &Target, batches: &[EventBatch]) -> BTreeMap<SessionId, Ticket> {
+    let Some(node) = target.node.upgrade().filter(|_| target.plugins.is_none()) else { return BTreeMap::new() };
+    let wanted_by = |batch: &EventBatch| {
+        let age_ms = now_ms().saturating_sub(batch.events.last()?.ts_ms);
+        let latest = shard.peek(|state, rows| state.latest_conversation(rows, batch.session)).ok()??;
+        Some(Wanted { latest, age_ms })
+    };
+    let wanted: Vec<Wanted> = batches.iter().filter_map(wanted_by).collect();
+    if wanted.is_empty() {
+        return BTreeMap::new();
+    }
+    let numbers = ticket_numbers::wait_for(&node, target.row.site, &wanted).await.unwrap_or_default();
+    let ticket = |one: &Wanted| {
+        Some((one.latest.session, Ticket { number: one.number(&numbers)?, opened_ms: one.latest.opened_ms }))
+    };
+    wanted.iter().filter_map(ticket).collect()
+}
+
 /// Sends the events of a batch one after the other, until one fails.
-async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: bool) -> DeliveryResult {
+async fn deliver(
+    target: &Target,
+    batch: EventBatch,
+    ticket: Option<Ticket>,
+    until: Instant,
+    is_trial: bool,
+) -> DeliveryResult {
     let EventBatch { source, session, visitor, events, upto } = batch;
     let result = |next: u64, reason: Option<String>, wait: Duration| {
         let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(0);
@@ -195,7 +233,8 @@ async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: b
         if is_paused || Instant::now() >= until {
             return result(event.seq, None, Duration::ZERO);
         }
-        if let Err(failed) = target.send(session, visitor, &event, is_trial).await {
+        let number = ticket.filter(|ticket| ticket.opened_ms <= event.ts_ms).map(|ticket| ticket.number);
+        if let Err(failed) = target.send(session, visitor, &event, number, is_trial).await {
             return result(event.seq, Some(failed.why), failed.wait);
         }
     }
@@ -220,6 +259,8 @@ struct Body<'a> {
     /// The site's name.
     site: &'a str,
     visitor: VisitorId,
+    /// The number of the event's conversation, if it has one and is still the session's latest.
+    ticket_number: Option<u64>,
     /// The event as agents see it; see `event` in the client protocol.
     event: client::Event<'a>,
 }
@@ -242,6 +283,7 @@ impl Target {
         session: SessionId,
         visitor: VisitorId,
         event: &Event,
+        ticket_number: Option<u64>,
         is_trial: bool,
     ) -> Result<(), node_base::util::egress::Failed> {
         if let Some((plugins, hub)) = &self.plugins {
@@ -260,7 +302,15 @@ impl Target {
         let id = ids.event(session, event.seq, event.ts_ms);
         let client_view = client_event(session, visitor, event, true);
         let kind = client_view.kind.name();
-        let body = Body { id: &id, kind, timestamp: event.ts_ms, site: &self.site, visitor, event: client_view };
+        let body = Body {
+            id: &id,
+            kind,
+            timestamp: event.ts_ms,
+            site: &self.site,
+            visitor,
+            ticket_number,
+            event: client_view,
+        };
         let body = serde_json::to_string(&body).expect("events are plain data");
         let at_ms = now_ms();
         let started = Instant::now();
@@ -348,7 +398,15 @@ mod tests {
         let id = cluster::meta::OutgoingIds::default().event(session, event.seq, event.ts_ms);
         let client_view = client_event(session, visitor, &event, true);
         let kind = client_view.kind.name();
-        let sent = Body { id: &id, kind, timestamp: event.ts_ms, site: "demo", visitor, event: client_view };
+        let sent = Body {
+            id: &id,
+            kind,
+            timestamp: event.ts_ms,
+            site: "demo",
+            visitor,
+            ticket_number: Some(42),
+            event: client_view,
+        };
         assert_eq!(serde_json::to_value(&sent).unwrap(), shown);
     }
 }

@@ -10,3 +10,4 @@ pub mod quorum;
 pub mod session_list;
 pub mod sessions;
 pub mod shards;
+pub mod ticket_numbers;

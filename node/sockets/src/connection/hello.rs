@@ -5,6 +5,7 @@ use super::socket::{Socket, Who, error_of};
 use crate::connection::watch;
 use crate::identity::keys::{LoginStatus, login_status};
 use crate::push::Hub;
+use crate::reads::known_customer;
 use futures_util::future::BoxFuture;
 use node_base::sign_in::Login;
 use node_base::util::secrets::{Bearer, IdentityKey};
@@ -67,6 +68,11 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, request: HelloRequest) {
         if let Bearer::Agent { agent, .. } = request.bearer {
             hub.detach_agent_if_unused(agent);
         }
+    } else if let Some(Who::Visitor { site, session, is_identified: true, .. }) = socket.with(|state| state.who)
+        && let Some(node) = hub.node()
+    {
+        // The client already has its welcome, so it does not wait for this.
+        known_customer::refresh(node, site, session).await;
     }
 }
 

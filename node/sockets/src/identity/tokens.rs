@@ -36,6 +36,8 @@ pub enum Given {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VerifiedIdentity {
     pub identity: SignedIdentity,
+    /// Whether the site has checked that the email address belongs to the user.
+    pub is_email_verified: bool,
     /// Identifies a token, so that a replay is detected. An HMAC can be reused until its key is removed, so it gets a
     /// new value each time.
     pub proof: TokenHash,
@@ -121,7 +123,7 @@ fn verify_hmac(
     let proof = hash_token(&format!("hmac {nonce:?}"));
     #[expect(clippy::disallowed_methods, reason = "the HMAC was checked above")]
     let identity = SignedIdentity::from_proof(user.to_owned(), None, None);
-    Ok(VerifiedIdentity { identity, proof, until_ms: now_ms, signed_by: signed_by.1.clone() })
+    Ok(VerifiedIdentity { identity, is_email_verified: false, proof, until_ms: now_ms, signed_by: signed_by.1.clone() })
 }
 
 fn verify_token(
@@ -158,10 +160,13 @@ fn verify_token(
     let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
     let (user, name) = (value(user, "sub")?, text(&claims, "name")?.and_then(name_attribute));
     let email = text(&claims, "email")?.map(|email| value(email, "email")).transpose()?;
+    // Other values are no error, because earlier releases accepted tokens with them.
+    let is_email_verified = email.is_some() && claims.get("email_verified") == Some(&Value::Bool(true));
     #[expect(clippy::disallowed_methods, reason = "the signature was checked above")]
     let identity = SignedIdentity::from_proof(user, name, email);
     Ok(VerifiedIdentity {
         identity,
+        is_email_verified,
         proof: hash_token(&format!("jti {jti}")),
         until_ms: (until_s * 1_000.0) as u64,
         signed_by,
@@ -280,6 +285,21 @@ mod tests {
         let first = check(token(&[1; 32], &json!({"alg": "HS256"}), &many)).unwrap();
         let again = check(token(&[2; 32], &json!({"alg": "HS256"}), &many)).unwrap();
         assert_eq!(first.proof, again.proof, "tokens with the same jti have the same proof");
+    }
+
+    #[test]
+    fn only_a_true_claim_verifies_an_address() {
+        for (email, claim, is_verified) in [
+            (json!("zoe@example.org"), json!(true), true),
+            (json!("zoe@example.org"), json!("false"), false),
+            (json!("zoe@example.org"), Value::Null, false),
+            (Value::Null, json!(true), false),
+        ] {
+            let mut claims = claims(|claims| claims["email"] = email);
+            claims["email_verified"] = claim;
+            let proven = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap();
+            assert_eq!(proven.is_email_verified, is_verified, "{claims}");
+        }
     }
 
     #[test]

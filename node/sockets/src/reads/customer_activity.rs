@@ -1,15 +1,14 @@
 //! Finds out whether a customer is active in another of their sessions, before retention erases their details.
-//! Invariant: a customer is idle only if all their sessions and email threads were read.
 
 use crate::calls::ask::ask_leader;
 use crate::calls::shards::{local_shard, read_as_leader};
-use chat::limits::DIRECTORY_PAGE_MAX;
+use chat::retention::{self, ActivitySource, Candidate, Keeper};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Target;
+use proto::log::command::{Command, Target};
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -33,48 +32,59 @@ pub async fn inspect(node: &ClusterNode, session: SessionId) -> Result<u64, Prob
     read_as_leader(&shard, "session", |state, rows| state.last_activity_ms(rows, session, now_ms())).await
 }
 
-/// A time from `since_ms` on at which the session's customer was active elsewhere, or 0 if there is none. An email
-/// thread expires by itself, so it always gets 0. `None`: a shard has no leader, or its leader is of an older release.
-pub async fn find(node: Arc<ClusterNode>, site: SiteId, session: SessionId, since_ms: u64) -> Option<u64> {
-    let DirectoryAnswer::Trees(mut trees) = query(&node, site, DirectoryQuery::Trees(vec![session])).await? else {
-        return None;
-    };
-    let tree = trees.pop()?;
-    if tree.thread_of.is_some() {
-        return Some(0);
-    }
-    let latest = tree.members.iter().flat_map(|member| member.last_thread.into_iter().chain([member.session]));
-    let latest = latest.filter(|other| *other != session).collect();
-    let mut found_ms = first_active(&node, latest, since_ms).await?;
-    for member in &tree.members {
-        let mut after = None;
-        while found_ms == 0 {
-            let page = DirectoryQuery::Threads { parent: member.session, after };
-            let DirectoryAnswer::Sessions(threads) = query(&node, site, page).await? else { return None };
-            after = threads.get(DIRECTORY_PAGE_MAX - 1).copied();
-            found_ms = first_active(&node, threads, since_ms).await?;
-            if after.is_none() {
-                break;
-            }
-        }
-    }
-    Some(found_ms)
+/// Requests a session's [`Keeper`] from the leader of its shard.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct KeeperRequest {
+    pub session: SessionId,
 }
 
-async fn first_active(node: &ClusterNode, sessions: Vec<SessionId>, since_ms: u64) -> Option<u64> {
-    for session in sessions {
-        let shard = node.router.shard_of(Target::Session(session));
-        let active_ms = ask_leader(node, shard, &LastActivityRequest { session }).await?;
-        if active_ms >= since_ms {
-            return Some(active_ms);
-        }
-    }
-    Some(0)
+#[derive(Debug, Serialize, Deserialize)]
+pub struct KeeperResponse {
+    is_open: bool,
+    kept_with: Option<SessionId>,
 }
 
-async fn query(node: &ClusterNode, site: SiteId, query: DirectoryQuery) -> Option<DirectoryAnswer> {
-    match node.router.call(node.router.shard_of(Target::Desk(site)), ShardCall::Directory { site, query }).await {
-        ShardReply::Directory(answer) => Some(answer),
-        _ => None,
+impl PeerRequest for KeeperRequest {
+    const NAME: &str = "keeper";
+    type Response = KeeperResponse;
+}
+
+/// # Errors
+/// This node does not lead the session's shard.
+pub async fn keeper(node: &ClusterNode, session: SessionId) -> Result<KeeperResponse, Problem> {
+    let shard = local_shard(node, Target::Session(session), "session")?;
+    let keeper = read_as_leader(&shard, "session", |state, rows| state.keeper(rows, session)).await?;
+    Ok(KeeperResponse { is_open: keeper.is_open, kept_with: keeper.kept_with })
+}
+
+/// See [`retention::confirm`].
+pub async fn confirm(node: Arc<ClusterNode>, site: SiteId, candidate: Candidate) -> Option<Command> {
+    retention::confirm(&Leaders { node, site }, candidate).await
+}
+
+/// The leaders of a site's shards.
+struct Leaders {
+    node: Arc<ClusterNode>,
+    site: SiteId,
+}
+
+impl ActivitySource for Leaders {
+    async fn query(&self, query: DirectoryQuery) -> Option<DirectoryAnswer> {
+        let shard = self.node.router.shard_of(Target::Desk(self.site));
+        match self.node.router.call(shard, ShardCall::Directory { site: self.site, query }).await {
+            ShardReply::Directory(answer) => Some(answer),
+            _ => None,
+        }
+    }
+
+    async fn last_activity_ms(&self, session: SessionId) -> Option<u64> {
+        let shard = self.node.router.shard_of(Target::Session(session));
+        ask_leader(&self.node, shard, &LastActivityRequest { session }).await
+    }
+
+    async fn keeper(&self, session: SessionId) -> Option<Keeper> {
+        let shard = self.node.router.shard_of(Target::Session(session));
+        let KeeperResponse { is_open, kept_with } = ask_leader(&self.node, shard, &KeeperRequest { session }).await?;
+        Some(Keeper { is_open, kept_with })
     }
 }

@@ -6,6 +6,7 @@ pub mod customers;
 pub mod desk;
 pub mod filtered;
 pub mod inbox;
+pub mod known_customer;
 pub mod lists;
 pub mod reports;
 pub mod tickets;

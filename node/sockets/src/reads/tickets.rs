@@ -39,10 +39,25 @@ pub struct TicketView {
     /// Whether it is a side conversation, which is outside rules, SLA and reports.
     #[serde(default)]
     pub side: bool,
-    /// The sessions of its forwards and of answers from unknown addresses. For one of those, the original is first.
+    /// The sessions of its forwards, of answers from unknown addresses, and those that agents linked. For a forward or
+    /// such an answer, the original is first.
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     pub linked: Vec<SessionId>,
+    /// The session in which the conversation continues, after a merge or after its visitor signed in.
+    #[serde(default)]
+    #[schema(value_type = Option<String>)]
+    pub merge_target: Option<SessionId>,
+    /// The email threads that were merged into this one. They keep their events.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    pub merge_sources: Vec<SessionId>,
+    /// The addresses of those besides the customer who wait for an answer.
+    #[serde(default)]
+    pub awaiting: Vec<String>,
+    /// Whether it is a live chat whose visitor has been gone for two minutes, so that it counts as a ticket.
+    #[serde(default)]
+    pub visitor_left: bool,
 }
 
 /// `owed`: the customer waits for an answer. `review`: a third party wrote, or a delivery failed. `theirs`: neither.
@@ -98,6 +113,10 @@ impl TicketView {
             }),
             side: ticket.is_side,
             linked: ticket.linked,
+            merge_target: ticket.merge_target,
+            merge_sources: ticket.merge_sources,
+            awaiting: ticket.awaiting,
+            visitor_left: ticket.has_left,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Detects visitors who closed the page while they waited in the queue, and those who came back.
+//! Detects visitors who closed the page during a conversation, and those who came back.
 //! Invariant: each check reads a limited number of rows, however many conversations are open.
 
 use super::CHECK_INTERVAL;
@@ -19,6 +19,8 @@ use tokio::time::Instant;
 /// A visitor without a connection for this long counts as having left. Loading another page or reconnecting after a
 /// node failure takes less time.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A chat becomes a ticket after its visitor has been absent for this long.
+const TICKET_TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum number of a shard's open conversations that one check reads.
 const ROWS_PER_CHECK: usize = 250;
 
@@ -36,7 +38,10 @@ pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
         let (reader, from) = (shard.clone(), cursor.take());
         let read = move || reader.peek(|state, rows| state.waiting_visitors(rows, from, ROWS_PER_CHECK));
         let Ok(Ok(visitors)) = cluster::blocking(read).await else { continue };
-        let sessions = [visitors.queued.as_slice(), visitors.left.as_slice()].concat();
+        let chats = visitors.chats.iter().map(|(session, _)| session);
+        let sessions: BTreeSet<SessionId> =
+            visitors.queued.iter().chain(&visitors.left).chain(chats).copied().collect();
+        let sessions = Vec::from_iter(sessions);
         let mut present = BTreeSet::new();
         if !sessions.is_empty() {
             let answers: Vec<Vec<SessionId>> = ask_every_node(&node, &PresentSessionsRequest { sessions }).await;
@@ -51,6 +56,13 @@ pub(super) async fn run(handle: Weak<NodeHandle>, shard: Arc<Shard>) {
         for (session, has_left) in departed.chain(returned) {
             // The next pass shows whether it was applied.
             shard.propose(&Command::VisitorLeft { session, has_left }, ReplyTo::Nobody);
+        }
+        for (session, is_ticket) in visitors.chats {
+            let has_left =
+                !present.contains(&session) && (is_ticket || absences.record(session, now) >= TICKET_TIMEOUT);
+            if has_left != is_ticket {
+                shard.propose(&Command::LeftChat { session, has_left }, ReplyTo::Nobody);
+            }
         }
         cursor = visitors.next;
         if cursor.is_none() {

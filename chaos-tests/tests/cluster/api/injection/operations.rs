@@ -114,6 +114,7 @@ const CLOSED: [&str; 72] = [
     "keys_create body scopes[]",
     "mail_set body base_url",
     "mail_set body forms_to",
+    "mail_set body mailbox",
     "mail_test body to",
     "me_set_email body confirmation",
     "me_set_email body email",
@@ -344,7 +345,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "macros_set" => macro_bodies(),
         "mail_set" => vec![
             json!({ "sender": "The shop", "forms_to": "desk@shop.example", "base_url": "https://chat.shop.example",
-                "language": "en" }),
+                "language": "en", "mailbox": "" }),
         ],
         "me_set_password" => vec![json!({ "old": "a wrong password", "new": "correct horse battery" })],
         "me_set_push" => vec![crate::requests::push_subscription("https://push.invalid/1")],

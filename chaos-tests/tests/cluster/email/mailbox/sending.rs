@@ -49,7 +49,8 @@ async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow
     post(path(slow, "events"), json!({ "recall": { "of": mistake["seq"] } })).await?;
     let (cc, bcc) = (["no-such-user@example.org", "noa@example.org"], ["boss@example.org"]);
     let (text, subject) = ("It has left. <script>evil()</script>", "Parcel\r\nBcc: eve@example.org");
-    post(path(slow, "emails"), json!({ "text": text, "subject": subject, "cc": cc, "bcc": bcc })).await?;
+    post(path(slow, "emails"), json!({ "text": text, "subject": subject, "cc": cc, "bcc": bcc, "quote": true }))
+        .await?;
     let listed = mail.call_ok("GET", &path(slow, "emails"), None).await?;
     let emails = listed["emails"].as_array().cloned().unwrap_or_default();
     ensure!(emails.iter().any(|email| email["bcc"][0]["address"] == bcc[0]), "{listed}");
@@ -78,6 +79,7 @@ async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow
     ensure!(sent.len() == 1 && sent[0].to == [SLOW, cc[1], bcc[0]], "{sent:?}");
     let raw = String::from_utf8_lossy(&sent[0].text);
     ensure!(raw.contains("Subject: Re: Parcel") && raw.contains("Regards\r\nThe shop"), "{raw}");
+    ensure!(raw.contains("> Hello"), "the answered email is not quoted: {raw}");
     ensure!(!raw.contains("mistake") && !raw.contains("boss@") && !raw.contains("\nBcc:"), "{raw}");
     let html = MessageParser::default().parse(&sent[0].text).and_then(|email| Some(email.body_html(0)?.into_owned()));
     ensure!(html.is_some_and(|html| html.contains("It has left.") && !html.contains("<script")), "{raw}");

@@ -2,6 +2,7 @@
 
 use super::audience::{self, EmailAudience};
 use actix_web::web::{Data, Json, Path, Query, ReqData};
+use channels::email::Mailbox;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
@@ -16,7 +17,7 @@ use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::thread::{EmailAddress, EmailState, HeadersEvent};
+use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, Verification};
 use proto::peer::{Page, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,8 @@ pub struct EmailThreadView {
     always_allowed: bool,
     /// The Markdown that is added to your replies. May be empty. Null until an upgrade to format version 5 is finalized.
     signature: Option<String>,
+    /// Whether a reply quotes the email that it answers, if all its recipients were on that email.
+    quoting: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -75,6 +78,7 @@ pub struct EmailHeadersView {
     author: String,
     /// Whether DMARC confirms `author`.
     verified: bool,
+    verification: EmailVerification,
     from: Option<EmailAddressView>,
     reply_to: Vec<EmailAddressView>,
     to: Vec<EmailAddressView>,
@@ -94,6 +98,15 @@ pub struct EmailHeadersView {
     original_urls: Vec<String>,
     /// Null if the session is not a thread, and in an export.
     reply: Option<EmailAudience>,
+}
+
+/// The result of DMARC for an email's `author`. Only `failed` suggests a forgery.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum EmailVerification {
+    Passed,
+    Failed,
+    Unknown,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -133,21 +146,22 @@ pub async fn list(
             if let EventBody::Headers(headers) = &event.body
                 && let Some(email) = emails.iter_mut().find(|email| email.of == Some(headers.of))
             {
-                email.reply = Box::pin(audience::of_event(&app, account, state, event)).await?;
+                email.reply = Box::pin(audience::of_email(&app, account, state, headers, event.ts_ms)).await?;
             }
         }
     }
+    let quoting = account.as_ref().is_some_and(|account| Mailbox::has_quoting(account));
     let signature = account.map(|account| signature(&app, &account, caller.party()));
     Ok(Json(ConversationEmails {
         emails,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
-        thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature)),
+        thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature, quoting)),
     }))
 }
 
 /// The emails among consecutive events, without those that were undone.
 pub(crate) async fn emails_among(
-    app: &App,
+    app: &Data<App>,
     site: SiteId,
     session: SessionId,
     events: &[Event],
@@ -162,8 +176,26 @@ pub(crate) async fn emails_among(
         };
         recalled.extend(earlier.iter().filter_map(recalled_seq));
     }
-    let emails = events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original));
+    let has_trusted_server = has_trusted_server(app, site, session, events).await?;
+    let emails =
+        events.iter().filter_map(|event| EmailHeadersView::of(session, event, has_original, has_trusted_server));
     Ok(emails.filter(|email| email.of.is_none_or(|of| !recalled.contains(&of))).collect())
+}
+
+/// Whether the session's mailbox verifies senders. It is read only if an email has no recorded verification.
+async fn has_trusted_server(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    events: &[Event],
+) -> Result<bool, Problem> {
+    let is_unrecorded = |event: &Event| match &event.body {
+        EventBody::Headers(email) => email.headers.verification == Verification::Unrecorded,
+        _ => false,
+    };
+    let state = if events.iter().any(is_unrecorded) { email_state(app, site, session).await? } else { None };
+    let account = state.and_then(|state| accounts::find(app, site, &state.account));
+    Ok(account.is_some_and(|account| Mailbox::has_trusted_server(&account)))
 }
 
 /// The seq of a reply that was recalled, which leaves its message empty. A visitor's email can be empty anyway.
@@ -173,23 +205,24 @@ fn recalled_seq(event: &Event) -> Option<u64> {
 }
 
 impl EmailThreadView {
-    fn of(state: EmailState, always_allowed: bool, signature: Option<String>) -> EmailThreadView {
+    fn of(state: EmailState, always_allowed: bool, signature: Option<String>, quoting: bool) -> EmailThreadView {
         let (cc, participants, parent) = match state.thread {
             Some(thread) => (thread.cc, thread.participants, thread.parent),
             None => (Vec::new(), vec![state.contact.clone()], None),
         };
         let (mailbox, subject, to) = (state.account, state.subject, state.contact);
-        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed, signature }
+        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed, signature, quoting }
     }
 }
 
 impl EmailHeadersView {
     /// `None`: the event has no headers.
-    fn of(session: SessionId, event: &Event, has_original: bool) -> Option<EmailHeadersView> {
+    fn of(session: SessionId, event: &Event, has_original: bool, has_trusted_server: bool) -> Option<Self> {
         let EventBody::Headers(email) = &event.body else { return None };
         let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
         let list = |all: &[EmailAddress]| -> Vec<EmailAddressView> { all.iter().map(view).collect() };
+        let is_incoming = email.from == Party::Visitor;
         let originals = files.iter().filter(|_| has_original);
         Some(EmailHeadersView {
             session,
@@ -197,7 +230,13 @@ impl EmailHeadersView {
             last: Some(*last).filter(|seq| *seq > 0),
             at_ms: event.ts_ms,
             author: headers.author.clone(),
-            verified: headers.is_verified,
+            verified: headers.is_verified(),
+            // Filtered emails and our own are never checked.
+            verification: match headers.verification.resolved(has_trusted_server && *of > 0 && is_incoming) {
+                Verification::Passed => EmailVerification::Passed,
+                Verification::Failed => EmailVerification::Failed,
+                Verification::Unknown | Verification::Unrecorded => EmailVerification::Unknown,
+            },
             from: headers.from.as_ref().map(view),
             reply_to: list(&headers.reply_to),
             to: list(&headers.to),

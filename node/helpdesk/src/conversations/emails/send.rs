@@ -17,8 +17,12 @@ use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::SessionPath;
+use node_sockets::calls::shards::call_session;
 use proto::ids::{AttachmentId, SessionId};
-use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders};
+use proto::log::command::Command;
+use proto::model::channel::ChannelChange;
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, Verification};
+use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -53,6 +57,9 @@ pub struct SendEmailBody {
     bcc: Vec<String>,
     /// Whether to add the mailbox's signature. Default: true.
     signature: Option<bool>,
+    /// Whether to quote the email that this one answers. Default: if the mailbox has `quoting`, and every recipient was
+    /// on that email.
+    quote: Option<bool>,
 }
 
 pub async fn send(
@@ -66,9 +73,18 @@ pub async fn send(
     // The defaults may change before a retry, so only the request identifies it.
     let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, .. } = &body;
     let request_bytes = proto::codec::encode_bare(&(text, attachments, reply_to, subject, to, cc, bcc));
-    let email = compose(&app, &caller, writer.view.session, body).await?;
+    let session = writer.view.session;
+    let quote = body.quote;
+    let email = compose(&app, &caller, session, body).await?;
     writer.take_if_queued(None).await?;
-    writer.write_event(&format!("email {}", hex::encode(request_bytes)), email).await.map(Json)
+    let sent = writer.write_event(&format!("email {}", hex::encode(request_bytes)), email).await?;
+    // The email waits long enough for this to arrive.
+    if let Some((on, link)) = quote.zip(writer.view.link.as_ref()) {
+        let change = Box::new(ChannelChange::Quote { seq: sent.seq, on });
+        let command = Command::Channel { session, site: caller.site, account: link.account.clone(), change };
+        call_session(&app, session, ShardCall::Propose(command)).await?;
+    }
+    Ok(Json(sent))
 }
 
 /// The recipients of the emails that a macro sends.
@@ -108,6 +124,12 @@ async fn compose(
         let text = "to choose an email's recipients, a key needs conversations:read";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
+    if body.quote.is_some() {
+        app.cluster.require(Feature::Audiences).map_err(Problem::refused)?;
+    }
+    if !caller.can_read_conversations() && body.quote == Some(true) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "to set quote, a key needs conversations:read"));
+    }
     if body.subject.len() > SUBJECT_BYTES_MAX {
         return Err(Problem::refused(format!("subject must be at most {SUBJECT_BYTES_MAX} bytes")));
     }
@@ -116,7 +138,7 @@ async fn compose(
     catch_up(app).await;
     let account = accounts::find(app, caller.site, &state.account);
     let account = account.ok_or_else(|| Problem::refused("the conversation's mailbox was deleted"))?;
-    let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed } = body;
+    let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed, .. } = body;
     let answered = match reply_to.filter(|_| to.is_none() || cc.is_none()) {
         Some(seq) => Box::pin(audience::of_message(app, &account, session, &state, seq)).await?,
         None => None,
@@ -159,7 +181,8 @@ fn recipients(mailbox: &str, lists: [Vec<String>; 3]) -> Result<EmailHeaders, St
         return Err("to: enter at least one address".into());
     }
     let from = Some(EmailAddress { address: mailbox.clone(), name: String::new() });
-    Ok(EmailHeaders { from, to, cc, bcc, author: mailbox, is_verified: true, ..EmailHeaders::default() })
+    let verification = Verification::Passed;
+    Ok(EmailHeaders { from, to, cc, bcc, author: mailbox, verification, ..EmailHeaders::default() })
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use node_services::http::extractors::Answer;
 use node_services::http::redaction::customer_for;
 use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::Customer;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::model::directory::DirectoryChange;
 use proto::version::Feature;
 use serde::Deserialize;
@@ -58,15 +58,26 @@ pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionP
 
 async fn set_block(app: &App, caller: &Caller, session: &str, until_ms: Option<u64>) -> Answer<Customer> {
     let session = find(app, caller.site, parse_session_id(session)?).await?.session;
+    block_customer(app, caller.site, session, until_ms).await?;
+    answer(app, caller, session).await
+}
+
+/// Blocks or unblocks all members of the session's customer.
+pub(crate) async fn block_customer(
+    app: &App,
+    site: SiteId,
+    session: SessionId,
+    until_ms: Option<u64>,
+) -> Result<(), Problem> {
     if app.cluster.has(Feature::Directory) {
-        change(app, caller.site, DirectoryChange::Block { session, until_ms }).await?;
+        change(app, site, DirectoryChange::Block { session, until_ms }).await?;
     }
     // The directory also blocks the members through shard mail, but that may take a moment, and a restore would not
     // repeat it.
-    for member in tree(app, caller.site, session).await?.members {
+    for member in tree(app, site, session).await?.members {
         if_exists(block_session(app, member.session, until_ms).await)?;
     }
-    answer(app, caller, session).await
+    Ok(())
 }
 
 /// Blocks all sessions of the customer, including those that are linked later.

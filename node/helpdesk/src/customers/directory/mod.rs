@@ -3,6 +3,7 @@
 
 pub mod links;
 pub(super) mod lookup;
+pub mod panel;
 pub mod person;
 pub mod profile;
 pub(super) mod scan;

@@ -74,6 +74,26 @@ pub async fn list(
     let members = members_of(&view::root(&app, site, parse_session_id(&path.session)?).await?.1);
     let listing = Listing { site, began_ms, members: members.clone() };
     let (page, last) = ORDERS.page(listing, after, limit, Box::pin(positions(&app, site, &members))).await?;
+    let sessions = entries(&app, site, page).await?;
+    let next = last.map(|(at_ms, session)| format!("{at_ms}-{session}-{began_ms}"));
+    Ok(Json(CustomerTimeline { sessions, next }))
+}
+
+/// The newest sessions of the customer with this root, without the session `own`.
+pub(super) async fn newest_others(
+    app: &App,
+    site: SiteId,
+    root: SessionId,
+    own: SessionId,
+    limit: usize,
+) -> Result<Vec<TimelineEntry>, Problem> {
+    let mut all = Box::pin(positions(app, site, &members_of(&super::tree(app, site, root).await?))).await?;
+    all.sort_unstable_by_key(|position| Reverse(*position));
+    let newest = all.into_iter().map(|(_, session)| session).filter(|session| *session != own).take(limit).collect();
+    entries(app, site, newest).await
+}
+
+async fn entries(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<TimelineEntry>, Problem> {
     let entry = |Customer { session, channel, state, conversations, at_ms, .. }: Customer| TimelineEntry {
         session,
         channel,
@@ -81,9 +101,7 @@ pub async fn list(
         conversations,
         at_ms,
     };
-    let sessions = view::read_all(&app, site, page).await?.into_iter().map(|(one, _)| entry(one)).collect();
-    let next = last.map(|(at_ms, session)| format!("{at_ms}-{session}-{began_ms}"));
-    Ok(Json(CustomerTimeline { sessions, next }))
+    Ok(view::read_all(app, site, sessions).await?.into_iter().map(|(one, _)| entry(one)).collect())
 }
 
 /// Returns the last position of the previous page, and the time of the first page.

@@ -1,0 +1,59 @@
+//! Tests on a real node that the panel, variables, rules and blocks use the customer. The rules are tested in `chat`
+//! and `channels`.
+
+use crate::bots::shop::Shop;
+use crate::desk::visitors::signed_token;
+use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
+use crate::support::*;
+use base64ct::{Base64UrlUnpadded, Encoding};
+
+const MIA: &str = "mia@home.example";
+
+fn email(id: u32, dmarc: &str) -> String {
+    format!(
+        "Authentication-Results: mx.shop.example; dmarc={dmarc} header.from=home.example\r\nFrom: mp77 <{MIA}>\r\n\
+         To: {MAILBOX}\r\nSubject: Order {id}\r\nMessage-ID: <{id}@home.example>\r\n\r\nWhere is it?"
+    )
+}
+
+fn path_of(found: &Value) -> anyhow::Result<String> {
+    Ok(format!("/v1/conversations/{}", found["session"].as_str().with_context(|| format!("no session: {found}"))?))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()> {
+    let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
+    shop.put("/v1/attributes/visitor/plan", json!({ "type": "text" })).await?;
+    let when = json!([{ "fact": "attribute.plan", "is": ["gold"] }]);
+    let rule = json!({ "trigger": "visitor_message", "when": when, "actions": [{ "label": "vip" }] });
+    shop.put("/v1/automations/gold", rule).await?;
+    shop.put("/v1/canned/hi", json!({ "text": "Hi {{visitor.name}} ({{visitor.plan}})" })).await?;
+    let mia = json!({ "name": "Mia", "email": MIA, "attributes": { "plan": "gold" } });
+    let mia = shop.post("/v1/customers", mia).await?;
+    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example", "threading": "threads" });
+    let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
+    let receive = async |id, dmarc| path_of(&json_of(&deliver(&shop.cluster, &bearer, &email(id, dmarc)).await?)?);
+
+    let first = receive(1, "pass").await?;
+    shop.wait_for(&first, |shown| shown["labels"] == json!(["vip"])).await?;
+    ensure!(shop.get(&format!("{first}/canned/hi")).await?["text"] == "Hi Mia (gold)");
+    let forged = receive(2, "fail").await?;
+    let panel = shop.wait_for(&format!("{forged}/customer"), |panel| !panel["suggestion"].is_null()).await?;
+    ensure!(panel["scope"] == "session" && panel["customer"]["attributes"] == json!({}), "{panel}");
+    let has_other = |panel: &Value| panel["others"].as_array().is_some_and(|others| others.len() == 1);
+    let panel = shop.wait_for(&format!("{first}/customer"), has_other).await?;
+    ensure!(panel["customer"]["session"] == mia["session"] && panel["customer"]["attributes"]["plan"] == "gold");
+
+    let created = call_ok(&shop.cluster, &shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
+    let claims = json!({ "sub": "u1", "jti": "j1", "email": MIA, "email_verified": true });
+    let identity = json!({ "identity": { "token": signed_token(&key, claims) } });
+    let user = call_ok(&shop.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(identity)).await?;
+    let chat = path_of(&user)?;
+    let panel = shop.get(&format!("{chat}/customer")).await?;
+    ensure!(panel["sender"] == "verified" && panel["customer"]["attributes"]["plan"] == "gold", "{panel}");
+
+    shop.put(&format!("{first}/block"), json!({})).await?;
+    shop.wait_for(&chat, |shown| shown["blocked_until_ms"].is_u64()).await?;
+    Ok(())
+}

@@ -1,0 +1,37 @@
+//! Tests the routes that merge conversations and change a thread's customer. `extensions/channels` tests their rules.
+
+use super::replies::deliver;
+use super::*;
+use crate::email::inbound_mail::{MAILBOX, add_mailbox};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn agent_changes_the_customer_of_a_thread_and_merges_another_into_it() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let (_, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
+    let receive = async |headers: &str| {
+        let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\nIt is broken\r\n");
+        anyhow::Ok(json_of(&deliver(&mail, &bearer, &raw).await?)?["session"].take())
+    };
+    let post = async |session: &Value, action: &str, body: Value| {
+        let path = format!("/v1/conversations/{}/ticket/{action}", session.as_str().context("no session")?);
+        mail.call(&token, "POST", &path, Some(body)).await
+    };
+    let forwarded = receive("From: boss@example.org\r\nMessage-ID: <1@example.org>").await?;
+    let direct = receive("From: mia@example.org\r\nMessage-ID: <2@example.org>").await?;
+
+    ensure!(post(&forwarded, "customer", json!({ "address": MAILBOX })).await?.status == 422);
+    let changed = json_of(&post(&forwarded, "customer", json!({ "address": " Mia@Example.org" })).await?)?;
+    let path = format!("/v1/tickets?sessions={}", direct.as_str().context("no session")?);
+    ensure!(changed["customer"] == mail.call_ok("GET", &path, None).await?["tickets"][0]["customer"], "{changed}");
+    ensure!(changed["turn"] == "owed", "{changed}");
+
+    for _ in 0..2 {
+        let merged = json_of(&post(&direct, "merge", json!({ "into": forwarded })).await?)?;
+        ensure!(merged["merged"] == true && merged["ticket"]["merge_sources"] == json!([direct]), "{merged}");
+    }
+    ensure!(post(&forwarded, "merge", json!({ "into": direct })).await?.status == 422);
+    ensure!(mail.call_ok("GET", &path, None).await?["tickets"][0]["merge_target"] == forwarded);
+    ensure!(receive("From: mia@example.org\r\nIn-Reply-To: <2@example.org>").await? == forwarded);
+    Ok(())
+}

@@ -1,0 +1,114 @@
+//! Evaluates one rule, and builds the actions to run.
+
+use crate::limits::TEXT_BYTES_MAX;
+use crate::text::find_name;
+use crate::{RuleCondition, RuleContext};
+use proto::ids::AgentId;
+use proto::model::automation::{AutomationTrigger, RuleAction};
+use proto::variables::{self, TICKET_NUMBER};
+
+/// A rule that is due this soon gets its data too, because reading the data takes time.
+const READ_AHEAD_MS: u64 = 60_000;
+/// Replaces the text of a rule whose conditions would reveal something about a customer.
+const UNDISCLOSED_TEXT: &str =
+    "The rule's message was not sent: the rule matched customer data, and the sender is not verified.";
+
+/// A rule that is prepared for evaluation.
+#[derive(Debug, Clone)]
+pub struct Rule {
+    pub name: String,
+    pub order: u32,
+    pub trigger: AutomationTrigger,
+    pub after_ms: u64,
+    /// The rule ignores anchors before this time, in milliseconds since 1970.
+    pub since_ms: u64,
+    pub conditions: Vec<RuleCondition>,
+    /// The actions as the site wrote them, with their variables.
+    pub actions: Vec<RuleAction>,
+}
+
+/// What a rule needs to know about its site.
+pub trait RuleSite {
+    fn name(&self) -> Option<String>;
+    /// The name that visitors see.
+    fn agent_name(&self, agent: AgentId) -> Option<String>;
+    fn is_assignable(&self, agent: AgentId) -> bool;
+    /// The site's spelling of a label, or the label itself if the site does not have it.
+    fn label_spelling(&self, label: &str) -> String;
+}
+
+impl Rule {
+    /// When the rule is due, in milliseconds since 1970. `None`: it does not apply.
+    pub fn due_ms(&self, context: &RuleContext) -> Option<u64> {
+        let due_ms = context.due_ms(self.trigger, self.after_ms)?;
+        (context.anchor_ms >= self.since_ms && context.matches(&self.conditions)).then_some(due_ms)
+    }
+
+    /// Whether the caller must add the customer to the context before the rule is evaluated.
+    pub fn needs_customer(&self, context: &RuleContext, now_ms: u64) -> bool {
+        let applies = context.due_ms(self.trigger, self.after_ms).is_some();
+        applies && self.conditions.iter().any(RuleCondition::names_attribute)
+            || self.fills_soon("visitor.", context, now_ms)
+    }
+
+    /// Whether the caller must add the ticket number to the context, after the customer.
+    pub fn needs_number(&self, context: &RuleContext, now_ms: u64) -> bool {
+        self.fills_soon(TICKET_NUMBER, context, now_ms)
+    }
+
+    fn fills_soon(&self, variable: &str, context: &RuleContext, now_ms: u64) -> bool {
+        let has_variable = |action: &RuleAction| match action {
+            RuleAction::Say(text) | RuleAction::Note(text) => text.contains(variable),
+            _ => false,
+        };
+        self.actions.iter().any(has_variable)
+            && self.due_ms(context).is_some_and(|due_ms| due_ms <= now_ms.saturating_add(READ_AHEAD_MS))
+    }
+
+    /// The actions with their variables filled in, without those that would change nothing.
+    pub fn actions(&self, site: &impl RuleSite, context: &RuleContext) -> Vec<RuleAction> {
+        let mut labels = context.labels.clone();
+        let mut set_label = |label: &str, on: bool| {
+            let known = find_name(labels.iter().map(String::as_str), label).map(str::to_owned);
+            if known.is_some() == on {
+                return None;
+            }
+            let label = known.unwrap_or_else(|| site.label_spelling(label));
+            labels.retain(|other| *other != label);
+            labels.extend(on.then(|| label.clone()));
+            Some(RuleAction::Label { label, on })
+        };
+        let actions = self.actions.iter().filter_map(|action| match action {
+            RuleAction::Say(_) if !context.matches_disclosed(&self.conditions) => {
+                Some(RuleAction::Note(UNDISCLOSED_TEXT.to_owned()))
+            }
+            RuleAction::Say(text) => {
+                // Anyone can name an unverified address, so its owner gets nothing that the sender wrote.
+                let visitor = |name: &str| context.disclosed_value(name).filter(|_| !context.is_unverified_address);
+                Some(RuleAction::Say(fill(site, context, text, visitor)))
+            }
+            RuleAction::Note(text) => {
+                Some(RuleAction::Note(fill(site, context, text, |name| context.visitor_value(name))))
+            }
+            RuleAction::Label { label, on } => set_label(label, *on),
+            RuleAction::Priority(priority) => (*priority != context.priority).then(|| action.clone()),
+            RuleAction::Assign(agent) => {
+                (context.agent != *agent).then(|| RuleAction::Assign(agent.filter(|agent| site.is_assignable(*agent))))
+            }
+            RuleAction::Queue(team) => (team.is_none() || *team != context.team).then(|| action.clone()),
+            _ => Some(action.clone()),
+        });
+        actions.collect()
+    }
+}
+
+/// A text that its variables make too long becomes empty, so the session reports its action as skipped.
+fn fill(site: &impl RuleSite, context: &RuleContext, text: &str, visitor: impl Fn(&str) -> Option<String>) -> String {
+    let value = |name: &str| match name {
+        "site" => site.name(),
+        "agent.name" => site.agent_name(context.agent?),
+        TICKET_NUMBER => context.ticket_number.map(|number| number.to_string()),
+        _ => visitor(name.strip_prefix("visitor.")?),
+    };
+    Some(variables::fill(text, value)).filter(|text| text.len() <= TEXT_BYTES_MAX).unwrap_or_default()
+}

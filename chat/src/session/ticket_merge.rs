@@ -1,0 +1,223 @@
+//! Merges an email thread (the source) into another one (the target). Both keep their events and their customer.
+//! Invariant: an open source's wait is always in one of the two. If the target cannot take it, or is erased before it
+//! is answered, the source reopens. Two merges that would form a cycle are therefore both undone.
+
+use crate::apply::{Shard, Work};
+use crate::limits::MERGE_SOURCES_MAX;
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::carried::CarriedTicket;
+use crate::session::ticket_state::TicketState;
+use crate::session::turn::Asker;
+use crate::session::{self, Session};
+use crate::state::rows::Rows;
+use bincode::{Decode, Encode};
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Mail, Party};
+use proto::model::ticket::SPAM;
+use proto::model::ticket_move::TicketMessage;
+use proto::version::Feature;
+
+/// What a source remembers until it reopens.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MergeTarget {
+    pub session: SessionId,
+    pub was_open: bool,
+    pub askers: Vec<Asker>,
+    pub review_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct MergeSource {
+    pub session: SessionId,
+    /// The participants that the target gained.
+    pub people: Vec<String>,
+}
+
+impl Shard {
+    /// Applies `Command::MergeTicket`.
+    pub(crate) fn merge_ticket(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        by: Party,
+        into: SessionId,
+        seen: u64,
+    ) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)?.filter(|one| one.site == site)
+        else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        if guard.merge_target() == Some(into) {
+            return Ok(Reply::Done);
+        }
+        if id == into || !guard.can_merge() {
+            return Ok(Reply::Rejected(Rejection::TargetInvalid));
+        }
+        let owner = guard.open.and_then(|open| open.current_or_snoozing_agent());
+        if by != Party::System && owner.is_some_and(|owner| by != Party::Agent(owner)) {
+            return Ok(Reply::Rejected(Rejection::NotYours));
+        }
+        if guard.may_have_visitor_message(rows, id, seen)? {
+            return Ok(Reply::Rejected(Rejection::Changed));
+        }
+        let session = guard.change();
+        let mut ticket = session.hand_over(rows, work, &mut self.timers)?;
+        // Attributes such as the subject describe the source, and may be another customer's.
+        ticket.attributes.clear();
+        if let Some(open) = ticket.open {
+            work.mail(Mail::Discarded { site, session: id, conversation: open.number });
+        }
+        session.log_note(work, "This conversation was merged into another one.");
+        session.send_ticket_message(work, into, TicketMessage::Merge { ticket: ticket.encode() });
+        let CarriedTicket { open, askers, review_ms, .. } = ticket;
+        if let Some(state) = session.change_ticket(work) {
+            state.merge_target =
+                Some(Box::new(MergeTarget { session: into, was_open: open.is_some(), askers, review_ms }));
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn receive_merge(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        from: SessionId,
+        ticket: CarriedTicket,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let has_room = |one: &Session| one.merge_sources().len() < MERGE_SOURCES_MAX;
+        let mut guard = session::hold(&mut self.sessions, rows, id, work.tick)?
+            .filter(|one| one.site == site && one.can_merge() && has_room(one));
+        let session = guard.as_mut().map(|guard| guard.change());
+        let Some(session) = session.filter(|_| work.has(Feature::TicketMoves)) else {
+            let message = Box::new(TicketMessage::MergeEnded { needs_answer: true });
+            work.mail(Mail::Ticket { session: from, site, from: id, message });
+            return Ok(());
+        };
+        session.add_source(work, from, &ticket);
+        session.log_note(work, "Another conversation was merged into this one.");
+        session.absorb(work, &mut self.timers, ticket);
+        Ok(())
+    }
+
+    /// Separates a source from `target`, or from any target if that is `None`.
+    pub(crate) fn end_merge(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        target: Option<SessionId>,
+        needs_answer: bool,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let is_source = |one: &Session| one.merge_target().is_some_and(|known| target.is_none_or(|one| one == known));
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)?.filter(|one| is_source(one))
+        else {
+            return Ok(());
+        };
+        let session = guard.change();
+        let merge = session.change_ticket(work).and_then(|ticket| ticket.merge_target.take());
+        if let Some(merge) = merge.filter(|merge| merge.was_open && needs_answer) {
+            session.log_note(work, "The merge was undone, because the other conversation cannot hold this one.");
+            session.return_to_agents(work, &mut self.timers);
+            session.add_wait(work, merge.askers, merge.review_ms);
+        }
+        Ok(())
+    }
+
+    pub(super) fn forget_source(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        source: SessionId,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
+        let Some(at) = guard.merge_sources().iter().position(|known| known.session == source) else { return Ok(()) };
+        let session = guard.change();
+        let Some(ticket) = session.change_ticket(work) else { return Ok(()) };
+        let people = ticket.merge_sources.remove(at).people;
+        ticket.third_parties.retain(|address| !people.contains(address));
+        if let Some(wait) = &mut ticket.last_wait {
+            wait.askers.retain(|asker| !asker.is_among(&people));
+        }
+        session.drop_askers(work, &people);
+        if let Some(thread) = &mut session.link.change_email().thread {
+            thread.participants.retain(|address| !people.contains(address));
+            thread.cc.retain(|address| !people.contains(address));
+        }
+        work.erased.add_session(id, false);
+        Ok(())
+    }
+
+    /// The ticket that keeps a merged source or a side conversation from expiring while it is open.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn kept_with(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<SessionId>, ApplyError> {
+        let original = |one: &Session| one.link.ticket().filter(|ticket| ticket.is_side)?.original;
+        Ok(self.with_session(rows, id, |one| one.merge_target().or_else(|| original(one)))?.flatten())
+    }
+}
+
+impl TicketState {
+    /// A source that reopens stays linked to its target, which still has its participants.
+    pub(super) fn end_merge(&mut self) {
+        if let Some(target) = self.merge_target.take() {
+            self.link(target.session);
+        }
+    }
+}
+
+impl Session {
+    pub(crate) fn merge_target(&self) -> Option<SessionId> {
+        Some(self.link.ticket()?.merge_target.as_ref()?.session)
+    }
+
+    pub(super) fn merge_sources(&self) -> &[MergeSource] {
+        self.link.ticket().map_or(&[], |ticket| &ticket.merge_sources)
+    }
+
+    pub(super) fn is_in_merge(&self) -> bool {
+        self.merge_target().is_some() || !self.merge_sources().is_empty()
+    }
+
+    /// Ends the merges of a session that is about to be erased. `may_reopen` is false if it has only expired.
+    pub(super) fn leave_merges(&mut self, work: &mut Work, may_reopen: bool) {
+        let Some(ticket) = self.link.ticket().is_some().then(|| self.change_ticket(work)).flatten() else { return };
+        let needs_answer = may_reopen && (!ticket.askers.is_empty() || ticket.review_ms.is_some());
+        ticket.end_merge();
+        let targets = std::mem::take(&mut ticket.linked);
+        for source in std::mem::take(&mut ticket.merge_sources) {
+            self.send_ticket_message(work, source.session, TicketMessage::MergeEnded { needs_answer });
+        }
+        // Those that were never its target ignore this.
+        for target in targets {
+            self.send_ticket_message(work, target, TicketMessage::SourceErased);
+        }
+    }
+
+    fn can_merge(&self) -> bool {
+        self.link.thread().is_some()
+            && self.conversations > 0
+            && self.merge_target().is_none()
+            && !self.is_side()
+            && !self.has_status(SPAM)
+    }
+
+    /// Lets the source's participants write here. They get no reply unless it names them or answers their email.
+    fn add_source(&mut self, work: &Work, source: SessionId, ticket: &CarriedTicket) {
+        let count = self.link.thread().map_or(0, |thread| thread.participants.len());
+        for address in &ticket.participants {
+            self.add_participant(work, address, ticket.third_parties.contains(address));
+        }
+        let people = self.link.thread().map(|thread| thread.participants[count..].to_vec()).unwrap_or_default();
+        let Some(state) = self.change_ticket(work) else { return };
+        state.linked.retain(|known| *known != source);
+        match state.merge_sources.iter_mut().find(|known| known.session == source) {
+            Some(known) => known.people.extend(people),
+            None => state.merge_sources.push(MergeSource { session: source, people }),
+        }
+    }
+}

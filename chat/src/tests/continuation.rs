@@ -1,0 +1,199 @@
+//! Tests that a ticket survives when its visitor signs in, and that a chat becomes a ticket when its visitor leaves.
+
+use super::bots::{BOT, candidate};
+use super::reports::{agent, all};
+use super::reports_sla::{ANN, MINUTE_MS, VISITOR, set_sla};
+use super::world::*;
+use crate::desk::rules::SEAT_DEFAULT;
+use crate::session::carried::CarriedTicket;
+use crate::session::ticket_merge::{MergeSource, MergeTarget};
+use crate::state::rows::TimerRow;
+use crate::{NumberKey, SessionView, Ticket, Turn};
+use proto::codec::{encode, encode_bare};
+use proto::ids::{AgentId, VisitorId};
+use proto::log::command::{Command, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::bot::{BotAnswer, BotRecord, Step};
+use proto::model::desk::SeatRules;
+use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
+use proto::model::ownership::{OwnershipChange, OwnershipRules};
+use proto::model::ticket::{Priority, TicketChange};
+use proto::peer::report::ReportKind;
+use proto::peer::search::Standing;
+
+/// The session of the signed-in visitor. Session 1 is their anonymous one.
+const OWN: u128 = 9;
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let stats = super::golden_side::stats_row();
+    let carried = CarriedTicket { labels: vec!["vip".into()], priority: Priority::High, stats, ..Default::default() };
+    let target = MergeTarget { session: session(300), was_open: true, askers: Vec::new(), review_ms: Some(301) };
+    vec![
+        ("carried ticket", encode(&carried)),
+        ("merge target", encode_bare(&target)),
+        ("merge source", encode_bare(&MergeSource { session: session(300), people: vec!["n@a.org".into()] })),
+        ("due merge restored", encode(&TimerRow::MergeRestored)),
+    ]
+}
+
+/// Ann has one chat slot, and is offline.
+fn site() -> World {
+    let mut world = World::single_shard();
+    let rules = SeatRules { capacity: 1, ..SEAT_DEFAULT };
+    let change = OwnershipChange::Rules(OwnershipRules { is_on: true, ..OwnershipRules::default() });
+    let identify = Command::Identify {
+        session: session(OWN),
+        site: SITE,
+        visitor: VisitorId(OWN),
+        token: [9; 32],
+        proof: [9; 32],
+        until_ms: u64::MAX,
+    };
+    let setup = [
+        Command::SetShardVersion { version: 6 },
+        login(ANN),
+        Command::PutSeat { site: SITE, agent: AgentId(ANN), rules },
+        set_sla(None),
+        Command::Ownership { site: SITE, change },
+        open(1),
+        open(2),
+        identify,
+    ];
+    world.play(false, setup.map(|command| (1, command)));
+    world
+}
+
+fn sign_in() -> Command {
+    Command::Merge { session: session(1), token: [7; 32], into: session(OWN) }
+}
+
+fn label(id: u128) -> Command {
+    let act = Act::Label { label: "vip".into(), on: true };
+    let from = Party::System;
+    Command::Act { session: session(id), site: Some(SITE), from, device: "d".into(), n: 0, cid: "label".into(), act }
+}
+
+fn mark(id: u128, by: Party, change: TicketChange) -> Command {
+    Command::Ticket { session: session(id), site: SITE, by, open: Some(1), change }
+}
+
+fn view(world: &World, id: u128) -> SessionView {
+    world.shard.session(&world.rows, session(id)).unwrap().unwrap()
+}
+
+fn ticket(world: &World, id: u128) -> Ticket {
+    world.shard.ticket(&world.rows, SITE, session(id)).unwrap().unwrap()
+}
+
+fn owner(world: &World, id: u128) -> Option<AgentId> {
+    view(world, id).open.and_then(|open| open.agent)
+}
+
+#[test]
+fn queued_chat_keeps_its_number_place_fields_and_deadline_after_signing_in() {
+    let mut world = site();
+    world.play(true, [(1, say(1, VISITOR, 1, "first")), (2, say(2, VISITOR, 1, "second")), (2, label(1))]);
+    let deadline = world.row_of(1).sla;
+    world.play(true, [(3, sign_in()), (3, sign_in())]);
+    assert_eq!((world.row_of(OWN).sla, view(&world, OWN).labels), (deadline, vec!["vip".to_owned()]));
+    assert_eq!(ticket(&world, OWN).turn, Turn::Owed { since_ms: MINUTE_MS });
+    assert_eq!(ticket(&world, 1).merge_target, Some(session(OWN)));
+    let number = world.shard.find_number(&world.rows, SITE, NumberKey::Number(1)).unwrap().unwrap();
+    assert_eq!(number.session, session(OWN));
+    world.play(true, [(4, presence(ANN, true)), (5, say(OWN, agent(ANN), 1, "answer"))]);
+    assert_eq!((owner(&world, OWN), owner(&world, 2)), (Some(AgentId(ANN)), None));
+    let report = all(&world, ReportKind::Site, 0);
+    assert_eq!((report.opened, report.closed, report.first_response.sum_ms), (2, 0, 4 * MINUTE_MS));
+}
+
+#[test]
+fn agent_at_capacity_keeps_the_chat_of_a_visitor_who_signs_in() {
+    let mut world = site();
+    world.play(true, [(1, presence(ANN, true)), (1, say(1, VISITOR, 1, "first")), (2, say(2, VISITOR, 1, "second"))]);
+    world.play(true, [(2, mark(1, agent(ANN), TicketChange::Priority(Priority::Urgent))), (3, sign_in())]);
+    assert_eq!((owner(&world, OWN), owner(&world, 2)), (Some(AgentId(ANN)), None));
+    assert_eq!(ticket(&world, OWN).priority, Priority::Urgent);
+    assert_eq!(world.shard.agent(&world.rows, AgentId(ANN)).unwrap().unwrap().open, [(session(OWN), 1)]);
+    world.play(true, [(4, close(OWN, agent(ANN)))]);
+    assert_eq!(owner(&world, 2), Some(AgentId(ANN)));
+}
+
+#[test]
+fn chat_that_waits_for_the_customer_stays_snoozed_after_signing_in() {
+    let mut world = site();
+    world.play(true, [(1, presence(ANN, true)), (1, say(1, VISITOR, 1, "first"))]);
+    world.play(true, [(2, mark(1, agent(ANN), TicketChange::Wait { seen: 9 })), (3, sign_in())]);
+    assert!(ticket(&world, OWN).is_waiting && world.row_of(OWN).state == Standing::Snoozed);
+    world.play(true, [(4, say(OWN, VISITOR, 1, "here it is"))]);
+    assert_eq!(owner(&world, OWN), Some(AgentId(ANN)));
+}
+
+#[test]
+fn open_conversation_of_the_user_gains_the_older_wait_and_the_labels() {
+    let mut world = site();
+    world.play(
+        true,
+        [(1, say(1, VISITOR, 1, "first")), (1, label(1)), (2, say(OWN, VISITOR, 1, "again")), (3, sign_in())],
+    );
+    assert_eq!(ticket(&world, OWN).turn, Turn::Owed { since_ms: MINUTE_MS });
+    assert_eq!((view(&world, OWN).conversations, view(&world, OWN).labels), (1, vec!["vip".to_owned()]));
+    assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 1);
+}
+
+#[test]
+fn bot_that_asked_for_a_sign_in_continues_its_flow() {
+    let mut world = site();
+    let (device, cid, text) = ("d".into(), "q".into(), "my parcel".into());
+    let bots = [candidate(BOT)].into();
+    let ask = Command::SendOpening {
+        session: session(1),
+        device,
+        n: 0,
+        cid,
+        text,
+        reply_to: None,
+        attachments: vec![],
+        bots,
+    };
+    let record = BotRecord {
+        question_seq: 1,
+        step: Some(Step::Knowledge),
+        entries: vec!["Parcel".into()],
+        ..Default::default()
+    };
+    let answer = BotAnswer { text: "Please sign in".into(), is_clarification: true, record, ..BotAnswer::default() };
+    let dialog = DialogRecord { choices: vec![ChoiceTarget::Person], ..DialogRecord::default() };
+    let turn = Command::BotTurn { session: session(1), bot: BOT, answer: Box::new(answer), dialog: Box::new(dialog) };
+    world.play(true, [(1, ask), (1, turn), (1, sign_in())]);
+    let (view, events) = world.shard.bot_input(&world.rows, session(OWN), 100).unwrap().unwrap();
+    let bot = view.bot.unwrap();
+    let last = events.last().unwrap();
+    assert!(matches!(&last.body, EventBody::BotTurn(turn) if turn.dialog.step == DialogStep::SignedIn), "{events:?}");
+    assert!(bot.asked_seq == last.seq && bot.answered_seq < last.seq);
+    assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().queue_len, 0);
+}
+
+#[test]
+fn chat_whose_visitor_left_frees_its_slot_and_keeps_its_offline_owner_until_they_return() {
+    let mut world = site();
+    let left = |id, has_left| Command::LeftChat { session: session(id), has_left };
+    world.play(true, [(1, presence(ANN, true)), (1, say(1, VISITOR, 1, "first")), (1, say(2, VISITOR, 1, "second"))]);
+    assert_eq!(owner(&world, 2), None);
+    world.play(true, [(3, left(1, true))]);
+    assert_eq!(owner(&world, 2), Some(AgentId(ANN)));
+    world.play(true, [(4, presence(ANN, false)), (20, Command::Tick), (30, Command::Tick)]);
+    assert_eq!((owner(&world, 1), owner(&world, 2)), (Some(AgentId(ANN)), None));
+    world.play(true, [(31, say(1, VISITOR, 2, "I am back"))]);
+    assert_eq!((owner(&world, 1), ticket(&world, 1).has_left), (None, false));
+}
+
+#[test]
+fn linked_chats_list_each_other() {
+    let mut world = site();
+    let link = Command::LinkTicket { session: session(1), site: SITE, other: session(2) };
+    world.play(
+        true,
+        [(1, say(1, VISITOR, 1, "first")), (1, say(2, VISITOR, 1, "second")), (2, link.clone()), (2, link)],
+    );
+    assert_eq!([1, 2].map(|id| ticket(&world, id).linked), [[session(2)], [session(1)]]);
+}

@@ -1,0 +1,91 @@
+//! Reads the DMARC results that mail servers have added to an email. Source: RFC 8601, RFC 7489.
+//! Invariant: a sender passes only by the newest `Authentication-Results` header of the server that the account trusts.
+
+use super::mime::Part;
+use proto::model::thread::Verification;
+
+/// As `trusted_authserv`, it selects the first `Authentication-Results` header. That of Microsoft 365 has no name.
+const TOPMOST: &str = "topmost";
+/// Microsoft reports the second for a domain that has no DMARC policy, but would pass.
+const PASSES: [&str; 2] = ["dmarc=pass", "dmarc=bestguesspass"];
+/// The longest name of a server, in bytes. Source: RFC 1035.
+const NAME_BYTES_MAX: usize = 253;
+
+#[derive(Debug, Clone)]
+pub(super) struct Authentication {
+    /// The `Authentication-Results` headers, newest first.
+    headers: Vec<String>,
+    /// Whether the email names several senders, so that a server may have checked another than the one that we read.
+    has_many_senders: bool,
+}
+
+impl Authentication {
+    pub fn read(email: &Part<'_>) -> Authentication {
+        let named = |wanted: &'static str| email.fields().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
+        Authentication {
+            headers: named("Authentication-Results").map(|(_, value)| without_comments(&value)).collect(),
+            has_many_senders: named("From").count() > 1
+                || email.headers.from().is_some_and(|from| from.iter().count() > 1),
+        }
+    }
+
+    /// `from` is `None` if the author is not in `From`. A failure in the topmost header needs no trusted server,
+    /// because a sender gains nothing by forging it.
+    pub fn verify(&self, from: Option<&str>, authserv: &str) -> Verification {
+        let is_trusted = |header: &&String| {
+            authserv == TOPMOST || server_name(header).is_some_and(|name| name.eq_ignore_ascii_case(authserv))
+        };
+        let trusted = self.headers.iter().find(is_trusted);
+        let mut results = trusted.into_iter().chain(self.headers.first()).flat_map(|header| dmarc_results(header));
+        if self.has_many_senders && !authserv.is_empty() {
+            Verification::Failed
+        } else if trusted.zip(from).is_some_and(|(header, from)| passes(header, from)) {
+            Verification::Passed
+        } else if results.any(|result| result.starts_with("dmarc=fail")) {
+            Verification::Failed
+        } else {
+            Verification::Unknown
+        }
+    }
+
+    /// The `trusted_authserv` that selects the topmost header, if that has a DMARC result.
+    pub fn proposed_server(&self) -> Option<&str> {
+        let header = self.headers.first().filter(|header| dmarc_results(header).next().is_some())?;
+        match server_name(header)? {
+            name if name.contains('=') => Some(TOPMOST),
+            name => Some(name).filter(|name| name.len() <= NAME_BYTES_MAX && !name.contains(char::is_control)),
+        }
+    }
+}
+
+fn server_name(header: &str) -> Option<&str> {
+    header.split(';').next()?.split_whitespace().next()
+}
+
+fn dmarc_results(header: &str) -> impl Iterator<Item = &str> {
+    header.split(';').map(str::trim).filter(|result| result.starts_with("dmarc="))
+}
+
+/// Whether the header's only DMARC result is a pass for the domain of `from`.
+fn passes(header: &str, from: &str) -> bool {
+    let [result] = dmarc_results(header).collect::<Vec<_>>()[..] else { return false };
+    let domain = format!("header.from={}", from.rsplit('@').next().unwrap_or_default());
+    let mut words = result.split_whitespace();
+    words.next().is_some_and(|word| PASSES.contains(&word)) && words.any(|word| word == domain)
+}
+
+/// A header's value in lower case, without comments and quoted strings, which can contain text that the sender chose.
+fn without_comments(value: &str) -> String {
+    let (mut out, mut depth, mut is_quoted, mut chars) = (String::new(), 0_usize, false, value.chars());
+    while let Some(next) = chars.next() {
+        match next {
+            '\\' => _ = chars.next(),
+            '"' if depth == 0 => is_quoted = !is_quoted,
+            '(' if !is_quoted => depth += 1,
+            ')' if !is_quoted => depth = depth.saturating_sub(1),
+            _ if depth == 0 && !is_quoted => out.push(next.to_ascii_lowercase()),
+            _ => {}
+        }
+    }
+    out
+}

@@ -1,0 +1,155 @@
+//! Tests acknowledgments and the limits of an address against a real shard.
+
+use super::*;
+use crate::Failure;
+use crate::gate::{self, Decision, Queue};
+use chat::automation::{Rule, RuleSite};
+use proto::ids::AgentId;
+use proto::model::automation::{AutomationTrigger, RuleAction, RuleRun};
+use proto::model::ticket::TicketChange;
+
+const FAIL: &str = "Authentication-Results: mx.shop.example; dmarc=fail header.from=example.org\r\n";
+const TEXT: &str = "Hello {{visitor.email|there}}, this is ticket {{ticket.number}}.";
+
+struct Shop;
+
+impl RuleSite for Shop {
+    fn name(&self) -> Option<String> {
+        None
+    }
+
+    fn agent_name(&self, _: AgentId) -> Option<String> {
+        None
+    }
+
+    fn is_assignable(&self, _: AgentId) -> bool {
+        true
+    }
+
+    fn label_spelling(&self, label: &str) -> String {
+        label.to_owned()
+    }
+}
+
+impl Desk {
+    fn with_acknowledgment(setting: &str) -> Desk {
+        let mut account = mailbox("threads");
+        account.settings.fields.insert("acknowledgment".into(), setting.into());
+        Desk { host: ShardHost::new(Feature::AutomaticGate.since()), account }
+    }
+
+    /// Receives an email, and runs a rule that answers it twice.
+    fn receive_with_rule(&self, email: Incoming) -> SessionId {
+        let Arrival::Message(session, stored) = self.try_accept(email).unwrap() else { panic!("it was not stored") };
+        let rule = Rule {
+            name: "Acknowledge".into(),
+            order: 0,
+            trigger: AutomationTrigger::VisitorMessage,
+            after_ms: 0,
+            since_ms: 0,
+            conditions: Vec::new(),
+            actions: vec![RuleAction::Say(TEXT.into()), RuleAction::Say("Second text".into())],
+        };
+        let context = self.host.read(|shard, rows| shard.rule_context(rows, session, Some(stored.seq)));
+        let mut context = context.unwrap().unwrap();
+        assert!(rule.needs_number(&context, 1_000));
+        context.ticket_number = Some(42);
+        let actions = rule.actions(&Shop, &context);
+        let run = Box::new(RuleRun { rule: rule.name, anchor: context.anchor, seen: context.seen, actions });
+        self.host.apply(Command::RunRule { session, site: self.account.site, run }).unwrap();
+        session
+    }
+
+    fn queued(&self, session: SessionId) -> usize {
+        self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap().messages.len()
+    }
+
+    fn decide(&self, session: SessionId) -> Result<Decision, Failure> {
+        let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+        ready(gate::decide(&self.host, Queue { session, work: &work, account: Some(&self.account) }, 60_000, 0))
+    }
+
+    /// The email that the gate permits, or why it refuses.
+    fn permitted(&self, session: SessionId) -> Result<String, String> {
+        match self.decide(session).unwrap() {
+            Decision::Email(_, batch) => {
+                let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+                let from = address(MAILBOX).unwrap();
+                let composed = batch.compose(&self.account, (session, &work.link.to), ("Shop", &from), vec![]);
+                Ok(String::from_utf8(composed.unwrap().0.formatted()).unwrap())
+            }
+            Decision::Log(ChannelChange::Failed { detail, .. }) => Err(detail),
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+#[test]
+fn unverified_sender_gets_one_acknowledgment_with_nothing_that_they_wrote() {
+    let desk = Desk::with_acknowledgment("on");
+    let thread = desk.receive_with_rule(email(MIA, 1, "", "Call 555-0100"));
+    assert_eq!(desk.receive_with_rule(email(MIA, 2, &answering(1), "Thanks!")), thread);
+    assert_eq!(desk.queued(thread), 1);
+    let raw = desk.permitted(thread).unwrap();
+    assert!(raw.contains("Hello there, this is ticket 42.") && raw.contains("Subject: Shop"), "{raw}");
+    assert!(["Topic", "555-0100", "<1@example.org>"].iter().all(|part| !raw.contains(part)), "{raw}");
+}
+
+#[test]
+fn verified_sender_gets_every_text_with_their_subject() {
+    let desk = Desk::with_acknowledgment("on");
+    let raw = desk.permitted(desk.receive_with_rule(email(MIA, 1, PASS, "Hello"))).unwrap();
+    assert!(["Hello mia@example.org", "Second text", "Re: Topic 1"].iter().all(|part| raw.contains(part)), "{raw}");
+}
+
+#[test]
+fn acknowledgment_needs_the_setting_and_skips_failed_and_relayed_emails() {
+    for (setting, headers) in [("", ""), ("on", FAIL), ("on", "Precedence: list\r\n")] {
+        let desk = Desk::with_acknowledgment(setting);
+        assert_eq!(desk.queued(desk.receive_with_rule(email(MIA, 1, headers, "Hello"))), 0, "{setting} {headers}");
+    }
+}
+
+#[test]
+fn fourth_acknowledgment_is_refused_although_each_leader_counts_again() {
+    let desk = Desk::with_acknowledgment("on");
+    let threads = [1, 2, 3, 4].map(|id| desk.receive_with_rule(email(&format!("mia+{id}@example.org"), id, "", "Hi")));
+    *desk.host.commands_left.lock() = Some(0);
+    assert!(matches!(desk.decide(threads[0]), Err(Failure::Retry(..))));
+    *desk.host.commands_left.lock() = None;
+    for _leader in 0..2 {
+        assert!(threads[..3].iter().all(|thread| desk.permitted(*thread).is_ok()));
+        assert!(desk.permitted(threads[3]).is_err_and(|detail| detail.ends_with(gate::TOO_MANY_TEXT)));
+    }
+}
+
+#[test]
+fn spam_stops_an_email_that_already_has_its_permit() {
+    let desk = Desk::with_acknowledgment("on");
+    let session = desk.receive_with_rule(email(MIA, 1, "", "Hello"));
+    let Ok(Decision::Email(_, batch)) = desk.decide(session) else { panic!("it has no permit") };
+    let change = TicketChange::Spam(true);
+    let spam = Command::Ticket { session, site: desk.account.site, by: Party::System, open: Some(1), change };
+    desk.host.apply(spam).unwrap();
+    let start = ChannelChange::Start { sends: vec![batch.queued_send] };
+    assert!(ready(inbound::change(&desk.host, &desk.account, session, start)).is_err());
+    assert!(desk.permitted(session).is_err_and(|detail| detail.contains("spam")));
+}
+
+#[test]
+fn away_text_does_not_reach_an_unverified_sender() {
+    let desk = Desk { account: mailbox("sender"), ..Desk::with_acknowledgment("") };
+    let session = desk.receive(email(MIA, 1, "", "Hello"));
+    let away = Command::Send {
+        session,
+        from: Party::System,
+        device: chat::AWAY_DEVICE.into(),
+        n: 0,
+        cid: "1".into(),
+        text: "We are closed".into(),
+        reply_to: None,
+        attachments: vec![],
+    };
+    desk.host.apply(away).unwrap();
+    assert!(desk.permitted(session).is_err_and(|detail| detail.contains("not verified")));
+}

@@ -1,0 +1,233 @@
+//! Tests merging threads and changing a thread's customer, with their races.
+
+use super::*;
+use crate::email::change_customer;
+use chat::{Ticket, Turn};
+use proto::model::directory::DirectoryChange;
+use proto::model::thread::EmailAddress;
+use proto::model::ticket::{Priority, TicketChange};
+
+const BOSS: &str = "boss@shop.example";
+
+impl Desk {
+    fn with_moves() -> Desk {
+        Desk { host: ShardHost::new(Feature::TicketMoves.since()), account: mailbox("threads") }
+    }
+
+    fn deliver_mail(&self) {
+        let from = ShardId(1);
+        let next = |shard: &chat::Shard, rows: &chat::fuzzing::RowMap| {
+            shard.outbox(rows, from, shard.last_applied_mail_seq(from), 1).unwrap().pop()
+        };
+        while let Some((seq, message)) = self.host.read(next) {
+            self.host.apply(Command::DeliverMail { from, seq, message }).unwrap();
+        }
+    }
+
+    fn ticket_of(&self, session: SessionId) -> Ticket {
+        self.deliver_mail();
+        self.host.read(|shard, rows| shard.ticket(rows, self.account.site, session)).unwrap().unwrap()
+    }
+
+    fn is_owed(&self, session: SessionId) -> bool {
+        matches!(self.ticket_of(session).turn, Turn::Owed { .. })
+    }
+
+    fn thread_of(&self, session: SessionId) -> proto::model::thread::EmailThread {
+        ready(self.host.find_message(session, "")).unwrap().email.unwrap().thread.unwrap()
+    }
+
+    fn root_of(&self, session: SessionId) -> SessionId {
+        self.host.read(|shard, rows| shard.customer_root(rows, self.account.site, session)).unwrap()
+    }
+
+    /// Leaves the mail to the target undelivered.
+    fn start_merge(&self, session: SessionId, into: SessionId, seen: u64) -> Result<(), Error> {
+        self.host
+            .apply(Command::MergeTicket { session, site: self.account.site, by: Party::System, into, seen })
+            .map(drop)
+    }
+
+    /// Noa's thread is merged into Mia's. Returns the source and the target.
+    fn merge_two(&self) -> (SessionId, SessionId) {
+        let target = self.receive(email(MIA, 1, "", "My door"));
+        let source = self.receive(email(NOA, 2, "", "Her door"));
+        self.start_merge(source, target, u64::MAX).unwrap();
+        self.deliver_mail();
+        (source, target)
+    }
+
+    fn erase_thread(&self, session: SessionId) {
+        self.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        self.host.apply(Command::Erase { session, upto: u64::MAX, forget: true }).unwrap();
+        self.deliver_mail();
+    }
+
+    fn give_to(&self, thread: SessionId, sides: Vec<SessionId>, address: &str) -> Result<(), Error> {
+        let contact = EmailAddress { address: address.to_owned(), name: String::new() };
+        ready(change_customer(&self.host, &self.account, thread, sides, contact))?;
+        self.deliver_mail();
+        Ok(())
+    }
+
+    fn queued(&self, session: SessionId) -> usize {
+        self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().map_or(0, |work| work.messages.len())
+    }
+}
+
+#[test]
+fn merge_closes_the_source_silently_and_gives_the_target_its_wait_and_priority() {
+    let desk = Desk::with_moves();
+    let target = desk.receive(email(MIA, 1, "", "My door"));
+    let source = desk.receive(email(NOA, 2, "", "Her door"));
+    let site = desk.account.site;
+    let change = TicketChange::Priority(Priority::Urgent);
+    desk.host.apply(Command::Ticket { session: source, site, by: Party::System, open: Some(1), change }).unwrap();
+    desk.host.apply(Command::Close { session: target, by: Party::System }).unwrap();
+    for _ in 0..2 {
+        desk.start_merge(source, target, u64::MAX).unwrap();
+    }
+    let ticket = desk.ticket_of(target);
+    assert_eq!((ticket.merge_sources, ticket.priority), (vec![source], Priority::Urgent));
+    assert_eq!(ticket.awaiting, [NOA]);
+    assert!(desk.is_owed(target) && !desk.is_owed(source));
+    assert_eq!((desk.ticket_of(source).merge_target, desk.queued(source)), (Some(target), 0));
+    assert_eq!(desk.host.read(|shard, rows| shard.kept_with(rows, source)).unwrap(), Some(target));
+}
+
+#[test]
+fn new_email_follows_a_merge_and_adds_nobody_to_replies() {
+    let desk = Desk::with_moves();
+    let (source, target) = desk.merge_two();
+    assert_eq!(desk.receive(email(NOA, 3, &answering(2), "Any news?")), target);
+    assert_eq!(desk.texts(source), ["Her door"]);
+    assert_eq!(desk.reply(target, "rest").1, [MIA]);
+    assert_ne!(desk.root_of(source), desk.root_of(target));
+}
+
+#[test]
+fn merge_is_refused_if_the_customer_has_written_since() {
+    let desk = Desk::with_moves();
+    let target = desk.receive(email(MIA, 1, "", "My door"));
+    let source = desk.receive(email(MIA, 2, "", "My window"));
+    let seen = desk.host.events(source).len() as u64;
+    desk.receive(email(MIA, 3, &answering(2), "And the roof"));
+    assert_eq!(desk.start_merge(source, target, seen).unwrap_err().status, 409);
+}
+
+#[test]
+fn merges_that_form_a_cycle_are_both_undone() {
+    let desk = Desk::with_moves();
+    let first = desk.receive(email(MIA, 1, "", "My door"));
+    let second = desk.receive(email(MIA, 2, "", "My window"));
+    desk.start_merge(first, second, u64::MAX).unwrap();
+    desk.start_merge(second, first, u64::MAX).unwrap();
+    for session in [first, second] {
+        assert!(desk.is_owed(session) && desk.ticket_of(session).merge_target.is_none());
+    }
+}
+
+#[test]
+fn email_that_was_pinned_before_a_merge_reopens_the_source_once() {
+    let desk = Desk::with_moves();
+    let target = desk.receive(email(MIA, 1, "", "My door"));
+    let source = desk.receive(email(MIA, 2, "", "My window"));
+    let late = email(MIA, 3, &answering(2), "And the roof");
+    *desk.host.commands_left.lock() = Some(1);
+    assert!(desk.try_accept(late.clone()).is_err());
+    *desk.host.commands_left.lock() = None;
+    desk.start_merge(source, target, u64::MAX).unwrap();
+    for _ in 0..2 {
+        assert_eq!(desk.receive(late.clone()), source);
+    }
+    assert_eq!(desk.texts(source), ["My window", "And the roof"]);
+    assert!(desk.is_owed(source) && desk.ticket_of(source).merge_target.is_none());
+}
+
+#[test]
+fn erasing_the_target_reopens_an_unanswered_source() {
+    let desk = Desk::with_moves();
+    let (source, target) = desk.merge_two();
+    desk.erase_thread(target);
+    assert!(desk.is_owed(source) && desk.ticket_of(source).merge_target.is_none());
+}
+
+#[test]
+fn erasing_the_source_removes_its_people_from_the_target() {
+    let desk = Desk::with_moves();
+    let (source, target) = desk.merge_two();
+    desk.erase_thread(source);
+    assert_eq!(desk.thread_of(target).participants, [MIA]);
+    assert!(desk.is_owed(target) && desk.ticket_of(target).awaiting.is_empty());
+}
+
+#[test]
+fn restore_reopens_a_source_whose_target_lacks_the_merge() {
+    let desk = Desk::with_moves();
+    let (whole, target) = desk.merge_two();
+    let split = desk.receive(email(MIA, 3, "", "My window"));
+    desk.start_merge(split, target, u64::MAX).unwrap();
+    desk.host.restore_without_mail();
+    assert!(desk.is_owed(split) && desk.ticket_of(split).merge_target.is_none());
+    assert_eq!(desk.ticket_of(whole).merge_target, Some(target));
+}
+
+#[test]
+fn new_customer_gets_the_thread_its_wait_and_its_side_conversations() {
+    let desk = Desk::with_moves();
+    let thread = desk.receive(email(BOSS, 1, WITH_NOA, "Please help Mia"));
+    let parent = Some(desk.sender(BOSS));
+    let side = ready(start_thread(&desk.host, &desk.account, ("carrier@example.org", "Fwd"), "key", parent)).unwrap();
+    let turn = desk.ticket_of(thread).turn;
+    desk.give_to(thread, vec![side], MIA).unwrap();
+    assert_eq!([thread, side].map(|session| desk.root_of(session)), [desk.sender(MIA); 2]);
+    assert_eq!(desk.thread_of(side).parent, Some(desk.sender(MIA)));
+    assert_eq!(desk.ticket_of(thread).turn, turn);
+    assert_eq!(desk.reply(thread, "rest").1, [MIA]);
+    assert_eq!(desk.receive(email(BOSS, 2, &answering(1), "Be strict")), thread);
+    assert_eq!(desk.reply(thread, "rest").1, [MIA]);
+}
+
+#[test]
+fn queued_reply_is_not_sent_to_the_new_customer() {
+    let desk = Desk::with_moves();
+    let session = desk.receive(email(BOSS, 1, "", "Please help Mia"));
+    let (device, cid, text) = ("rest".into(), "c".into(), "She is a fraud".into());
+    let from = Party::System;
+    desk.host
+        .apply(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] })
+        .unwrap();
+    let sends = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap().link.queue;
+    desk.give_to(session, Vec::new(), MIA).unwrap();
+    assert_eq!(desk.queued(session), 0);
+    let start = ready(inbound::change(&desk.host, &desk.account, session, ChannelChange::Start { sends }));
+    assert_eq!(start.unwrap_err().status, 409);
+    let is_failure =
+        |event: &Event| matches!(&event.body, EventBody::Delivery(one) if one.detail.contains("was changed"));
+    let events = desk.host.events(session);
+    assert!(events.iter().any(is_failure));
+    let seq = *chat::hidden_messages(&events, MIA, MIA).last().unwrap();
+    ready(inbound::change(&desk.host, &desk.account, session, ChannelChange::Resend { seq })).unwrap();
+    let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+    assert_eq!(work.email.unwrap().headers[0].to, [BOSS]);
+}
+
+#[test]
+fn customer_is_not_changed_during_an_erasure() {
+    let desk = Desk::with_moves();
+    let thread = desk.receive(email(BOSS, 1, "", "Please help Mia"));
+    let change = Box::new(DirectoryChange::Seal { root: desk.sender(BOSS) });
+    desk.host.apply(Command::Directory { site: desk.account.site, change }).unwrap();
+    assert_eq!(desk.give_to(thread, Vec::new(), MIA).unwrap_err().status, 409);
+    assert_eq!(desk.root_of(thread), desk.sender(BOSS));
+}
+
+#[test]
+fn restore_undoes_a_change_of_customer_that_the_thread_never_got() {
+    let desk = Desk::with_moves();
+    let thread = desk.receive(email(BOSS, 1, "", "Please help Mia"));
+    let contact = EmailAddress { address: MIA.to_owned(), name: String::new() };
+    ready(change_customer(&desk.host, &desk.account, thread, Vec::new(), contact)).unwrap();
+    desk.host.restore_without_mail();
+    assert_eq!(desk.root_of(thread), desk.sender(BOSS));
+}

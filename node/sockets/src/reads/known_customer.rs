@@ -1,0 +1,141 @@
+//! Gives `channels::customer` access to the cluster's shards.
+
+use crate::calls::ask::{ask_leader, ask_on_cluster_runtime};
+use crate::calls::sessions::SessionRequest;
+use crate::calls::shards::{done, local_shard, read_as_leader, unreadable};
+use channels::customer::{self, CustomerSource, Error};
+use cluster::node::ClusterNode;
+use node_base::http::problem::Problem;
+use node_base::peer_request::PeerRequest;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Target;
+use proto::model::connector::ConnectorKind;
+use proto::model::customer::{SessionDetails, Trust};
+use proto::peer::{ShardCall, ShardReply};
+use proto::version::Feature;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// The cluster as a source of customers. Use it only on the cluster's runtime.
+pub struct ClusterSource<'a>(pub &'a ClusterNode);
+
+impl CustomerSource for ClusterSource<'_> {
+    async fn call_shard(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
+        let router = &self.0.router;
+        Ok(done(router.call(router.shard_of(target), call).await)?)
+    }
+
+    async fn details(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
+        if !self.has(Feature::KnownCustomer) {
+            return Box::pin(self.details_during_upgrade(site, session)).await;
+        }
+        let shard = self.0.router.shard_of(Target::Session(session));
+        let request = SessionDetailsRequest { site, session };
+        Box::pin(ask_leader(self.0, shard, &request)).await.ok_or_else(unavailable)
+    }
+
+    async fn tested_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
+        let shard = self.0.router.shard_of(Target::Desk(site));
+        let request = RouteFactsRequest { site };
+        let mut facts = Box::pin(ask_leader(self.0, shard, &request)).await.ok_or_else(unavailable)?;
+        facts.extend(bot_facts(self.0, site));
+        Ok(facts)
+    }
+
+    fn has(&self, feature: Feature) -> bool {
+        self.0.has(feature)
+    }
+}
+
+impl ClusterSource<'_> {
+    /// A leader of an earlier release does not know `SessionDetailsRequest`.
+    async fn details_during_upgrade(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
+        let leader = self.0.leader_of(self.0.router.shard_of(Target::Session(session))).ok_or_else(unavailable)?;
+        let view = match ask_on_cluster_runtime(self.0, leader, &SessionRequest { session }).await {
+            Ok(view) if view.site == site => view.shown,
+            Err(problem) if problem.status != 404 => return Err(problem.into()),
+            _ => return Ok(None),
+        };
+        Ok(Some(SessionDetails {
+            trust: if view.identified || view.link.is_some() { Trust::Unverified } else { Trust::Anonymous },
+            attributes: view.attributes.visitor.into_iter().collect(),
+            facts: view.facts.into_iter().map(|fact| (fact.name, fact.value)).collect(),
+            is_merged: view.merged_into.is_some(),
+            ..SessionDetails::default()
+        }))
+    }
+}
+
+fn unavailable() -> Error {
+    Problem::unavailable("the customer cannot be read right now: try again in a moment").into()
+}
+
+/// The facts that the site's bots and experiments test.
+fn bot_facts(node: &ClusterNode, site: SiteId) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Stored {
+        settings: Settings,
+    }
+    #[derive(Deserialize)]
+    struct Settings {
+        #[serde(default)]
+        when: Vec<Condition>,
+    }
+    #[derive(Deserialize)]
+    struct Condition {
+        fact: String,
+    }
+    let stored: Option<Vec<String>> = node.with_meta(|state| {
+        let all = state.connectors_of(site, ConnectorKind::Bot);
+        all.chain(state.connectors_of(site, ConnectorKind::Experiment)).map(|(_, json)| json.to_owned()).collect()
+    });
+    let all = stored.iter().flatten().filter_map(|json| serde_json::from_str::<Stored>(json).ok());
+    all.flat_map(|stored| stored.settings.when).map(|when| when.fact).collect()
+}
+
+/// Updates a signed-in visitor's copy of their customer's attributes. If that fails, the chat is routed by its session's
+/// data until the visitor connects again.
+pub async fn refresh(node: Arc<ClusterNode>, site: SiteId, session: SessionId) {
+    if let Err(error) = Box::pin(customer::refresh(&ClusterSource(&node), site, session)).await {
+        tracing::debug!(%site, %session, status = error.status, "a visitor's customer could not be read");
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionDetailsRequest {
+    pub site: SiteId,
+    pub session: SessionId,
+}
+
+impl PeerRequest for SessionDetailsRequest {
+    const NAME: &str = "session_details";
+    type Response = Option<SessionDetails>;
+}
+
+/// # Errors
+/// This node does not lead the session's shard.
+pub async fn local_details(
+    node: &ClusterNode,
+    SessionDetailsRequest { site, session }: SessionDetailsRequest,
+) -> Result<Option<SessionDetails>, Problem> {
+    let shard = local_shard(node, Target::Session(session), "session")?;
+    read_as_leader(&shard, "session", |state, rows| state.session_details(rows, site, session)).await
+}
+
+/// Requests the facts that a site's routes test.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct RouteFactsRequest {
+    pub site: SiteId,
+}
+
+impl PeerRequest for RouteFactsRequest {
+    const NAME: &str = "route_facts";
+    type Response = Vec<String>;
+}
+
+/// # Errors
+/// This node does not lead the shard of the site's desk.
+pub fn local_route_facts(node: &ClusterNode, site: SiteId) -> Result<Vec<String>, Problem> {
+    let shard = local_shard(node, Target::Desk(site), "desk")?;
+    shard.peek(|state, rows| state.route_facts(rows, site)).map_err(|error| unreadable(&shard, &error))
+}

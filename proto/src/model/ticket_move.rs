@@ -1,0 +1,49 @@
+//! The messages with which a ticket moves to another session or customer. All of this is format version 6.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::{AgentId, SessionId};
+use crate::log::command::{MergedData, SecretBytes};
+use crate::model::desk::RoutingRequest;
+use crate::model::thread::EmailAddress;
+use bincode::{Decode, Encode};
+
+/// The content of `Mail::Ticket`. Each `ticket` is a row of the `chat` crate, with the state of the conversation.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum TicketMessage {
+    /// Like `Mail::Merged`, with the conversation that continues here.
+    Continue { upto: u64, visitor: MergedData, ticket: SecretBytes },
+    /// The desk has moved this conversation, so no later request for it counts.
+    Continued { conversation: u64 },
+    /// Source to target: add this thread's participants, labels, wait and priority.
+    Merge { ticket: SecretBytes },
+    /// Target to source: the merge was refused, or the target is being erased.
+    MergeEnded { needs_answer: bool },
+    /// Source to target: forget its participants.
+    SourceErased,
+    /// List the sender as a linked conversation.
+    Link,
+    /// Directory to thread: it has another parent. A side conversation keeps its contact.
+    Customer { parent: SessionId, contact: Option<EmailAddress> },
+}
+
+/// The content of `Mail::Continued`.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Continuation {
+    pub from: SessionId,
+    pub from_conversation: u64,
+    pub session: SessionId,
+    pub conversation: u64,
+    pub part: u64,
+    pub agent: Option<AgentId>,
+    pub request: RoutingRequest,
+}
+
+/// Gives a thread and its side conversations to another customer.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct NewCustomer {
+    pub thread: SessionId,
+    pub sides: Vec<SessionId>,
+    /// The session of the new contact at the mailbox.
+    pub parent: SessionId,
+    pub contact: EmailAddress,
+}

@@ -1,0 +1,21 @@
+//! Samples for the gate for automatic texts, which came with version 6.
+
+use super::samples::{SESSION, SITE};
+use proto::log::command::Command;
+use proto::model::channel::ChannelChange;
+use proto::model::directory::DirectoryChange;
+use proto::model::email::AutomaticEmail;
+
+pub fn command_samples() -> Vec<(&'static str, Command)> {
+    let email = AutomaticEmail { address: 7, session: SESSION, number: 3, is_unverified: true };
+    let change = Box::new(ChannelChange::AllowAcknowledgment { cid: "c1".into() });
+    vec![
+        ("count email", Command::Directory { site: SITE, change: Box::new(DirectoryChange::CountEmail(email)) }),
+        ("allow acknowledgment", Command::Channel { session: SESSION, site: SITE, account: "shop".into(), change }),
+    ]
+}
+
+#[test]
+fn gate_commands_need_version_6() {
+    assert!(command_samples().iter().all(|(_, command)| command.version() == 6));
+}
