@@ -1,7 +1,8 @@
 //! Checks the record of a week, entry by entry.
 
+use crate::person::Person;
 use crate::record::{Automatic, Entry, Medium, Presence, Row, State, TicketEvent};
-use crate::{DAY_MS, HOUR_MS, MINUTE_MS, SLA_MS, SLA_WARNING_MS};
+use crate::{DAY_MS, HOUR_MS, KNOWN_LABEL, MINUTE_MS, RETENTION_MS, SLA_MS, SLA_WARNING_MS};
 use std::collections::BTreeMap;
 
 /// The record has a few minutes between observations, so times are compared with this tolerance.
@@ -22,8 +23,12 @@ pub enum Invariant {
     Private,
     /// My reported wait is my real wait.
     RealWait,
+    /// I am known everywhere while active, and forgotten afterward.
+    Known,
     /// Automatic texts fit my situation, and my rating is what I meant.
     Fitting,
+    /// My ticket survives signing in, merging and changing address.
+    Survives,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,6 +46,7 @@ pub struct Oracle {
     /// Each agent's presence, and when it began.
     agents: BTreeMap<u64, (Presence, u64)>,
     tickets: Vec<Ticket>,
+    people: BTreeMap<String, Person>,
 }
 
 #[derive(Default)]
@@ -61,7 +67,15 @@ struct Ticket {
     unattended_ms: u64,
     /// The last conversation whose rating was requested.
     rating_requested: u64,
+    /// The last conversation in which an unverified, unanswered address got an automatic text.
+    acknowledged: u64,
     score: Option<u8>,
+    original: Option<usize>,
+    is_merged: bool,
+    /// The last time at which it was open.
+    open_ms: u64,
+    /// Whether a rule must have recognized the customer by the next check.
+    needs_label: bool,
 }
 
 struct Answer {
@@ -86,9 +100,32 @@ impl Oracle {
             Entry::Agent(agent, presence) => _ = self.agents.insert(*agent, (*presence, now_ms)),
             Entry::Ticket(id, event) => {
                 self.tickets.resize_with(self.tickets.len().max(id + 1), Ticket::default);
+                if let TicketEvent::Absorbed(source) = event {
+                    self.merge(*source, *id);
+                }
                 let ticket = &mut self.tickets[*id];
                 let owner = ticket.row.owner.map(|owner| self.agents[&owner]);
-                report(*id, ticket.apply(now_ms, event, owner));
+                let person = self.people.entry(ticket.customer.clone()).or_default();
+                if let TicketEvent::DetailSaved(detail) = event {
+                    person.detail = Some((detail.clone(), *id));
+                    person.may_be_forgotten = false;
+                }
+                report(*id, ticket.apply(now_ms, event, owner, person));
+            }
+            Entry::Upgraded => self.tickets.iter_mut().for_each(Ticket::adopt_row),
+            Entry::RetentionRan => {
+                for (customer, person) in &mut self.people {
+                    let own = self.tickets.iter().filter(|ticket| ticket.customer == *customer);
+                    let open_ms = own.map(|ticket| ticket.open_ms).max().unwrap_or(0);
+                    person.may_be_forgotten |= now_ms - open_ms + TOLERANCE_MS >= RETENTION_MS;
+                }
+            }
+            Entry::Stored(details) => {
+                for (customer, person) in &self.people {
+                    let Some((detail, id)) = &person.detail else { continue };
+                    let is_kept = details.contains(detail) && person.must_be_forgotten(self.open_ms(customer), now_ms);
+                    report(*id, require(!is_kept, Invariant::Known, "an inactive customer's detail is still stored"));
+                }
             }
             Entry::Lists(listed) => {
                 let mut lists = vec![Vec::new(); self.tickets.len()];
@@ -100,6 +137,9 @@ impl Oracle {
                     report(id, ticket.check_wait());
                     let is_rated = ticket.score.take().is_none_or(|score| ticket.row.score == Some(score));
                     report(id, require(is_rated, Invariant::Fitting, "a rating was not recorded"));
+                    let is_labeled =
+                        !std::mem::take(&mut ticket.needs_label) || ticket.row.labels.contains(KNOWN_LABEL);
+                    report(id, require(is_labeled, Invariant::Known, "a rule did not recognize the customer"));
                 }
             }
             Entry::End => {
@@ -114,9 +154,35 @@ impl Oracle {
         found
     }
 
+    /// The last time at which a conversation with or about this customer was open.
+    fn open_ms(&self, customer: &str) -> u64 {
+        let is_theirs = |ticket: &&Ticket| ticket.original.map_or(*ticket, |id| &self.tickets[id]).customer == customer;
+        self.tickets.iter().filter(is_theirs).map(|ticket| ticket.open_ms).max().unwrap_or(0)
+    }
+
+    /// Changes the target's row to what agents must see next.
+    fn merge(&mut self, source: usize, target: usize) {
+        let [source, target] = self.tickets.get_disjoint_mut([source, target]).expect("they are two tickets");
+        for (person, asked_ms) in std::mem::take(&mut source.questions) {
+            let since_ms = target.questions.entry(person).or_insert(asked_ms);
+            *since_ms = asked_ms.min(*since_ms);
+        }
+        source.is_merged = true;
+        target.has_news |= std::mem::take(&mut source.has_news);
+        target.was_answered |= source.was_answered;
+        target.was_with_bot |= source.was_with_bot;
+        target.row.due_ms = target.row.due_ms.into_iter().chain(source.row.due_ms).min();
+        target.row.needs_us |= source.row.needs_us;
+        target.row.is_urgent |= source.row.is_urgent;
+        target.row.labels.extend(source.row.labels.iter().cloned());
+    }
+
     fn pass_time(&mut self, now_ms: u64) {
         let has_cover = self.agents.values().any(|(presence, _)| *presence == Presence::Working);
         for ticket in &mut self.tickets {
+            if ticket.row.state != State::Closed {
+                ticket.open_ms = now_ms;
+            }
             if !ticket.needs_us() || ticket.row.owner.is_none_or(|owner| self.agents[&owner].0 == Presence::Working) {
                 ticket.unattended_ms = 0;
             } else if has_cover {
@@ -128,13 +194,22 @@ impl Oracle {
 }
 
 impl Ticket {
-    fn apply(&mut self, now_ms: u64, event: &TicketEvent, owner: Option<(Presence, u64)>) -> Checked {
+    fn apply(
+        &mut self,
+        now_ms: u64,
+        event: &TicketEvent,
+        owner: Option<(Presence, u64)>,
+        person: &mut Person,
+    ) -> Checked {
         match event {
             TicketEvent::Opened { customer, medium } => {
                 self.customer.clone_from(customer);
                 self.medium = *medium;
             }
-            TicketEvent::Asked { by } => _ = self.questions.entry(by.clone()).or_insert(now_ms),
+            TicketEvent::Asked { by } => {
+                self.questions.entry(by.clone()).or_insert(now_ms);
+                self.needs_label |= *by == self.customer && person.is_known();
+            }
             TicketEvent::ThirdPartyWrote => self.has_news = true,
             TicketEvent::Answered { marker, to } => {
                 let questions = to.iter().filter_map(|person| self.questions.remove_entry(person)).collect();
@@ -161,8 +236,9 @@ impl Ticket {
                 )?;
                 answer.missing.retain(|person| person != by);
                 self.was_answered |= *by == self.customer;
+                person.was_answered |= self.was_answered;
             }
-            TicketEvent::ReceivedAutomatic { text, by } => return self.check_automatic(*text, by),
+            TicketEvent::ReceivedAutomatic { text, by } => return self.check_automatic(*text, by, person),
             TicketEvent::Dismissed | TicketEvent::MarkedAsSpam => {
                 self.is_spam = matches!(event, TicketEvent::MarkedAsSpam);
                 self.questions.clear();
@@ -171,19 +247,70 @@ impl Ticket {
             TicketEvent::GivenTo(agent) => self.given_to = Some(*agent),
             TicketEvent::Rated(score) => self.score = Some(*score),
             TicketEvent::Shown(row) => {
-                let before = std::mem::replace(&mut self.row, *row);
-                self.was_with_bot =
-                    row.state == State::Bot || self.was_with_bot && (self.needs_us() || !self.answers.is_empty());
-                if before.owner != row.owner {
-                    let is_new = before.conversation != row.conversation || self.given_to.is_some();
-                    let has_reason =
-                        is_new || owner.is_none_or(|(presence, since_ms)| self.may_leave(presence, since_ms, now_ms));
-                    self.unattended_ms = 0;
-                    return require(has_reason, Invariant::OneOwner, "the owner lost the ticket without a reason");
-                }
+                let has_reason = self.show(row, owner, now_ms);
+                return require(has_reason, Invariant::OneOwner, "the owner lost the ticket without a reason");
             }
+            TicketEvent::ForwardOf(original) => self.original = Some(*original),
+            TicketEvent::PanelShowed(shown) => {
+                return require(person.may_show(shown.as_deref()), Invariant::Known, "the panel has the wrong detail");
+            }
+            TicketEvent::Readdressed { customer } => self.readdress(customer, person, now_ms),
+            TicketEvent::Continued(row) => return self.check_continued(row, owner, now_ms),
+            TicketEvent::DetailSaved(_) | TicketEvent::Absorbed(_) => {}
         }
         Ok(())
+    }
+
+    /// Returns false if the owner lost the ticket without a reason.
+    fn show(&mut self, row: &Row, owner: Option<(Presence, u64)>, now_ms: u64) -> bool {
+        let before = std::mem::replace(&mut self.row, row.clone());
+        self.was_with_bot =
+            row.state == State::Bot || self.was_with_bot && (self.needs_us() || !self.answers.is_empty());
+        if row.state != State::Closed {
+            self.open_ms = now_ms;
+        }
+        let stays_closed = before.state == State::Closed && row.state == State::Closed;
+        if before.owner == row.owner || stays_closed {
+            return true;
+        }
+        let is_new = before.conversation != row.conversation || self.given_to.is_some();
+        let has_reason = is_new || owner.is_none_or(|(presence, since_ms)| self.may_leave(presence, since_ms, now_ms));
+        self.unattended_ms = 0;
+        has_reason
+    }
+
+    fn readdress(&mut self, customer: &str, former: &mut Person, now_ms: u64) {
+        former.replaced_ms = now_ms;
+        former.may_be_forgotten = true;
+        if let Some(asked_ms) = self.questions.remove(&self.customer) {
+            self.questions.insert(customer.to_owned(), asked_ms);
+        }
+        customer.clone_into(&mut self.customer);
+        self.medium = Medium::UnverifiedEmail;
+        self.acknowledged = 0;
+    }
+
+    fn check_continued(&mut self, row: &Row, owner: Option<(Presence, u64)>, now_ms: u64) -> Checked {
+        let keeps = |is_true, what| require(is_true, Invariant::Survives, what);
+        let before = self.row.clone();
+        self.row.conversation = row.conversation;
+        keeps(self.show(row, owner, now_ms), "a moved ticket lost its owner")?;
+        keeps(row.state != State::Closed, "a moved ticket is closed")?;
+        keeps((row.state == State::Bot) == (before.state == State::Bot), "a moved ticket left or got a bot")?;
+        keeps(row.number == before.number, "a moved ticket lost its number")?;
+        keeps(row.needs_us == before.needs_us && row.due_ms == before.due_ms, "a moved ticket lost its wait")?;
+        keeps(row.is_urgent == before.is_urgent && row.labels == before.labels, "a moved ticket lost its marks")
+    }
+
+    /// Takes the wait from what agents see, because the old version may have lost or invented one.
+    fn adopt_row(&mut self) {
+        if self.row.state != State::Bot || !self.row.needs_us {
+            self.questions = self.row.due_ms.iter().map(|due_ms| (self.customer.clone(), due_ms - SLA_MS)).collect();
+        }
+        self.has_news = false;
+        self.unattended_ms = 0;
+        // The old version does not remember which wait an answer has ended.
+        self.answers.values_mut().for_each(|answer| answer.questions.clear());
     }
 
     fn needs_us(&self) -> bool {
@@ -248,14 +375,18 @@ impl Ticket {
         require(is_right, Invariant::RealWait, "the deadline is not that of the oldest question")
     }
 
-    fn check_automatic(&mut self, text: Automatic, by: &str) -> Checked {
+    fn check_automatic(&mut self, text: Automatic, by: &str, person: &Person) -> Checked {
         let fits = |is_true, what| require(is_true, Invariant::Fitting, what);
         fits(by == self.customer && self.medium != Medium::Forward, "an automatic text went to a third party")?;
         fits(!self.is_spam, "an automatic text answered spam")?;
-        let needs_answer = self.medium == Medium::UnverifiedEmail || text != Automatic::Other;
-        fits(self.was_answered || !needs_answer, "an automatic text came before any answer")?;
-        fits(text == Automatic::Other || !self.needs_us(), "a reminder or rating request came in our turn")?;
+        fits(!self.is_merged, "a merged ticket sent an automatic text")?;
+        fits(self.was_answered || text == Automatic::Other, "a reminder or rating request came before any answer")?;
         let conversation = self.row.conversation;
+        if self.medium == Medium::UnverifiedEmail && !person.was_answered {
+            let is_first = std::mem::replace(&mut self.acknowledged, conversation) != conversation;
+            fits(is_first, "an unverified address got more than one acknowledgment")?;
+        }
+        fits(text == Automatic::Other || !self.needs_us(), "a reminder or rating request came in our turn")?;
         let is_repeated = text == Automatic::RatingRequest
             && std::mem::replace(&mut self.rating_requested, conversation) == conversation;
         fits(!is_repeated, "a rating was requested twice")

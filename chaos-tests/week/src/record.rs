@@ -1,6 +1,7 @@
 //! The record of a week. Tickets and agents are numbers, people are addresses, and each answer has a unique marker.
 
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Serialize)]
 pub enum Entry {
@@ -8,6 +9,11 @@ pub enum Entry {
     Ticket(usize, TicketEvent),
     /// Everything has settled. These tickets are in an agent's list or, without an agent, in the queue.
     Lists(Vec<(usize, Option<u64>)>),
+    /// The upgrade was finalized midweek. The waits that agents saw until then, and the answers on their way, go on.
+    Upgraded,
+    RetentionRan,
+    /// These details are stored somewhere.
+    Stored(Vec<String>),
     /// The agents have emptied their lists.
     End,
 }
@@ -50,11 +56,24 @@ pub enum TicketEvent {
     GivenTo(u64),
     Rated(u8),
     Shown(Row),
+    /// This is a side conversation of that ticket.
+    ForwardOf(usize),
+    DetailSaved(String),
+    /// An agent saw this detail in the customer panel.
+    PanelShowed(Option<String>),
+    Readdressed {
+        customer: String,
+    },
+    /// That ticket was merged into this one.
+    Absorbed(usize),
+    /// What agents see right after a sign-in, a change of address or a merge.
+    Continued(Row),
 }
 
 /// What agents see of a ticket.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Row {
+    pub number: Option<u64>,
     pub conversation: u64,
     pub state: State,
     pub owner: Option<u64>,
@@ -62,6 +81,8 @@ pub struct Row {
     pub due_ms: Option<u64>,
     pub is_undelivered: bool,
     pub score: Option<u8>,
+    pub is_urgent: bool,
+    pub labels: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]

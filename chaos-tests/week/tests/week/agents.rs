@@ -52,6 +52,7 @@ impl Week {
                 self.happens(id, TicketEvent::GivenTo(agent));
             }
             if self.site.row(session).owner == Some(agent) {
+                self.read_panel(id);
                 self.handle(id, agent);
             }
         }
@@ -60,7 +61,8 @@ impl Week {
     fn handle(&mut self, id: usize, agent: u64) {
         let case = &self.cases[id];
         let session = case.session;
-        let is_email = matches!(case.medium, Medium::VerifiedEmail | Medium::UnverifiedEmail);
+        let is_email = case.is_email();
+        let may_add_others = is_email && self.upgrade_ms.is_none();
         match self.random.u8(..100) {
             _ if case.is_spam => {
                 assert!(self.site.mark(session, agent, TicketChange::Spam(true)));
@@ -75,11 +77,12 @@ impl Week {
                     self.happens(id, TicketEvent::GivenTo(teammate));
                 }
             }
-            13..20 if is_email => self.write_to(id, agent, format!("finance{id}{PARTNER}")),
-            20..26 if is_email => {
+            13..20 if may_add_others => self.write_to(id, agent, format!("finance{id}{PARTNER}")),
+            20..26 if may_add_others => {
                 let carrier = format!("carrier{id}{PARTNER}");
                 let side = self.open(self.site.forward(session, agent, &carrier), carrier.clone(), Medium::Forward);
                 self.cases[side].original = Some(id);
+                self.happens(side, TicketEvent::ForwardOf(id));
                 self.happens(side, TicketEvent::GivenTo(agent));
                 self.write_to(side, agent, carrier);
             }
@@ -117,14 +120,17 @@ impl Week {
         if self.percent(70) {
             self.dismiss(id, agent);
         }
-        if is_email && self.percent(8) && self.site.act(session, agent, Act::Recall { seq: seq.unwrap() }) {
+        let may_undo = is_email && self.upgrade_ms.is_none();
+        if may_undo && self.percent(8) && self.site.act(session, agent, Act::Recall { seq: seq.unwrap() }) {
             self.happens(id, TicketEvent::Undone { marker });
         }
     }
 
     fn dismiss(&mut self, id: usize, agent: u64) {
         let session = self.cases[id].session;
-        if self.cases[id].medium == Medium::Chat || self.percent(60) {
+        // In version 5, waiting for the customer does not end our turn.
+        let must_resolve = self.upgrade_ms.is_some() && self.site.row(session).needs_us;
+        if self.cases[id].medium == Medium::Chat || must_resolve || self.percent(60) {
             assert!(self.site.resolve(session, agent));
         } else {
             assert!(self.site.mark(session, agent, TicketChange::Wait { seen: u64::MAX }));

@@ -1,9 +1,11 @@
 //! What customers, their colleagues and third parties do during the week.
 
-use crate::leader::{Delivery, REMINDER};
+use crate::bot::{KNOWN_QUESTIONS, UNKNOWN_QUESTIONS};
+use crate::delivery::Delivery;
+use crate::rules::REMINDER;
 use crate::simulation::Week;
 use crate::site::{RATING_TEXT, VERIFIED, answering};
-use proto::log::command::Command;
+use proto::log::command::{Command, Party};
 use proto::model::bot::HandoffReason;
 use week::{Automatic, DAY_MS, HOUR_MS, Medium, State, TicketEvent};
 
@@ -13,7 +15,7 @@ pub const PARTNER: &str = "@partner.example";
 /// Someone's plan to answer a message.
 pub struct Reaction {
     at_ms: u64,
-    id: usize,
+    pub id: usize,
     by: String,
     /// The message's other recipients.
     others: Vec<String>,
@@ -22,37 +24,53 @@ pub struct Reaction {
 }
 
 impl Week {
-    /// A new customer writes through one of these.
+    /// A customer opens a ticket through one of these. Some email again instead of answering.
     pub fn arrive(&mut self, media: &[Medium]) {
         let id = self.cases.len();
-        let medium = *self.random.choice(media).unwrap();
-        let customer =
-            format!("customer{id}{}", if medium == Medium::VerifiedEmail { VERIFIED } else { "@example.org" });
+        let earlier = self.random.choice(0..id).filter(|_| self.percent(30));
+        let earlier = earlier.filter(|earlier| self.cases[*earlier].is_email() && !self.cases[*earlier].is_spam);
+        let (medium, customer) = match earlier {
+            Some(earlier) => (self.cases[earlier].medium, self.cases[earlier].customer.clone()),
+            None => {
+                let medium = *self.random.choice(media).unwrap();
+                let domain = if medium == Medium::VerifiedEmail { VERIFIED } else { "@example.org" };
+                (medium, format!("customer{id}{domain}"))
+            }
+        };
+        let is_spam = earlier.is_none() && self.percent(8);
+        let text = self.question(is_spam);
         let mut email = None;
         let session = match medium {
-            Medium::Chat => self.site.chat(id as u128, "Hello?"),
-            Medium::Whatsapp => self.site.whatsapp(&customer, "Hello?"),
+            Medium::Chat => self.site.chat(id as u128, text),
+            Medium::Whatsapp => self.site.whatsapp(&customer, text),
             _ => {
-                let colleagues = Vec::from_iter(self.percent(40).then(|| format!("colleague{id}@example.org")));
-                let (session, seq) = self.site.email(&customer, &cc(&colleagues), "Hello?");
+                let has_colleague = self.upgrade_ms.is_none() && self.percent(40);
+                let colleagues = Vec::from_iter(has_colleague.then(|| format!("colleague{id}@example.org")));
+                let headers = format!("{}Subject: Order {id}\r\n", cc(&colleagues));
+                let (session, seq) = self.site.email(&customer, &headers, text);
                 email = Some((seq, [vec![customer.clone()], colleagues].concat()));
                 session
             }
         };
         self.open(session, customer.clone(), medium);
+        self.duplicates.extend(earlier.map(|earlier| [earlier, id]));
         self.cases[id].email = email;
-        self.cases[id].is_spam = self.percent(8);
-        self.ask(id, customer);
+        self.cases[id].is_spam = is_spam;
+        self.ask(id, customer.clone());
+        if !is_spam && self.percent(60) && self.known.insert(customer) {
+            self.happens(id, TicketEvent::DetailSaved(self.site.save_detail(session)));
+        }
+    }
+
+    fn question(&mut self, is_spam: bool) -> &'static str {
+        let questions = if !is_spam && self.percent(40) { &KNOWN_QUESTIONS[..] } else { &UNKNOWN_QUESTIONS[..] };
+        questions[self.random.usize(..questions.len())]
     }
 
     fn ask(&mut self, id: usize, by: String) {
         self.happens(id, TicketEvent::Asked { by: by.clone() });
         let session = self.cases[id].session;
-        let marker = (!self.cases[id].is_spam && self.percent(40)).then(|| self.site.marker());
-        if !self.site.run_bot(session, marker.as_deref()) {
-            return;
-        }
-        if let Some(marker) = marker {
+        if let Some(marker) = self.site.run_bot(session) {
             self.answered(id, marker, vec![by]);
         } else if self.cases[id].medium == Medium::Chat {
             self.site.shards.apply(Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::Requested });
@@ -72,7 +90,7 @@ impl Week {
     }
 
     pub fn receive(&mut self) {
-        for delivery in self.site.deliver(|| self.random.u8(..100) < 3) {
+        for delivery in self.site.deliver(|| self.upgrade_ms.is_none() && self.random.u8(..100) < 3) {
             self.read(delivery);
         }
     }
@@ -116,6 +134,9 @@ impl Week {
         for reaction in due {
             let Reaction { id, is_rating, .. } = reaction;
             let case = &self.cases[id];
+            if case.original.into_iter().chain([id]).any(|id| self.cases[id].has_expired) {
+                continue;
+            }
             if is_rating && case.row.state == State::Closed {
                 let score = self.random.u8(1..=5);
                 let sign_off = if case.medium == Medium::Whatsapp { "" } else { "\r\n\r\nBest regards, Mia" };
@@ -123,9 +144,9 @@ impl Week {
                 self.happens(id, TicketEvent::Rated(score));
             } else if !is_rating {
                 let original = case.original;
-                self.cases[id].email = self
-                    .write(&reaction, "And?")
-                    .map(|seq| (seq, [vec![reaction.by.clone()], reaction.others].concat()));
+                let text = self.question(case.is_spam);
+                self.cases[id].email =
+                    self.write(&reaction, text).map(|seq| (seq, [vec![reaction.by.clone()], reaction.others].concat()));
                 if reaction.by.ends_with(PARTNER) {
                     original.into_iter().chain([id]).for_each(|id| self.happens(id, TicketEvent::ThirdPartyWrote));
                 } else {
@@ -138,7 +159,10 @@ impl Week {
     /// Returns the seq, if it is an email.
     fn write(&self, Reaction { id, by, others, message_id, .. }: &Reaction, text: &str) -> Option<u64> {
         let (session, seq) = match self.cases[*id].medium {
-            Medium::Chat => (self.site.chat(*id as u128, text), 0),
+            Medium::Chat => {
+                self.site.send(self.cases[*id].session, Party::Visitor, text, None).unwrap();
+                return None;
+            }
             Medium::Whatsapp => (self.site.whatsapp(by, text), 0),
             _ => self.site.email(by, &(answering(message_id) + &cc(others)), text),
         };

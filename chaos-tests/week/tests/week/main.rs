@@ -3,39 +3,50 @@
 #![cfg(test)]
 
 mod agents;
+mod bot;
+mod customer_stories;
 mod customers;
-mod leader;
+mod delivery;
+mod moves;
+mod retention;
+mod rules;
 mod shards;
 mod simulation;
 mod site;
 mod stories;
 
 use parking_lot::RwLock;
-use simulation::{Plan, Week};
-use std::collections::BTreeSet;
+use simulation::{Plan, Upgrade, Week};
+use std::collections::{BTreeMap, BTreeSet};
 use week::{Entry, Invariant};
 
 /// A mutant is switched on for the whole process, so its test excludes the others.
 static MUTANTS: RwLock<()> = RwLock::new(());
 
 fn plan(seed: u64) -> Plan {
-    Plan { seed, customers: 100, is_upgraded: true }
+    let upgrade = [Upgrade::BeforeBacklog, Upgrade::BeforeMonday, Upgrade::Midweek][(seed % 3) as usize];
+    Plan { seed, customers: 100, upgrade, stops_at: None }
 }
 
-fn broken(plan: Plan) -> BTreeSet<Invariant> {
-    Week::run(plan).violations.values().map(|(_, violation)| violation.invariant).collect()
-}
-
-/// Describes the failure with the fewest customers, by the record of its ticket.
-fn shrink(plan: Plan) -> String {
-    let smaller = [2, 5, 10, 25, 50].map(|customers| Plan { customers, ..plan });
-    let plan = smaller.into_iter().find(|plan| !broken(*plan).is_empty()).unwrap_or(plan);
-    let week = Week::run(plan);
-    let (length, violation) = week.violations.values().min_by_key(|(length, _)| length).unwrap();
-    let entries = week.record[..*length]
-        .iter()
-        .filter(|(_, entry)| matches!(entry, Entry::Ticket(id, _) if *id == violation.ticket));
-    let lines: Vec<String> = entries.map(|entry| serde_json::to_string(entry).unwrap()).collect();
+/// Describes the failure with the fewest customers, by the record and the events of its ticket.
+fn shrink(plan: Plan, what: &'static str) -> String {
+    let run = |customers| {
+        let plan = Plan { customers, stops_at: Some(what), ..plan };
+        let week = std::panic::catch_unwind(|| Week::run(plan)).ok()?;
+        week.violations.contains_key(what).then_some((plan, week))
+    };
+    let Some((plan, week)) = [1, 2, 3, 5, 8, 12, 20, 35, 60, plan.customers].into_iter().find_map(run) else {
+        return format!("{plan:?} does not repeat");
+    };
+    let (length, violation) = week.violations[what];
+    let is_related = |entry: &Entry| match entry {
+        Entry::Ticket(id, _) => *id == violation.ticket,
+        entry => matches!(entry, Entry::Upgraded),
+    };
+    let entries = week.record[..length].iter().filter(|(_, entry)| is_related(entry));
+    let mut lines: Vec<String> = entries.map(|entry| serde_json::to_string(entry).unwrap()).collect();
+    let events = week.site.shards.events(week.cases[violation.ticket].session);
+    lines.extend(events.iter().map(|event| format!("{} {:?}", event.seq, event.body)));
     format!("{plan:?}, minute {}: {violation:?}\n{}", week.record[length - 1].0, lines.join("\n"))
 }
 
@@ -44,18 +55,30 @@ fn seeded_weeks_keep_every_promise() {
     let _shared = MUTANTS.read();
     let number = |name, default: u64| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let first = number("EVERDESK_FIRST_WEEK", 0);
-    let plans = (first..first + number("EVERDESK_WEEKS", 30)).map(plan);
-    let failures: Vec<String> = plans.filter(|plan| !broken(*plan).is_empty()).take(3).map(shrink).collect();
-    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+    let mut seeds: BTreeMap<&'static str, Vec<u64>> = BTreeMap::new();
+    let mut panics = Vec::new();
+    for seed in first..first + number("EVERDESK_WEEKS", 30) {
+        let Ok(week) = std::panic::catch_unwind(|| Week::run(plan(seed))) else {
+            panics.push(seed);
+            continue;
+        };
+        // Later violations often follow from the first.
+        if let Some((_, violation)) = week.violations.values().min_by_key(|(length, _)| *length) {
+            seeds.entry(violation.what).or_default().push(seed);
+        }
+    }
+    let failures: Vec<String> = seeds.iter().map(|(what, seeds)| shrink(plan(seeds[0]), what)).collect();
+    assert!(seeds.is_empty() && panics.is_empty(), "{}\n\nseeds: {seeds:?}, panics: {panics:?}", failures.join("\n\n"));
 }
 
 #[test]
-fn format_version_5_breaks_every_promise() {
+fn format_version_5_breaks_the_promises_about_tickets() {
     let _shared = MUTANTS.read();
-    let violations = (0..2).flat_map(|seed| Week::run(Plan { is_upgraded: false, ..plan(seed) }).violations);
-    let found: BTreeSet<_> = violations.map(|(what, (_, violation))| (violation.invariant, what)).collect();
-    println!("{found:?}");
-    assert_eq!(found.iter().map(|(invariant, _)| invariant).collect::<BTreeSet<_>>().len(), 6);
+    let violations = (0..2).flat_map(|seed| Week::run(Plan { upgrade: Upgrade::Never, ..plan(seed) }).violations);
+    let mut found: BTreeSet<Invariant> = violations.map(|(_, (_, violation))| violation.invariant).collect();
+    // Reading the customer and retention need no new format.
+    assert!(!found.remove(&Invariant::Known));
+    assert_eq!(found.len(), 7, "{found:?}");
 }
 
 #[test]
@@ -67,12 +90,15 @@ fn each_promise_catches_its_mutant() {
         ("failure-hidden", Invariant::Delivered),
         ("reply-adds-customer", Invariant::Private),
         ("wait-restarts", Invariant::RealWait),
+        ("expiry-ignores-customer", Invariant::Known),
         ("gate-open", Invariant::Fitting),
+        ("merge-drops-wait", Invariant::Survives),
     ];
     let mut survivors = Vec::new();
     for (name, invariant) in mutants {
         assert!(proto::testing::mutants::switch_on(name));
-        survivors.extend((0..5).all(|seed| !broken(plan(seed)).contains(&invariant)).then_some(name));
+        let breaks = |seed| Week::run(plan(seed)).violations.values().any(|(_, found)| found.invariant == invariant);
+        survivors.extend((!(0..5).any(breaks)).then_some(name));
     }
     proto::testing::mutants::switch_off();
     assert!(survivors.is_empty(), "{survivors:?}");

@@ -10,6 +10,7 @@ use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event, Party, Target};
 use proto::model::bot::BotCandidate;
 use proto::model::channel::{DEVICE_WITHOUT_BOTS, InboundState};
+use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::BTreeSet;
 
@@ -63,6 +64,12 @@ impl Shards {
     /// Delivers all mail.
     pub fn settle(&self) {
         while self.0.lock().deliver_one() {}
+    }
+
+    /// Restarts every shard, so that its rows hold all of its state.
+    pub fn restart_all(&self) {
+        let mut state = self.0.lock();
+        (0..state.shards.len()).for_each(|at| state.restart(at));
     }
 
     /// Moves the clock forward, and runs each timer at its time.
@@ -187,8 +194,14 @@ impl Host for Shards {
         Ok(self.read(Target::Session(session), |shard, rows| shard.inbound_state(rows, session, cid)))
     }
 
-    async fn visitor_attributes(&self, _: SessionId) -> Result<Vec<(String, String)>, Error> {
-        Ok(Vec::new())
+    async fn session_details(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
+        Ok(self.read(Target::Session(session), |shard, rows| shard.session_details(rows, site, session)))
+    }
+
+    async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
+        let mut facts = self.read(Target::Desk(site), |shard, rows| shard.route_facts(rows, site));
+        facts.extend(self.0.lock().bots.iter().flat_map(|bot| &bot.when).map(|condition| condition.fact.clone()));
+        Ok(facts)
     }
 
     async fn moderate(&self, _: Visitor, _: &InboundState, _: &str) -> Result<(), Error> {

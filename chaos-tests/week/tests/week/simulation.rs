@@ -6,16 +6,27 @@ use crate::site::{AGENTS, Site};
 use fastrand::Rng;
 use host::Host;
 use proto::ids::SessionId;
-use std::collections::BTreeMap;
-use week::{DAY_MS, Entry, HOUR_MS, MINUTE_MS, Medium, Oracle, Presence, Row, TicketEvent, Violation};
+use std::collections::{BTreeMap, BTreeSet};
+use week::{DAY_MS, Entry, HOUR_MS, MINUTE_MS, Medium, Oracle, Presence, Row, State, TicketEvent, Violation};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Plan {
     pub seed: u64,
     /// How many write during the week. For every ten of them, six more emails are queued before it.
     pub customers: usize,
-    /// If false, the site stays at format version 5.
-    pub is_upgraded: bool,
+    pub upgrade: Upgrade,
+    /// The week ends with the step in which this violation occurs.
+    pub stops_at: Option<&'static str>,
+}
+
+/// When the site leaves format version 5.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Upgrade {
+    BeforeBacklog,
+    BeforeMonday,
+    /// During working hours, between the agents' replies and their delivery.
+    Midweek,
+    Never,
 }
 
 pub struct Week {
@@ -24,7 +35,14 @@ pub struct Week {
     pub cases: Vec<Case>,
     pub ids: BTreeMap<SessionId, usize>,
     pub reactions: Vec<Reaction>,
+    /// Pairs of tickets that one customer has opened.
+    pub duplicates: Vec<[usize; 2]>,
+    /// The customers who have a saved detail.
+    pub known: BTreeSet<String>,
     pub presence: BTreeMap<u64, Presence>,
+    /// When the midweek upgrade is due. Until then, violations do not count, and people do only what version 5 can
+    /// track: no Cc, third parties, undos, failures or moves.
+    pub upgrade_ms: Option<u64>,
     /// Each entry with its minute.
     pub record: Vec<(u64, Entry)>,
     /// The first violation of each kind, with the length of the record at that point.
@@ -41,7 +59,16 @@ pub struct Case {
     /// The seq of the newest email that no agent has answered, and the people on it.
     pub email: Option<(u64, Vec<String>)>,
     pub is_spam: bool,
+    pub has_moved: bool,
+    pub has_expired: bool,
     pub row: Row,
+}
+
+impl Case {
+    /// Whether it is a customer's email thread.
+    pub fn is_email(&self) -> bool {
+        matches!(self.medium, Medium::VerifiedEmail | Medium::UnverifiedEmail)
+    }
 }
 
 impl Week {
@@ -52,16 +79,24 @@ impl Week {
             cases: Vec::new(),
             ids: BTreeMap::new(),
             reactions: Vec::new(),
+            duplicates: Vec::new(),
+            known: BTreeSet::new(),
             presence: BTreeMap::new(),
+            upgrade_ms: None,
             record: Vec::new(),
             violations: BTreeMap::new(),
             oracle: Oracle::default(),
         };
-        if plan.is_upgraded && week.random.bool() {
-            week.site.upgrade();
+        match plan.upgrade {
+            Upgrade::BeforeBacklog => week.site.upgrade(),
+            Upgrade::Midweek => {
+                let minute = 9 * 60 + week.random.u64(..5 * 60);
+                week.upgrade_ms = Some(week.random.u64(..3) * DAY_MS + minute * MINUTE_MS);
+            }
+            Upgrade::BeforeMonday | Upgrade::Never => {}
         }
         (0..plan.customers * 6 / 10).for_each(|_| week.arrive(&[Medium::VerifiedEmail, Medium::UnverifiedEmail]));
-        if plan.is_upgraded {
+        if plan.upgrade == Upgrade::BeforeMonday {
             week.site.upgrade();
         }
         week.site.add_bot();
@@ -71,6 +106,9 @@ impl Week {
             let elapsed_ms = week.elapsed_ms();
             week.change_shifts(plan.seed);
             week.observe();
+            if week.upgrade_ms.is_none() {
+                week.move_tickets();
+            }
             if elapsed_ms < 7 * DAY_MS {
                 week.react();
             }
@@ -78,6 +116,9 @@ impl Week {
                 week.arrive(&[Medium::Chat, Medium::Whatsapp, Medium::VerifiedEmail, Medium::UnverifiedEmail]);
             }
             week.finish_step();
+            if plan.stops_at.is_some_and(|what| week.violations.contains_key(what)) {
+                return week;
+            }
         }
         week.note(Entry::End);
         week
@@ -89,12 +130,15 @@ impl Week {
         self.work();
         self.site.run_event_rules();
         if self.elapsed_ms().is_multiple_of(3 * HOUR_MS) {
-            self.site.run_silence_rules();
-        }
-        if self.elapsed_ms().is_multiple_of(DAY_MS) {
-            self.cases.iter().for_each(|case| self.site.run_retention(case.session));
+            self.site.run_timed_rules();
         }
         self.observe();
+        if self.elapsed_ms().is_multiple_of(DAY_MS / 2) {
+            self.run_retention();
+        }
+        if self.upgrade_ms.is_some_and(|at_ms| at_ms <= self.elapsed_ms()) {
+            self.upgrade();
+        }
         self.site.shards.pass(MINUTE_MS);
         self.receive();
         self.observe();
@@ -103,6 +147,42 @@ impl Week {
         self.note(Entry::Lists(listed.map(|(session, agent)| (self.ids[&session], agent)).collect()));
         self.site.shards.pass(4 * MINUTE_MS);
         self.observe();
+    }
+
+    fn run_retention(&mut self) {
+        for session in self.site.run_retention() {
+            if let Some(id) = self.ids.get(&session) {
+                self.cases[*id].has_expired = true;
+            }
+        }
+        self.note(Entry::RetentionRan);
+        for id in 0..self.cases.len() {
+            if self.cases[id].row.state != State::Closed {
+                self.read_panel(id);
+            }
+        }
+        // Reading all rows takes a while.
+        if self.elapsed_ms() > 4 * DAY_MS && self.elapsed_ms().is_multiple_of(DAY_MS) {
+            self.note(Entry::Stored(self.site.stored_details()));
+        }
+        self.observe();
+    }
+
+    fn upgrade(&mut self) {
+        self.upgrade_ms = None;
+        self.note(Entry::Upgraded);
+        self.site.upgrade();
+        // Agents can say that they are out of the office only now.
+        for (agent, presence) in self.presence.iter().filter(|(_, presence)| **presence == Presence::OutOfOffice) {
+            self.site.set_presence(*agent, *presence);
+        }
+        self.observe();
+    }
+
+    pub fn read_panel(&mut self, id: usize) {
+        if self.cases[id].medium != Medium::Forward {
+            self.happens(id, TicketEvent::PanelShowed(self.site.panel(self.cases[id].session)));
+        }
     }
 
     pub fn elapsed_ms(&self) -> u64 {
@@ -124,6 +204,8 @@ impl Week {
             original: None,
             email: None,
             is_spam: false,
+            has_moved: false,
+            has_expired: false,
             row: Row::default(),
         });
         id
@@ -135,19 +217,22 @@ impl Week {
 
     pub fn note(&mut self, entry: Entry) {
         for violation in self.oracle.check(self.site.shards.now_ms(), &entry) {
-            self.violations.entry(violation.what).or_insert((self.record.len() + 1, violation));
+            if self.upgrade_ms.is_none() {
+                self.violations.entry(violation.what).or_insert((self.record.len() + 1, violation));
+            }
         }
         self.record.push((self.elapsed_ms() / MINUTE_MS, entry));
     }
 
     /// Records what agents see of the tickets that have changed.
-    fn observe(&mut self) {
+    pub fn observe(&mut self) {
         self.site.shards.settle();
         let changed = std::mem::take(&mut self.site.shards.0.lock().changed);
         for session in changed {
-            let id = self.ids[&session];
+            let Some(&id) = self.ids.get(&session) else { continue };
             let row = self.site.row(session);
-            if std::mem::replace(&mut self.cases[id].row, row) != row {
+            if self.cases[id].row != row {
+                self.cases[id].row = row.clone();
                 self.happens(id, TicketEvent::Shown(row));
             }
         }

@@ -5,17 +5,20 @@ use channels::email::{self, Arrival, Incoming};
 use channels::inbound::{self, Outcome};
 use channels::testing::{Fixture, ready};
 use channels::{Account, Content, InboundEvent, Sender};
-use chat::{Audience, Reply, SessionView, Ticket};
+use chat::retention::ActivitySource;
+use chat::{Audience, NumberKey, Reply, SessionView, Ticket};
 use host::Host;
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::model::agent::AgentChange;
+use proto::model::customer::CustomerChange;
 use proto::model::desk::{SeatRules, SeatState};
+use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
 use proto::model::ownership::{OwnershipChange, OwnershipRules};
 use proto::model::sla::{SlaSchedule, SlaTargets};
 use proto::model::thread::{EmailAddress, EmailHeaders, EmailPart, EmailSend};
-use proto::model::ticket::TicketChange;
+use proto::model::ticket::{Priority, TicketChange};
 use proto::version::{Feature, VERSION_MAX};
 use std::cell::Cell;
 use week::{Presence, Row, SLA_MS, SLA_WARNING_MS, State};
@@ -26,22 +29,29 @@ pub const MAILBOX: &str = "help@shop.example";
 /// The mail server verifies senders of this domain.
 pub const VERIFIED: &str = "@verified.example";
 pub const RATING_TEXT: &str = "How did we do?";
+/// The attribute in which the site keeps a detail about its customers.
+pub const DETAIL: &str = "plan";
+const ANONYMOUS_TOKEN: [u8; 32] = [2; 32];
 
 pub struct Site {
     pub shards: Shards,
     pub mailbox: Account,
     pub whatsapp: Fixture,
+    /// When the cluster was promoted after a restore, or 0.
+    pub promoted_ms: Cell<u64>,
     counter: Cell<u64>,
 }
 
 impl Site {
     /// The site has format version 5, and its agents are offline.
     pub fn released(seed: u64) -> Site {
-        let fields = [("address", MAILBOX), ("trusted_authserv", "mx"), ("threading", "threads")];
+        let fields =
+            [("address", MAILBOX), ("trusted_authserv", "mx"), ("threading", "threads"), ("acknowledgment", "on")];
         let mut site = Site {
             shards: Shards::new(seed),
             mailbox: Fixture::new("email", &fields).account,
             whatsapp: Fixture::new("whatsapp", &[]),
+            promoted_ms: Cell::new(0),
             counter: Cell::new(0),
         };
         site.mailbox.settings.rating_text = RATING_TEXT.into();
@@ -114,9 +124,53 @@ impl Site {
     pub fn chat(&self, visitor: u128, text: &str) -> SessionId {
         let visitor = VisitorId(visitor);
         let session = chat::session_of(SITE, visitor);
-        self.shards.apply(Command::OpenSession { session, site: SITE, visitor, token: [2; 32] });
+        self.shards.apply(Command::OpenSession { session, site: SITE, visitor, token: ANONYMOUS_TOKEN });
         self.send(session, Party::Visitor, text, None);
         session
+    }
+
+    /// Returns the session of the signed-in user.
+    pub fn sign_in(&self, anonymous: SessionId, user: u128) -> SessionId {
+        let visitor = VisitorId(u128::MAX - user);
+        let session = chat::session_of(SITE, visitor);
+        let identify =
+            Command::Identify { session, site: SITE, visitor, token: [3; 32], proof: [4; 32], until_ms: u64::MAX };
+        self.shards.apply(identify);
+        let merge = Command::Merge { session: anonymous, token: ANONYMOUS_TOKEN, into: session };
+        assert_eq!(self.shards.apply(merge), Reply::Done);
+        self.shards.settle();
+        session
+    }
+
+    pub fn merge(&self, session: SessionId, agent: u64, into: SessionId) {
+        let merge = Command::MergeTicket { session, site: SITE, by: party(agent), into, seen: u64::MAX };
+        assert_eq!(self.shards.apply(merge), Reply::Done);
+        self.shards.settle();
+    }
+
+    pub fn change_customer(&self, session: SessionId, sides: Vec<SessionId>, address: &str) {
+        let contact = EmailAddress { address: address.into(), name: String::new() };
+        ready(email::change_customer(&self.shards, &self.mailbox, session, sides, contact)).unwrap();
+        self.shards.settle();
+    }
+
+    /// Saves a new, unique detail about the session's customer, and returns it.
+    pub fn save_detail(&self, session: SessionId) -> String {
+        self.shards.settle();
+        let Some(DirectoryAnswer::Trees(trees)) = ready(self.shards.query(DirectoryQuery::Trees(vec![session]))) else {
+            panic!("no customer")
+        };
+        let detail = self.marker().replace("marker", "detail");
+        let values = vec![(DETAIL.to_owned(), Some(detail.clone()))];
+        let change = Box::new(CustomerChange::Set { by: Party::System, create: None, values });
+        assert_eq!(self.shards.apply(Command::Customer { session: trees[0].root(), site: SITE, change }), Reply::Done);
+        detail
+    }
+
+    /// The detail that agents see in the session's customer panel.
+    pub fn panel(&self, session: SessionId) -> Option<String> {
+        let known = ready(channels::customer::read(&self.shards, SITE, session)).unwrap()?;
+        known.internal.value(DETAIL).map(str::to_owned)
     }
 
     /// Sends a message that names no recipient. Returns its seq, unless it is refused.
@@ -245,13 +299,14 @@ impl Site {
     }
 
     pub fn row(&self, session: SessionId) -> Row {
-        let line = self
-            .shards
-            .read(Target::Session(session), |shard, rows| shard.session_summary(rows, SITE, session))
-            .unwrap();
+        let line = self.shards.read(Target::Session(session), |shard, rows| shard.session_summary(rows, SITE, session));
+        let Some(line) = line else { return Row::default() };
+        let key = NumberKey::Session(session);
+        let number = self.shards.read(Target::Desk(SITE), |shard, rows| shard.find_number(rows, SITE, key));
         let view = self.view(session);
         let ticket = self.ticket(session);
         Row {
+            number: number.filter(|row| row.conversation == line.conversation).map(|row| row.number),
             conversation: line.conversation,
             state: match view.open {
                 None => State::Closed,
@@ -264,6 +319,8 @@ impl Site {
             due_ms: line.sla.map(|clock| clock.due_ms),
             is_undelivered: ticket.undelivered.is_some(),
             score: line.score,
+            is_urgent: ticket.priority == Priority::Urgent,
+            labels: view.labels.into_iter().collect(),
         }
     }
 

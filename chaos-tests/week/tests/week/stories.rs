@@ -1,6 +1,7 @@
 //! Races, upgrades and other situations that a random week rarely reaches.
 
-use crate::leader::{Delivery, REMINDER};
+use crate::delivery::Delivery;
+use crate::rules::REMINDER;
 use crate::site::{RATING_TEXT, SITE, Site, answering, party};
 use channels::email::Arrival;
 use chat::Turn;
@@ -11,14 +12,14 @@ use proto::model::channel::ChannelChange;
 use proto::model::ticket::TicketChange;
 use week::{DAY_MS, HOUR_MS, MINUTE_MS, Presence, State};
 
-const MIA: &str = "mia@verified.example";
-const NOA: &str = "noa@example.org";
+pub const MIA: &str = "mia@verified.example";
+pub const NOA: &str = "noa@example.org";
 const WITH_NOA: &str = "Cc: noa@example.org\r\n";
-const ANN: u64 = 1;
-const BOB: u64 = 2;
+pub const ANN: u64 = 1;
+pub const BOB: u64 = 2;
 
 /// Runs a story under several orders of the shards' mail. Ann is working, and has Mia's email.
-fn story(tell: impl Fn(&Site, SessionId)) {
+pub fn story(tell: impl Fn(&Site, SessionId)) {
     released_story(|site, session| {
         site.upgrade();
         site.shards.settle();
@@ -37,18 +38,18 @@ fn released_story(tell: impl Fn(&Site, SessionId)) {
 }
 
 impl Site {
-    fn owner_after(&self, ms: u64, session: SessionId) -> Option<u64> {
+    pub fn owner_after(&self, ms: u64, session: SessionId) -> Option<u64> {
         self.shards.pass(ms);
         self.row(session).owner
     }
 
-    fn sent(&self) -> Vec<Delivery> {
+    pub fn sent(&self) -> Vec<Delivery> {
         self.shards.pass(MINUTE_MS);
         self.deliver(|| false).into_iter().filter(|one| !one.recipients.is_empty()).collect()
     }
 
     /// Ann answers. Returns the header of a reply to her email.
-    fn answer(&self, session: SessionId) -> String {
+    pub fn answer(&self, session: SessionId) -> String {
         self.send(session, party(ANN), "Yes", None).unwrap();
         answering(&self.sent()[0].message_id)
     }
@@ -190,7 +191,7 @@ fn reminder_follows_only_a_reply_to_the_customer() {
         let reminders = || {
             site.sent();
             site.shards.pass(DAY_MS);
-            site.run_silence_rules();
+            site.run_timed_rules();
             site.sent().iter().filter(|one| one.text == REMINDER).count()
         };
         site.compose(session, ANN, &[NOA.into()], "Hello");
@@ -202,6 +203,8 @@ fn reminder_follows_only_a_reply_to_the_customer() {
         assert_eq!(reminders(), 0);
         site.act(session, ANN, Act::Reopen { conversation: 1 });
         site.answer(session);
+        assert_eq!(reminders(), 0);
+        site.mark(session, ANN, TicketChange::Wait { seen: u64::MAX });
         assert_eq!(reminders(), 1);
     });
 }
