@@ -43,6 +43,9 @@ export type ConversationView = SiteResponse<
 > &
   Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted'>
 
+/** Who writes in a conversation: the linked customer, or the session alone if `scope` says so. */
+export type ConversationCustomer = SiteResponse<'ConversationCustomer'>
+
 /** The account through which a visitor writes, and the platform's limits on replies. */
 export type ChannelLink = SiteSchema<'ChannelLinkView'>
 

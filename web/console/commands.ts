@@ -116,6 +116,14 @@ export const TICKET_COMMANDS: readonly Command[] = [
     can: s => s.can('note') && activeMarks(s)?.spam === true,
     run: s => s.clearSpam(),
   },
+  {
+    name: 'ticket.change_customer',
+    icon: person,
+    group: 'conversation',
+    can: s => s.can('changeCustomer'),
+    run: s => s.open('changeCustomer'),
+  },
+  { name: 'ticket.merge', icon: layers, group: 'conversation', can: s => s.can('merge'), run: s => s.open('merge') },
 ]
 
 export const COMMANDS: readonly Command[] = [

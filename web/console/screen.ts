@@ -26,6 +26,8 @@ export type Dialog =
   | 'saveView'
   | 'account'
   | 'outOfOffice'
+  | 'changeCustomer'
+  | 'merge'
   | BulkDialog
 export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
@@ -83,7 +85,19 @@ export interface ComposerHandle {
 
 /** An action on the open conversation. `start` opens a conversation with a visitor who is offline. */
 export type ConversationAction =
-  'invite' | 'start' | 'write' | 'reply' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
+  | 'invite'
+  | 'start'
+  | 'write'
+  | 'reply'
+  | 'resolve'
+  | 'snooze'
+  | 'transfer'
+  | 'note'
+  | 'take'
+  | 'reopen'
+  | 'takeOver'
+  | 'changeCustomer'
+  | 'merge'
 
 export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
@@ -302,6 +316,14 @@ export class Screen extends Observable<ScreenState> {
         )
       case 'start':
         return view.state === 'closed' && !this.can('invite')
+      case 'changeCustomer':
+      case 'merge': {
+        const ticket = this.desk.tickets.get(view.session)
+        if (!ticket || ticket.side || ticket.merge_target) return false
+        const owner = view.state === 'snoozed' ? view.last_agent : view.agent
+        if (owner !== null && owner !== agent && !isSupervisor(role)) return false
+        return action === 'merge' ? !ticket.spam : view.channel === 'email' && Boolean(view.link)
+      }
       case 'note':
         return true
     }

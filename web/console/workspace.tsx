@@ -31,6 +31,8 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   account: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
   shortcuts: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
   outOfOffice: lazy(() => import('./dialogs/out-of-office.tsx').then(file => file.OutOfOffice)),
+  changeCustomer: lazy(() => import('./tickets/change-customer.tsx').then(file => file.ChangeCustomer)),
+  merge: lazy(() => import('./tickets/merge-dialog.tsx').then(file => file.MergeConversations)),
   bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
   bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
   bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),

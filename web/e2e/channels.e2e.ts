@@ -206,7 +206,7 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   const agent = await site.logIn(`/desk/console/#all/${invoice}`)
   const card = agent.locator('.is-email')
   await card.getByText('noa@example.org').waitFor()
-  expect(await card.innerText()).toMatch(/Invoice 4471\s+Unverified sender.*dee@example.org.*Hello/s)
+  expect(await card.innerText()).toMatch(/Invoice 4471\s+From.*dee@example.org.*Hello/s)
   expect(await agent.getByText('set Subject').count()).toBe(0)
   await agent.locator('.envelope').waitFor()
   await expectAccessible(agent, 'card and composer')

@@ -1,6 +1,8 @@
-// Ticket ownership and the recipients of a reply, on a real node.
+// Ticket ownership, the recipients of a reply, Change customer and Merge, on a real node.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { SiteResponse } from '../api/schemas.ts'
 import { replyField } from './desk.ts'
+import { axe, axeViolations } from './screens.ts'
 import { SmtpServer } from './smtp.ts'
 import { TestSite, WITHIN_MS } from './test-site.ts'
 
@@ -44,7 +46,7 @@ test('an agent at capacity answers a queued email, and then only the person in C
   const conversation = (session: string) => poll(() => site.api('GET', `conversations/${session}`))
   await conversation((await site.customer('Mia')).session).toMatchObject({ agent: alder })
   await conversation(await receive('first', 'kim@home.example')).toMatchObject({ agent: alder })
-  await agent.getByText('1 of 1 conversations').waitFor()
+  await agent.getByText('1 of 1 chats · 1 ticket').waitFor()
 
   const session = await receive('queued', CUSTOMER, `Cc: ${FITTER}`)
   await agent.goto(`${site.base}console/#all/${session}`)
@@ -64,4 +66,38 @@ test('an agent at capacity answers a queued email, and then only the person in C
   await receive('again', CUSTOMER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
   await agent.getByRole('button', { name: 'Use these recipients' }).waitFor()
   expect(await recipients()).toEqual([FITTER])
+})
+
+test('an agent gives a forwarded request to its customer, and merges it with their other email', async () => {
+  await site.api('PUT', 'channel-accounts/help', {
+    platform: 'email',
+    fields: { address: MAILBOX, threading: 'threads' },
+  })
+  const target = await receive('direct', 'finn@home.example')
+  const source = await receive('forwarded', 'rowan@office.example')
+  const ticket = async (session: string) =>
+    (await site.api<SiteResponse<'Tickets'>>('GET', `tickets?sessions=${session}`)).tickets[0]
+  await poll(async () => (await ticket(target))?.number).toBeTruthy()
+  const { number, customer } = (await ticket(target)) ?? {}
+  const agent = await site.logIn(`/desk/console/#all/${source}`)
+  const panel = agent.getByRole('complementary')
+  await panel.getByRole('button', { name: 'Change customer' }).click()
+  await agent.getByRole('dialog').getByRole('textbox').fill('finn@home.example')
+  await agent.evaluate(axe)
+  expect.soft(await axeViolations(agent)).toEqual([])
+  await agent.keyboard.press('Enter')
+  await poll(() => ticket(source)).toMatchObject({ customer })
+
+  await panel.getByRole('button', { name: 'Merge conversations' }).click()
+  await agent.getByRole('radio', { name: /same customer/ }).check()
+  await agent.getByRole('button', { name: `Merge into #${number}` }).click()
+  await agent.waitForURL(`**/${target}`)
+  await agent
+    .getByRole('list', { name: /^Merged from/ })
+    .getByText('Question forwarded')
+    .waitFor()
+  expect.soft(await axeViolations(agent)).toEqual([])
+  await agent.goto(`${site.base}console/#all/${source}`)
+  await agent.getByRole('button', { name: `Open #${number}` }).waitFor()
+  await agent.getByRole('log').getByText('Question direct').waitFor()
 })

@@ -67,6 +67,9 @@ export interface EmailEnvelope {
   bcc?: readonly string[]
   subject?: string
   signature?: boolean
+  /** Whether to quote the email of `reply_to`. Without it, the mailbox's setting decides. */
+  quote?: boolean
+  reply_to?: number
 }
 
 export interface Requests {

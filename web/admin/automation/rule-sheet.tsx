@@ -1,14 +1,16 @@
 import { useState } from 'preact/hooks'
+import { ACCOUNTS_PATH, type Accounts, mailboxesWithoutAutoReplies, titleOf } from '../channels/platforms.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { Warning } from '../components/warning.tsx'
 import type { Desk } from '../people/people-data.ts'
 import { KINDS, StepsEditor } from '../replies/steps.tsx'
 import { ConditionsEditor, type OwnFacts } from '../routing/conditions.tsx'
-import { useSite } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { DurationField } from '../sla/duration-field.tsx'
 import '../sla/sla.css'
 import { Preview } from './preview.tsx'
-import { bodyOf, type Draft, draftOf, isSilence, isTimed, pathOf, type Rule, TRIGGERS } from './rule.ts'
+import { bodyOf, type Draft, draftOf, isSilence, isTimed, mayAnswerFirst, pathOf, type Rule, TRIGGERS } from './rule.ts'
 import { type RuleTranslator, useRuleWords } from './words.ts'
 
 const STATES = ['queued', 'open', 'waiting_for_customer', 'snoozed', 'bot', 'closed', 'spam'] as const
@@ -97,6 +99,7 @@ export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
         hint={t('automation.steps_hint')}
         onChange={steps => change({ steps })}
       />
+      {mayAnswerFirst(draft) && <MailboxWarning />}
       {isTimed(draft.trigger) && (
         <Switch
           label={t('automation.include_existing')}
@@ -118,4 +121,12 @@ export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
       <Preview draft={draft} isNew={isNew} />
     </Sheet>
   )
+}
+
+function MailboxWarning() {
+  const t = useRuleWords()
+  const accounts = useResource<Accounts>(ACCOUNTS_PATH).value?.accounts ?? []
+  const names = mailboxesWithoutAutoReplies(accounts).map(titleOf)
+  if (names.length === 0) return null
+  return <Warning>{t('automation.cannot_reply', { mailboxes: new Intl.ListFormat(t.locale).format(names) })}</Warning>
 }

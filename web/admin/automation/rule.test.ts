@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { bodyOf, draftOf, examples, type Rule } from './rule.ts'
+import { bodyOf, draftOf, examples, mayAnswerFirst, type Rule } from './rule.ts'
 
 it('saves each example as it is defined', () => {
   const all = examples(key => key)
@@ -25,4 +25,14 @@ it('keeps actions without a value, and drops the period when the trigger has non
 it('limits the silence examples to conversations that wait for the customer', () => {
   const when = [{ fact: 'state', is: ['waiting_for_customer'] }]
   expect(examples(key => key).filter(({ trigger }) => trigger === 'visitor_silent')).toMatchObject([{ when }, { when }])
+})
+
+it('warns about mailboxes only for a reply that may precede every answer', () => {
+  const warns = (trigger: Rule['trigger'], action: Rule['actions'][number]) =>
+    mayAnswerFirst(draftOf({ name: 'rule', trigger, actions: [action] }))
+  expect(warns('visitor_opened', { say: 'Thanks' })).toBe(true)
+  expect([warns('visitor_opened', { label: 'new' }), warns('visitor_silent', { say: 'Hello?' })]).toEqual([
+    false,
+    false,
+  ])
 })

@@ -47,6 +47,12 @@ export const draftOf = (rule: Rule | null): Draft => ({
   steps: rule?.actions.map(stepOf) ?? [{ kind: 'label', text: '' }],
 })
 
+const AFTER_AN_ANSWER: readonly Trigger[] = ['agent_message', 'visitor_silent', 'rated']
+
+/** Whether the rule may write to someone whom no agent has answered yet. */
+export const mayAnswerFirst = ({ trigger, steps }: Pick<Draft, 'trigger' | 'steps'>) =>
+  !AFTER_AN_ANSWER.includes(trigger) && steps.some(({ kind }) => kind === 'say')
+
 /** Leaves out the settings that the trigger does not have. */
 export const bodyOf = (draft: Draft) => ({
   on: draft.on,

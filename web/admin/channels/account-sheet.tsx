@@ -9,7 +9,7 @@ import { useWords } from '../words.ts'
 import { CredentialField } from './credential-field.tsx'
 import { EmailCapacity } from './email-capacity.tsx'
 import { LeftOut } from './left-out.tsx'
-import { MailboxSteps } from './mailbox-steps.tsx'
+import { MailboxSteps, type MailboxStepsProps } from './mailbox-steps.tsx'
 import { PlatformTiles } from './platform-tiles.tsx'
 import {
   ACCOUNTS_PATH,
@@ -26,6 +26,7 @@ import {
   titleOf,
 } from './platforms.ts'
 import { ConnectionTest, Failures, LastMessage } from './status.tsx'
+import { useMissedReplies } from './use-missed-replies.ts'
 import { WechatMenu } from './wechat-menu.tsx'
 import { useChannelWords } from './words.ts'
 
@@ -62,11 +63,13 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
     setDraft({ ...draft, ...part })
     setChanged(true)
   }
-  const save = async () => {
-    const name = saved?.name ?? nameFor(draft, list?.accounts.map(each => each.name) ?? [])
-    const result = await site.write<Account>('PUT', accountPath(name), bodyOf(draft, name, saved))
+  const missedReplies = useMissedReplies(draft, account, saved, () => setChanged(true))
+  const save = async (next = draft) => {
+    const name = saved?.name ?? nameFor(next, list?.accounts.map(each => each.name) ?? [])
+    const result = await site.write<Account>('PUT', accountPath(name), bodyOf(next, name, saved))
     setStored(result)
     setDraft(draftOf(result))
+    await missedReplies?.save(name)
     setChanged(false)
   }
   useEffect(() => {
@@ -80,7 +83,7 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
       staysOpen
       isChanged={isChanged}
       onClose={onClose}
-      {...((isChanged || !saved) && { save })}
+      {...((isChanged || !saved) && { save: () => save() })}
     >
       <TextField
         label={t('channel_account.name')}
@@ -94,7 +97,14 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
       {saved && <Switch label={t('channel_account.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />}
       {saved && <Failures account={saved} />}
       {saved && <LeftOut account={saved} />}
-      <Steps draft={draft} change={change} saved={saved} isChanged={isChanged} />
+      <Steps
+        draft={draft}
+        change={change}
+        saved={saved}
+        isChanged={isChanged}
+        missedReplies={missedReplies}
+        onTrust={trusted_authserv => save({ ...draft, fields: { ...draft.fields, trusted_authserv } })}
+      />
       {saved?.platform === 'email' && <EmailCapacity />}
       {draft.platform === 'wechat' && (
         <WechatMenu menu={draft.menu} onChange={menu => change({ menu })} saved={isChanged ? null : saved} />
@@ -109,11 +119,12 @@ interface DraftProps {
   change: (part: Partial<Draft>) => void
 }
 
-function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Account | null; isChanged: boolean }) {
+function Steps(props: MailboxStepsProps) {
+  const { draft, change, saved, isChanged } = props
   const t = useChannelWords()
   const site = useSite()
   const { platform, fields } = draft
-  if (platform === 'email') return <MailboxSteps draft={draft} change={change} saved={saved} isChanged={isChanged} />
+  if (platform === 'email') return <MailboxSteps {...props} />
   const saveFirst = <p class="muted">{t('channel_account.save_first')}</p>
   return (
     <ol class="channel-steps">

@@ -17,7 +17,7 @@ it('deletes the password when a mailbox changes to OAuth', () => {
 })
 
 it('creates mailboxes with threads', () => {
-  expect(newDraft('email').fields.threading).toBe('threads')
+  expect(newDraft('email').fields).toMatchObject({ threading: 'threads', quoting: 'on', acknowledgment: 'on' })
 })
 
 it('warns about an OAuth mailbox that is on and has no token', () => {

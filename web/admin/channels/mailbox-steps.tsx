@@ -7,7 +7,9 @@ import { type Method, methodOf, PRESETS, PROVIDERS, providerOf, withMethod, with
 import { MailboxSignIn, useRedirectUri } from './mailbox-sign-in.tsx'
 import { useMailboxWords } from './mailbox-words.ts'
 import { type Account, ADDRESS_FIELD, changesServer, type Draft, type Field } from './platforms.ts'
+import { SenderTest } from './sender-test.tsx'
 import { LastMessage } from './status.tsx'
+import type { MissedReplies } from './use-missed-replies.ts'
 import { useChannelWords } from './words.ts'
 
 const CLIENT: readonly Field[] = [{ name: 'client_id' }, { name: 'client_secret', isSecret: true }]
@@ -23,10 +25,18 @@ interface MailboxProps {
   draft: Draft
   change: (part: Partial<Draft>) => void
   saved: Account | null
+  /** Null if the site already has a way to email missed chat replies. */
+  missedReplies: MissedReplies | null
+}
+
+export interface MailboxStepsProps extends MailboxProps {
+  isChanged: boolean
+  /** Saves the trusted mail server. */
+  onTrust: (authserv: string) => Promise<void>
 }
 
 /** The steps that connect a mailbox. */
-export function MailboxSteps({ isChanged, ...props }: MailboxProps & { isChanged: boolean }) {
+export function MailboxSteps({ isChanged, onTrust, ...props }: MailboxStepsProps) {
   const t = useMailboxWords()
   const tChannel = useChannelWords()
   const { saved, draft } = props
@@ -50,6 +60,10 @@ export function MailboxSteps({ isChanged, ...props }: MailboxProps & { isChanged
         {current ? <MailboxCheck account={current} /> : saveFirst}
       </li>
       <li>
+        <h3>{t('mailbox.senders')}</h3>
+        {current ? <SenderTest account={current} onTrust={onTrust} /> : saveFirst}
+      </li>
+      <li>
         <h3>{tChannel('channel_account.first_message')}</h3>
         {saved && !saved.received_ms && <p>{tChannel('channel_account.first_message_hint')}</p>}
         <div role="status">{saved && <LastMessage account={saved} />}</div>
@@ -60,7 +74,7 @@ export function MailboxSteps({ isChanged, ...props }: MailboxProps & { isChanged
 
 const needsConsent = (method: Method) => method === 'google' || method === 'microsoft'
 
-function MailboxFields({ draft, change, saved }: MailboxProps) {
+function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
   const t = useMailboxWords()
   const redirectUri = useRedirectUri()
   const { fields } = draft
@@ -132,6 +146,23 @@ function MailboxFields({ draft, change, saved }: MailboxProps) {
         isOn={fields.threading === 'threads'}
         onSwitch={isOn => change({ fields: { ...fields, threading: isOn ? 'threads' : 'sender' } })}
       />
+      {(['quoting', 'acknowledgment'] as const).map(name => (
+        <Switch
+          key={name}
+          label={t(`mailbox.${name}`)}
+          hint={t(`mailbox.${name}_hint`)}
+          isOn={fields[name] === 'on'}
+          onSwitch={isOn => change({ fields: { ...fields, [name]: isOn ? 'on' : 'off' } })}
+        />
+      ))}
+      {missedReplies && (
+        <Switch
+          label={t('mailbox.missed_replies')}
+          hint={t('mailbox.missed_replies_hint')}
+          isOn={missedReplies.isOn}
+          onSwitch={missedReplies.onSwitch}
+        />
+      )}
     </>
   )
 }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ADDRESS_FIELD, bodyOf, nameFor, newDraft } from './platforms.ts'
+import { type Account, ADDRESS_FIELD, bodyOf, mailboxesWithoutAutoReplies, nameFor, newDraft } from './platforms.ts'
 
 const named = (display_name: string) => ({ ...newDraft('email'), display_name })
 
@@ -16,4 +16,10 @@ it("checks a mailbox's address in the page, which has a translated error", () =>
 it('sends the display name only if it differs from the name', () => {
   expect(bodyOf(named('售后邮箱'), 'email', null).display_name).toBe('售后邮箱')
   expect(Object.keys(bodyOf(named('shop'), 'shop', null))).not.toContain('display_name')
+})
+
+it('names the mailboxes that neither verify senders nor allow an acknowledgment', () => {
+  const fields = [{}, { acknowledgment: 'on' }, { trusted_authserv: 'mx.google.com' }]
+  const accounts = fields.map((each, at) => ({ ...newDraft('email'), name: `m${at}`, fields: each }) as Account)
+  expect(mailboxesWithoutAutoReplies(accounts).map(({ name }) => name)).toEqual(['m0'])
 })

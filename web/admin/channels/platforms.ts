@@ -84,7 +84,7 @@ export function newDraft(platform: Platform): Draft {
   const fields = Object.fromEntries(
     FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
   )
-  if (platform === 'email') fields.threading = 'threads'
+  if (platform === 'email') Object.assign(fields, { threading: 'threads', quoting: 'on', acknowledgment: 'on' })
   return {
     platform,
     on: true,
@@ -135,6 +135,13 @@ export function changesServer(draft: Draft, saved: Account): boolean {
     [base_url, fields.imap_server, fields.smtp_server, fields.oauth].map(server => server?.trim() ?? '').join(' ')
   return servers(draft) !== servers(saved)
 }
+
+/** The mailboxes at which a rule cannot answer a new sender: they verify nobody, and allow no acknowledgment. */
+export const mailboxesWithoutAutoReplies = (accounts: readonly Account[]) =>
+  accounts.filter(
+    ({ platform, on, fields }) =>
+      platform === 'email' && on && !fields.trusted_authserv && fields.acknowledgment !== 'on',
+  )
 
 export const titleOf = ({ display_name, name }: Account) => display_name || name
 

@@ -14,7 +14,8 @@ const part = value => Buffer.from(JSON.stringify(value)).toString('base64url')
 
 export function everdeskToken(user) {
   const exp = Math.floor(Date.now() / 1000) + 3600
-  const claims = { sub: user.id, aud: ${aud}, exp, jti: randomUUID(), name: user.name, email: user.email }
+  const claims = { sub: user.id, aud: ${aud}, exp, jti: randomUUID(), name: user.name,
+                   email: user.email, email_verified: user.emailVerified }
   const text = part({ alg: 'HS256', typ: 'JWT', kid: ${kid} }) + '.' + part(claims)
   return text + '.' + createHmac('sha256', key).update(text).digest('base64url')
 }`
@@ -30,7 +31,8 @@ def part(data):
 def everdesk_token(user):
     head = {"alg": "HS256", "typ": "JWT", "kid": ${kid}}
     claims = {"sub": str(user.id), "aud": ${aud}, "exp": int(time.time()) + 3600,
-              "jti": str(uuid.uuid4()), "name": user.name, "email": user.email}
+              "jti": str(uuid.uuid4()), "name": user.name, "email": user.email,
+              "email_verified": user.email_verified}
     text = ".".join(part(json.dumps(each).encode()) for each in (head, claims))
     return text + "." + part(hmac.new(key, text.encode(), hashlib.sha256).digest())`
   return `<?php
@@ -42,7 +44,8 @@ function everdesk_token($user): string {
     $key = base64_decode(strtr(getenv('EVERDESK_IDENTITY_KEY'), '-_', '+/'));
     $head = ['alg' => 'HS256', 'typ' => 'JWT', 'kid' => ${kid}];
     $claims = ['sub' => (string) $user->id, 'aud' => ${aud}, 'exp' => time() + 3600,
-               'jti' => bin2hex(random_bytes(16)), 'name' => $user->name, 'email' => $user->email];
+               'jti' => bin2hex(random_bytes(16)), 'name' => $user->name, 'email' => $user->email,
+               'email_verified' => (bool) $user->email_verified];
     $text = everdesk_part(json_encode($head)) . '.' . everdesk_part(json_encode($claims));
     return $text . '.' . everdesk_part(hash_hmac('sha256', $text, $key, true));
 }`

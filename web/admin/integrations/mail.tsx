@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { timeFormats } from '../../ui/times.ts'
+import { ACCOUNTS_PATH, type Accounts, titleOf } from '../channels/platforms.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
@@ -44,14 +45,32 @@ function Settings({ settings, etag }: { settings: MailSettings; etag: string | n
   const site = useSite()
   const draft = useDraft(settings, ({ can_send, ...body }) => site.write('PUT', PATH, body, { etag, changes: [PATH] }))
   const { value, change } = draft
+  const accounts = useResource<Accounts>(ACCOUNTS_PATH).value?.accounts ?? []
+  const mailboxes = accounts
+    .filter(({ platform, fields }) => platform === 'email' && fields.smtp_server)
+    .map(account => [account.name, titleOf(account)] as const)
+  const isMissing = value.mailbox && !mailboxes.some(([name]) => name === value.mailbox)
   return (
     <SaveForm draft={draft}>
-      {!settings.can_send && <Warning>{t('mail.no_server')}</Warning>}
+      {!settings.can_send && (!value.mailbox || isMissing) && <Warning>{t('mail.no_server')}</Warning>}
       <Switch
         label={t('mail.enabled')}
         isOn={value.on}
         onSwitch={on => change({ on, ...(!value.base_url && { base_url: site.api.nodes[0] ?? '' }) })}
       />
+      {((!settings.can_send && mailboxes.length > 0) || settings.mailbox) && (
+        <SelectField
+          label={t('mail.mailbox')}
+          hint={t('mail.mailbox_hint')}
+          value={value.mailbox}
+          options={[
+            ['', t('mail.no_mailbox')],
+            ...mailboxes,
+            ...(isMissing ? [[value.mailbox, value.mailbox] as const] : []),
+          ]}
+          onPick={mailbox => change({ mailbox })}
+        />
+      )}
       <TextField
         label={t('mail.base_url')}
         hint={t('mail.base_url_hint')}

@@ -90,7 +90,11 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       />
       <TextField
         label={t('canned.text')}
-        hint={t('canned.text_hint', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
+        hint={t('canned.text_hint', {
+          variable: '{{visitor.name|you}}',
+          agent: '{{agent.name}}',
+          ticket: '{{ticket.number}}',
+        })}
         isMultiline
         required
         value={draft.text}

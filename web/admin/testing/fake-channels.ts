@@ -11,6 +11,7 @@ export function savedAccount(name: string, body: Partial<Account>): Account {
     ...status,
     ...leftOut,
     authorize_url: null,
+    sender_test: null,
     secrets: [],
     fields: {},
     ...body,

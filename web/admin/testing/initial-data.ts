@@ -205,6 +205,7 @@ export const initialData = () => ({
   mail: {
     on: true,
     missed_after_s: 600,
+    mailbox: '',
     forms_to: 'help@pinemoss.example',
     form_after_s: 60,
     sender: '',

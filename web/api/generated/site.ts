@@ -416,6 +416,7 @@ export interface components {
             readonly received_ms?: number | null;
             readonly refused_callbacks?: components["schemas"]["ChannelRefusals"] | null;
             readonly secrets: readonly string[];
+            readonly sender_test?: components["schemas"]["SenderTest"] | null;
             readonly use_proxy: boolean;
             readonly welcome_text: string;
         };
@@ -509,6 +510,7 @@ export interface components {
             readonly missing?: readonly components["schemas"]["ChannelFinding"][] | null;
             readonly ok: boolean;
             readonly receiving?: components["schemas"]["MailboxCheck"] | null;
+            readonly sender_test?: components["schemas"]["SenderTest"] | null;
             readonly sending?: components["schemas"]["MailboxCheck"] | null;
         };
         readonly ChannelTestBody: {
@@ -616,6 +618,15 @@ export interface components {
         readonly ConversationBot: {
             readonly id: string;
             readonly name: string;
+        };
+        readonly ConversationCustomer: {
+            readonly customer: components["schemas"]["Customer"];
+            readonly more: boolean;
+            readonly others: readonly components["schemas"]["TimelineEntry"][];
+            readonly partial: boolean;
+            readonly scope: "customer" | "session";
+            readonly sender: "verified" | "unverified" | "failed" | "anonymous";
+            readonly suggestion?: components["schemas"]["Customer"] | null;
         };
         readonly ConversationEmails: {
             readonly emails: readonly components["schemas"]["EmailHeadersView"][];
@@ -809,6 +820,7 @@ export interface components {
             readonly session: string;
             readonly subject: string;
             readonly to: readonly components["schemas"]["EmailAddressView"][];
+            readonly verification: "passed" | "failed" | "unknown";
             readonly verified: boolean;
         };
         readonly EmailRecipients: {
@@ -822,6 +834,7 @@ export interface components {
             readonly mailbox: string;
             readonly parent?: string | null;
             readonly participants: readonly string[];
+            readonly quoting: boolean;
             readonly signature?: string | null;
             readonly subject: string;
             readonly to: string;
@@ -1299,6 +1312,7 @@ export interface components {
         };
         readonly MailboxCheckState: "works" | "signed_in" | "not_tested" | "failed";
         readonly Mailboxes: {
+            readonly emails_missed_replies: boolean;
             readonly mailboxes: readonly components["schemas"]["MailboxView"][];
         };
         readonly MailboxView: {
@@ -1319,6 +1333,7 @@ export interface components {
             readonly form_after_s: number;
             readonly forms_to: string;
             readonly language: components["schemas"]["Language"];
+            readonly mailbox: string;
             readonly missed_after_s: number;
             readonly on: boolean;
             readonly sender: string;
@@ -1882,6 +1897,11 @@ export interface components {
             readonly text?: string;
             readonly to?: readonly string[] | null;
         };
+        readonly SenderTest: {
+            readonly arrived: boolean;
+            readonly authserv?: string | null;
+            readonly subject: string;
+        };
         readonly SentView: {
             readonly dup: boolean;
             readonly seq: number;
@@ -2159,9 +2179,12 @@ export interface components {
         };
         readonly TicketTurn: "owed" | "review" | "theirs";
         readonly TicketView: {
+            readonly awaiting?: readonly string[];
             readonly conversation: number;
             readonly customer?: string | null;
             readonly linked?: readonly string[];
+            readonly merge_sources?: readonly string[];
+            readonly merge_target?: string | null;
             readonly number?: number | null;
             readonly priority: components["schemas"]["TicketPriority"];
             readonly session: string;
@@ -2171,6 +2194,7 @@ export interface components {
             readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly undelivered?: string | null;
             readonly unread: boolean;
+            readonly visitor_left?: boolean;
             readonly waiting: boolean;
         };
         readonly TimelineEntry: {

@@ -2,12 +2,12 @@ import { expect, it } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { Drafts } from '../desk/drafts.ts'
 import type { Audience } from '../desk/envelope.ts'
-import { hintsOf, replyOf } from './audience.ts'
+import { hintsOf, quotationOf, replyOf } from './audience.ts'
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
 const thread = { subject: 'Hi', to: 'dee', cc: ['noa'], signature: '' }
-const headers = { author: '', verified: false, subject: 'Hi', to: [], cc: [], bcc: [], has_signature: false }
+const headers = { author: '', subject: 'Hi', to: [], cc: [], bcc: [], has_signature: false }
 const emails = [both, fitter].map((each, at) => ({
   ...headers,
   of: at + 1,
@@ -15,9 +15,9 @@ const emails = [both, fitter].map((each, at) => ({
   reply: { ...each, offered: ['kim'] },
 }))
 
-function hints(shown: Audience, kept?: Audience) {
+function hints(shown: Audience, kept?: Audience, awaiting?: string[]) {
   const reply = replyOf({ thread, emails }, 0)
-  return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept)
+  return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept, awaiting)
 }
 
 it('replies to the newest email, or to the chosen one', () => {
@@ -37,9 +37,22 @@ it('offers the customer and new addresses only while they are missing', () => {
   expect(hints({ ...fitter, cc: ['dee', 'kim'] })).toMatchObject({ omitsCustomer: false, offered: [] })
 })
 
+it('names those who wait for an answer and would not get this one', () => {
+  expect(hints(both, undefined, ['fitter', 'kim'])).toMatchObject({ awaiting: ['kim'], offered: [] })
+})
+
 it("offers other recipients after a new email, but not after the agent's own change", () => {
   expect(hints(both, both)?.isOutdated).toBe(true)
   expect(hints(both, fitter)?.isOutdated).toBe(false)
+})
+
+it('quotes an email by default only if every recipient was on it', () => {
+  const email = { ...headers, of: 1, last: 2, author: 'dee', cc: [{ address: 'fitter' }] }
+  const quotation = (quoting: boolean, bcc: string[]) =>
+    quotationOf({ thread: { ...thread, quoting }, emails: [email] }, 2, { ...both, bcc, subject: '', signature: true })
+  expect(quotation(true, [])).toMatchObject({ of: 1, isDefault: true })
+  expect(quotation(true, ['kim'])).toMatchObject({ isShared: false, isDefault: false })
+  expect(quotation(false, [])).toMatchObject({ isShared: true, isDefault: false })
 })
 
 it("keeps a draft's recipients across a reload, until the draft is empty", async () => {

@@ -20,15 +20,27 @@ export function replyOf({ thread, emails }: ThreadEmails, quoted: number): Reply
   return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }
 }
 
-/** `kept` are the default recipients from when the draft was started. */
-export function hintsOf(reply: Reply, shown: Envelope, kept: Audience | undefined) {
+/** `kept` are the default recipients from when the draft was started. `awaiting` are others who wait for an answer. */
+export function hintsOf(reply: Reply, shown: Envelope, kept: Audience | undefined, awaiting: readonly string[] = []) {
   const isMissing = (address: string) => RECIPIENT_FIELDS.every(field => !shown[field].includes(address))
   const differs = (audience: Audience) => keyOf(audience) !== keyOf(reply.audience)
   return {
     isOutdated: kept !== undefined && differs(kept) && differs(shown),
     omitsCustomer: reply.customer.to.some(isMissing),
-    offered: reply.offered.filter(isMissing),
+    awaiting: awaiting.filter(isMissing),
+    offered: reply.offered.filter(address => isMissing(address) && !awaiting.includes(address)),
   }
+}
+
+/** The email that a reply can quote, and whether it is quoted unless the agent chooses otherwise. */
+export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown: Envelope) {
+  const email = emails.find(({ of, last }) => of && of <= seq && seq <= (last ?? of))
+  // An older node cannot quote.
+  if (!email?.of || thread?.quoting === undefined) return null
+  const { of, author, from, reply_to = [], to, cc, bcc } = email
+  const known = [author, ...[from, ...reply_to, ...to, ...cc, ...bcc].map(each => each?.address)]
+  const isShared = RECIPIENT_FIELDS.every(field => shown[field].every(address => known.includes(address)))
+  return { of, author, isShared, isDefault: thread.quoting && isShared }
 }
 
 const keyOf = ({ to, cc }: Audience) => [...to, ...cc].sort().join()

@@ -16,7 +16,8 @@ export interface ThreadEmails {
     of: number | null
     last: number | null
     author: string
-    verified: boolean
+    from?: { address: string } | null
+    reply_to?: Addresses
     subject: string
     to: Addresses
     cc: Addresses
@@ -24,7 +25,7 @@ export interface ThreadEmails {
     has_signature: boolean
     reply?: SiteSchema<'EmailAudience'> | null
   }[]
-  thread: { subject: string; to: string; cc: readonly string[]; signature: string | null } | null
+  thread: { subject: string; to: string; cc: readonly string[]; signature: string | null; quoting?: boolean } | null
 }
 
 export async function download({ url, name, type }: FileInfo, signal: AbortSignal | null = null): Promise<File> {

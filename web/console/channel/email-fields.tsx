@@ -1,14 +1,16 @@
 import { useEffect, useId, useLayoutEffect, useState } from 'preact/hooks'
 import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
+import { findLast } from '../../ui/list.ts'
 import { Markdown } from '../../ui/markdown.tsx'
+import { useStore } from '../../ui/store.ts'
 import type { ComposerState } from '../conversation/use-composer-state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { isReplyStarted } from '../desk/drafts.ts'
 import { type Audience, envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
-import { hintsOf, replyOf } from './audience.ts'
+import { hintsOf, quotationOf, replyOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { ForwardDialog } from './forward-dialog.tsx'
 import { Recipients } from './recipients.tsx'
@@ -31,6 +33,8 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   const { drafts } = screen.desk
   const { session } = conversation
   const id = useId()
+  // The ticket says who waits, and whether the customer can be changed.
+  useStore(screen.desk.tickets)
   const loaded = useThreadEmails(conversation)
   const [showsCopies, setShowsCopies] = useState(false)
   const [isForwarding, setForwarding] = useState(false)
@@ -46,7 +50,7 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   if (!loaded || !reply || !defaults) return null
   const envelope = { ...defaults, ...draft.envelope }
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
-  const hints = hintsOf(reply, envelope, draft.audience)
+  const hints = hintsOf(reply, envelope, draft.audience, screen.desk.tickets.get(session)?.awaiting)
   const offer = (label: string, recipients: Partial<Audience>) => (
     <button
       type="button"
@@ -62,7 +66,9 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
       {label}
     </button>
   )
-  const verified = loaded.emails.flatMap(email => (email.verified ? [email.author] : []))
+  const incoming = findLast(conversation.state.items, item => item.kind === 'message' && item.from === 'visitor')
+  const quotation = quotationOf(loaded, envelope.reply_to ?? composer.target?.item.seq ?? incoming?.seq ?? 0, envelope)
+  const isQuoted = envelope.quote ?? quotation?.isDefault
   const shown = RECIPIENT_FIELDS.filter(field => field === 'to' || showsCopies || envelope[field].length > 0)
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
   const signature = loaded.thread?.signature
@@ -73,7 +79,6 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           key={field}
           label={t(`email.${field}`)}
           addresses={envelope[field]}
-          verified={verified}
           adders={composer.addressAdders}
           onChange={addresses => {
             if (field !== 'to') setShowsCopies(true)
@@ -92,8 +97,19 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           <p class="envelope-row envelope-hint">
             {t('email.omits_customer')}
             {offer(t('email.write_to_customer'), reply.customer)}
+            {screen.can('changeCustomer') && (
+              <button type="button" class="btn small" onClick={() => screen.open('changeCustomer')}>
+                {t('ticket.change_customer')}
+              </button>
+            )}
           </p>
         )}
+        {hints.awaiting.map(address => (
+          <p key={address} class="envelope-row envelope-hint">
+            {t('email.awaiting', { address })}
+            {offer(t('email.add_recipient'), { cc: [...envelope.cc, address] })}
+          </p>
+        ))}
       </div>
       {hints.offered.length > 0 && (
         <p class="envelope-row">
@@ -126,6 +142,20 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           {t('email.forward')}
         </button>
       </div>
+      {quotation && (
+        <div class="envelope-row">
+          <label>
+            {/* The choice names its email, so that one that arrives later is never quoted in its place. */}
+            <input
+              type="checkbox"
+              checked={isQuoted}
+              onChange={() => change({ quote: !isQuoted, reply_to: quotation.of })}
+            />{' '}
+            {t('email.quote', { address: quotation.author })}
+          </label>
+          {isQuoted && !quotation.isShared && <span class="envelope-hint">{t('email.quote_shared')}</span>}
+        </div>
+      )}
       {signature && (
         <div class="envelope-row">
           <label>

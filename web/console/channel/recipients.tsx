@@ -9,15 +9,13 @@ import { useChannelWords } from './words.ts'
 interface RecipientsProps {
   label: string
   addresses: readonly string[]
-  /** The addresses from which this thread has an email that passed DMARC. */
-  verified: readonly string[]
   onChange: (addresses: readonly string[]) => void
   /** Gets a function that adds what was typed, because Safari keeps the focus here when a button is tapped. */
   adders: Set<() => void>
 }
 
 /** A list of addresses as chips. Enter, a comma, leaving the field or sending adds what was typed. */
-export function Recipients({ label, addresses, verified, onChange, adders }: RecipientsProps) {
+export function Recipients({ label, addresses, onChange, adders }: RecipientsProps) {
   const t = useChannelWords()
   const id = useId()
   const field = useRef<HTMLInputElement>(null)
@@ -35,11 +33,11 @@ export function Recipients({ label, addresses, verified, onChange, adders }: Rec
     <div class="envelope-row">
       <label for={id}>{label}</label>
       {addresses.map(address => {
-        const flag = !isAddress(address) ? 'invalid_tag' : verified.includes(address) ? null : 'unverified'
+        const isInvalid = !isAddress(address)
         return (
-          <span key={address} class={`recipient ${flag === 'invalid_tag' ? 'is-invalid' : ''}`}>
+          <span key={address} class={`recipient ${isInvalid ? 'is-invalid' : ''}`}>
             <bdi>{address}</bdi>
-            {flag && <small title={t(`email.${flag}_hint`)}>{t(`email.${flag}`)}</small>}
+            {isInvalid && <small title={t('email.invalid_tag_hint')}>{t('email.invalid_tag')}</small>}
             <button
               type="button"
               aria-label={t('email.remove', { address })}

@@ -34,12 +34,15 @@ const RULE_ACTIONS = [
 ] as const
 const MARKS = ['high', 'urgent', 'waiting', 'spam'] as const
 
+const isMerge = ({ activity, event }: ActivityItem) => activity === 'closed' && event.reason === 'merged'
+
 /** Shows an event other than a message, such as an assignment, in one line. */
 export const ActivityRow = memo((props: ActivityRowProps) => {
   const { item } = props
   const t = useWords()
   if (item.handoff) return <HandoffCard handoff={item.handoff} at={item.at} attributes={props.attributes} />
-  const comment = item.event.comment ?? (item.event.reason && t('activity.reason', { text: item.event.reason }))
+  const reason = isMerge(item) ? undefined : item.event.reason
+  const comment = item.event.comment ?? (reason && t('activity.reason', { text: reason }))
   return (
     <li class="activity">
       <span>
@@ -73,6 +76,7 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
     case 'queued':
       return by === 'agent' ? t('activity.queued_by', { name }) : t('activity.queued')
     case 'closed':
+      if (isMerge(item)) return t('activity.merged_away')
       return by === 'agent'
         ? t('activity.closed_by', { name })
         : t(by === 'visitor' ? 'activity.closed_by_visitor' : 'activity.closed')

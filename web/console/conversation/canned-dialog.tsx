@@ -159,6 +159,7 @@ function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
         {t('personal_reply.hint', {
           visitor: `{{visitor.name|${t('personal_reply.name_fallback')}}}`,
           agent: '{{agent.name}}',
+          ticket: '{{ticket.number}}',
         })}
       </p>
       {problem && (

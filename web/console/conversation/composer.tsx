@@ -13,6 +13,7 @@ import { toComposerText } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
+import { factOf } from '../desk/inbox-row.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import './composer.css'
@@ -20,7 +21,7 @@ import { FormatBar } from '../../ui/format/format-bar.tsx'
 import { applyEdit, applyFormat, autosize, handleFormatKey } from '../../ui/format/text-field.ts'
 import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
 import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
-import { EmailFields, EmojiPicker, ReplyWindow } from './lazy-parts.ts'
+import { EmailFields, EmojiPicker, MissedReplyWarning, ReplyWindow } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
 import { ReplacementBar } from './replacement-bar.tsx'
 import type { Suggestion } from './suggest.ts'
@@ -63,7 +64,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const isEmail = !isNote && Boolean(link) && state.view?.channel === 'email'
   const isEditing = composer.field === 'edit'
   const isOwnReply = composer.field === 'reply' && composer.canAnswer
-  const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
+  const suggestions = useSuggestions(state, text, caret, mode, isOwnReply)
   const replacement = useReplacement(composer)
   const assist = useComposerAssist(conversation, composer, replacement)
   const isAssisting = assist.call?.status === 'running'
@@ -336,6 +337,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         />
       )}
       {isEmail && <EmailFields conversation={conversation} composer={composer} onType={() => setPendingSend(null)} />}
+      {!link && !isNote && state.view && factOf(state.view, 'email') && <MissedReplyWarning state={state} />}
       {form}
       {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>

@@ -4,6 +4,7 @@ import { eye, inbox, pass, person, tag } from '../../ui/console-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { back, desk as deskIcon } from '../../ui/icons.ts'
+import { findLast } from '../../ui/list.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
@@ -11,12 +12,13 @@ import { ChannelBadge } from '../channel/badge.tsx'
 import { TICKET_COMMANDS } from '../commands.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
+import type { Ticket } from '../desk/tickets.ts'
 import type { ConversationAction } from '../screen.ts'
 import { ReviewTag, SideTag, TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
-import { CannedDialog, EncryptionBanner, SlaTag, usePreload } from './lazy-parts.ts'
+import { CannedDialog, EncryptionBanner, MergedBanner, SlaTag, usePreload } from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
 import { type InboxRow, rowFromConversation } from '../desk/inbox-row.ts'
@@ -49,6 +51,8 @@ export function ConversationPane({ session, target = null }: { session: string; 
 
   usePreload()
   useEffect(() => void conversation.refresh(), [conversation])
+  const sender = senderKey(state)
+  useEffect(() => void (sender && conversation.loadCustomer()), [conversation, sender])
   useEffect(() => {
     const read = () => {
       if (!document.hidden) conversation.markRead()
@@ -98,8 +102,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {t(ACTION_ERRORS[actionError] ?? 'action.failed')}
         </p>
       )}
-      <AssignmentBanner state={state} />
-      <LinkedConversations session={session} />
+      <TicketBanners state={state} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
       {state.isEncrypted === false && device.status !== 'none' && <p class="banner">{t('e2e.plain')}</p>}
       {state.isNotFound ? (
@@ -114,6 +117,13 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
     </main>
   )
+}
+
+/** Changes whenever the conversation's customer may have changed. Each email is verified by itself. */
+function senderKey({ view, items }: ConversationState): string | null {
+  if (!view) return null
+  const email = view.channel === 'email' && findLast(items, item => item.kind === 'message' && item.from === 'visitor')
+  return JSON.stringify([view.attributes.visitor, view.facts, view.link?.address, email ? email.seq : null])
 }
 
 function TicketTags({ row }: { row: InboxRow }) {
@@ -132,11 +142,22 @@ function TicketTags({ row }: { row: InboxRow }) {
   )
 }
 
-function LinkedConversations({ session }: { session: string }) {
+function TicketBanners({ state }: { state: ConversationState }) {
+  const { tickets } = useScreen().desk
+  useStore(tickets)
+  const ticket = tickets.get(state.session)
+  const target = state.view?.state === 'closed' && ticket?.merge_target
+  return (
+    <>
+      {target ? <MergedBanner target={target} /> : <AssignmentBanner state={state} />}
+      <LinkedConversations ticket={ticket} />
+    </>
+  )
+}
+
+function LinkedConversations({ ticket }: { ticket: Ticket | undefined }) {
   const t = useWords()
   const screen = useScreen()
-  useStore(screen.desk.tickets)
-  const ticket = screen.desk.tickets.get(session)
   const linked = ticket?.linked ?? []
   if (!ticket?.side && linked.length === 0) return null
   return (

@@ -13,7 +13,12 @@ export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').th
 const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const EmailFields = lazy(() => channelParts().then(file => file.EmailFields))
+export const MissedReplyWarning = lazy(() => channelParts().then(file => file.MissedReplyWarning))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
+
+const mergedParts = () => import('../tickets/merged.tsx')
+export const MergedBanner = lazy(() => mergedParts().then(file => file.MergedBanner))
+export const MergedHistory = lazy(() => mergedParts().then(file => file.MergedHistory))
 
 const emailCard = () => import('../email-cards/card.tsx')
 export const EmailHeader = lazy(() => emailCard().then(file => file.EmailHeader))

@@ -10,14 +10,15 @@ import { timeFormats } from '../../ui/times.ts'
 import { useScroll } from '../../ui/use-scroll.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import { emailOf, useEmails, withoutSubjectLines } from '../email-cards/emails.ts'
+import { type EmailPage, emailOf, useEmails, withoutSubjectLines } from '../email-cards/emails.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { ActivityRow } from './activity-row.tsx'
-import { AlwaysAllowed } from './lazy-parts.ts'
+import { AlwaysAllowed, MergedHistory } from './lazy-parts.ts'
 import './log.css'
 import { Message } from './message.tsx'
 import { buildThread } from './thread.ts'
 import { type MessageTarget, useFoundMessage } from './use-found-message.ts'
+import { type History, useMergedHistories } from './use-merged-histories.ts'
 
 interface LogProps {
   conversation: Conversation
@@ -28,14 +29,14 @@ interface LogProps {
 }
 
 /** Shows the messages and events of a session, oldest first. */
-export function Log({ conversation, state, name, target, onCanned }: LogProps) {
+export function Log(props: LogProps) {
+  const { conversation, state, name, target } = props
   const t = useWords()
-  const { me, people, attributes } = useDesk()
+  const { me } = useDesk()
   const { items, visitorDraft, botDraft } = state
   const screen = useScreen()
   const emails = useEmails(screen.desk.api, state)
-  const rows = buildThread(state.view?.channel === 'email' ? withoutSubjectLines(items, emails) : items, me.agent)
-  const bySeq = new Map(items.map(item => [item.seq, item]))
+  const histories = useMergedHistories(state)
   const last = items.at(-1)
   const isJustSent = last?.kind !== 'activity' && last?.delivery === 'sending'
   const requestedBefore = useRef<string | undefined>(undefined)
@@ -46,12 +47,6 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
     void conversation.loadEarlier()
   })
   const found = useFoundMessage(conversation, target, scroll)
-  const quotedBy = ({ replyTo }: MessageItem) => {
-    if (replyTo === null) return undefined
-    const quoted = bySeq.get(replyTo)
-    if (!quoted || quoted.kind === 'activity') return t('conversation.earlier_message')
-    return plainTextOf(quoted) || quoted.files[0]?.name
-  }
   return (
     <MessageLog
       scroll={scroll}
@@ -60,40 +55,7 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
       jumpLabel={t('conversation.new_messages')}
     >
       {state.view && items.length === 0 && <li class="activity">{t('conversation.empty')}</li>}
-      {rows.map(row =>
-        row.kind === 'day' ? (
-          <li key={row.key} class="day">
-            {timeFormats(t.locale).day(row.at)}
-          </li>
-        ) : row.kind === 'activity' ? (
-          <ActivityRow
-            key={row.key}
-            item={row.item}
-            people={people}
-            attributes={attributes}
-            me={me.agent}
-            visitor={name}
-          />
-        ) : (
-          <Message
-            key={row.key}
-            item={row.item}
-            isLast={row.isLast}
-            showsDeliveryState={row.showsDeliveryState}
-            people={people}
-            me={me.agent}
-            visitor={name}
-            quoted={quotedBy(row.item)}
-            email={emailOf(emails, row.item.seq)}
-            conversation={conversation}
-            canWrite={conversation.isMine || (Boolean(state.view?.link) && screen.can('reply'))}
-            link={state.view?.link}
-            isUnencrypted={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
-            isHighlighted={row.item.seq === found}
-            onCanned={onCanned}
-          />
-        ),
-      )}
+      <LogRows {...props} emails={emails} found={found} histories={histories} />
       {emails?.thread?.always_allowed && <AlwaysAllowed session={state.session} canChange={me.role !== 'viewer'} />}
       {botDraft && (
         <li class="message me is-draft" aria-hidden="true" inert>
@@ -112,4 +74,73 @@ export function Log({ conversation, state, name, target, onCanned }: LogProps) {
       )}
     </MessageLog>
   )
+}
+
+interface LogRowsProps extends Omit<LogProps, 'target'> {
+  emails: EmailPage | null
+  /** The seq of the message to highlight. */
+  found?: number | undefined
+  histories?: readonly History[]
+  /** The rows belong to a merged conversation, so they cannot be answered here. */
+  isMerged?: boolean
+}
+
+/** The rows of one session. The history of a merged conversation stands where it was merged. */
+export function LogRows({
+  conversation,
+  state,
+  name,
+  emails,
+  found,
+  histories = [],
+  isMerged = false,
+  onCanned,
+}: LogRowsProps) {
+  const t = useWords()
+  const { me, people, attributes } = useDesk()
+  const screen = useScreen()
+  const { items } = state
+  const canWrite = !isMerged && (conversation.isMine || (Boolean(state.view?.link) && screen.can('reply')))
+  const rows = buildThread(state.view?.channel === 'email' ? withoutSubjectLines(items, emails) : items, me.agent)
+  const bySeq = new Map(items.map(item => [item.seq, item]))
+  const quotedBy = ({ replyTo }: MessageItem) => {
+    if (replyTo === null) return undefined
+    const quoted = bySeq.get(replyTo)
+    if (!quoted || quoted.kind === 'activity') return t('conversation.earlier_message')
+    return plainTextOf(quoted) || quoted.files[0]?.name
+  }
+  const elements = rows.map(row =>
+    row.kind === 'day' ? (
+      <li key={row.key} class="day">
+        {timeFormats(t.locale).day(row.at)}
+      </li>
+    ) : row.kind === 'activity' ? (
+      <ActivityRow key={row.key} item={row.item} people={people} attributes={attributes} me={me.agent} visitor={name} />
+    ) : (
+      <Message
+        key={row.key}
+        item={row.item}
+        isLast={row.isLast}
+        showsDeliveryState={row.showsDeliveryState}
+        people={people}
+        me={me.agent}
+        visitor={name}
+        quoted={quotedBy(row.item)}
+        email={emailOf(emails, row.item.seq)}
+        conversation={conversation}
+        canWrite={canWrite}
+        isMerged={isMerged}
+        link={state.view?.link}
+        isUnencrypted={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
+        isHighlighted={row.item.seq === found}
+        onCanned={onCanned}
+      />
+    ),
+  )
+  // Newest first, so that the earlier positions stay valid.
+  for (const history of [...histories].sort((a, b) => b.at - a.at)) {
+    const position = rows.filter(row => (row.kind === 'day' ? row.at : row.item.at) <= history.at).length
+    elements.splice(position, 0, <MergedHistory key={history.session} history={history} />)
+  }
+  return <>{elements}</>
 }

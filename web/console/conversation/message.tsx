@@ -43,6 +43,8 @@ interface MessageProps {
   isHighlighted: boolean
   /** Whether this is an unencrypted message in an encrypted conversation. */
   isUnencrypted: boolean
+  /** Whether it belongs to a merged conversation, and not to the open one. */
+  isMerged: boolean
   onCanned: (text: string) => void
 }
 
@@ -73,7 +75,7 @@ export const Message = memo((props: MessageProps) => {
   const card = email ? `is-email ${startsEmail ? 'starts-email' : ''} ${endsEmail ? 'ends-email' : ''}` : ''
   return (
     <li
-      id={`said-${item.seq}`}
+      id={props.isMerged ? undefined : `said-${item.seq}`}
       class={`message ${side} ${card} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
       aria-current={isHighlighted || undefined}
     >

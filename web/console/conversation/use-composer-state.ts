@@ -8,7 +8,7 @@ import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { type Draft, FILE_NAMES, type Mode } from '../desk/drafts.ts'
-import { type Envelope, envelopeOf, envelopeProblem } from '../desk/envelope.ts'
+import { type Envelope, envelopeOf, envelopeProblem, withoutQuote } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
@@ -154,7 +154,10 @@ export function useComposerState(conversation: Conversation) {
       if (next) setMode('reply')
       setTarget(next)
       // The chosen email now decides the default recipients.
-      if (next?.kind === 'quote') drafts.setAudience(session, undefined)
+      if (next?.kind === 'quote') {
+        drafts.setAudience(session, undefined)
+        drafts.setEnvelope(session, withoutQuote(drafts.get(session).envelope))
+      }
       if (next?.kind === 'edit') setEdit(next.item.text)
     },
     /** Returns whether files can be attached now, and shows the reason if not. */

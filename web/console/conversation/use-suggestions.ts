@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ConversationView } from '../../api/types.ts'
+import type { ConversationState } from '../desk/conversation.ts'
 import type { Mode } from '../desk/drafts.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { findSuggestions, queryAtCaret, type Suggestion } from './suggest.ts'
@@ -19,13 +19,13 @@ export interface Suggestions {
 
 /** Returns the suggestions for the text before the caret, or null if there is no query or the agent closed the list. */
 export function useSuggestions(
-  view: ConversationView | null,
+  { session, view, customer }: ConversationState,
   text: string,
   caret: number,
   mode: Mode,
   canRunMacros: boolean,
 ): Suggestions | null {
-  const { replies, account } = useScreen().desk
+  const { replies, account, tickets } = useScreen().desk
   const { people } = useDesk()
   const [, setLoaded] = useState(replies.cached)
   const [at, setAt] = useState(0)
@@ -39,7 +39,14 @@ export function useSuggestions(
   }, [queryKey])
   useEffect(() => setAt(0), [queryKey, activeQuery?.query])
   if (!activeQuery || closed === queryKey) return null
-  const values = { view, site: account.site, username: account.name, displayName: replies.cached.displayName }
+  const values = {
+    view,
+    customer: customer?.customer,
+    ticketNumber: tickets.get(session)?.number,
+    site: account.site,
+    username: account.name,
+    displayName: replies.cached.displayName,
+  }
   const choices = findSuggestions(activeQuery, { ...replies.cached, people }).map(choice =>
     choice.canned ? { ...choice, text: fillVariables(choice.text, values) } : choice,
   )

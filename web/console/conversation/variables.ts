@@ -1,10 +1,12 @@
 // Fills the variables of canned replies by the server's rules (node/helpdesk/src/content/canned.rs), with one difference:
 // a variable without a value stays in the text, so that the agent notices it.
-import type { ConversationView } from '../../api/types.ts'
+import type { ConversationCustomer, ConversationView } from '../../api/types.ts'
 import { factOf } from '../desk/inbox-row.ts'
 
 export interface VariableValues {
   view: ConversationView | null
+  customer: ConversationCustomer['customer'] | undefined
+  ticketNumber: number | null | undefined
   site: string
   displayName: string | null
   username: string
@@ -12,19 +14,27 @@ export interface VariableValues {
 
 const VARIABLE = /\{\{([^{}|]{0,256})(?:\|([^{}]{0,256}))?\}\}/g
 /** Code is skipped, so that an agent can still send a template as an example. */
-const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*visitor\.[^{}|]{1,256}\}\})/g
+const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*(?:visitor\.[^{}|]{1,256}|ticket\.number\s*)\}\})/g
 
-export function fillVariables(text: string, { view, site, displayName, username }: VariableValues): string {
+export function fillVariables(text: string, values: VariableValues): string {
+  const { site, displayName, username, ticketNumber } = values
   return text.replace(VARIABLE, (variable, spacedName: string, spacedFallback?: string) => {
     const [name, fallback] = [spacedName.trim(), spacedFallback?.trim()]
     if (name === 'site') return site
     if (name === 'agent.name') return displayName || fallback || username
-    const value = view && name.startsWith('visitor.') ? factOf(view, name.slice('visitor.'.length)) : null
+    if (name === 'ticket.number' && ticketNumber) return String(ticketNumber)
+    const value = name.startsWith('visitor.') ? visitorValue(name.slice('visitor.'.length), values) : null
     return value ?? fallback ?? variable
   })
 }
 
-/** Returns the first `{{visitor.*}}` variable that has not been filled in. */
+function visitorValue(name: string, { view, customer }: VariableValues): string | null {
+  const { attributes, name: fullName, email, phone, user } = customer ?? {}
+  const known = new Map(Object.entries({ ...attributes, name: fullName, email, phone, user }))
+  return known.get(name) || (view && factOf(view, name))
+}
+
+/** Returns the first variable of the visitor or the ticket that has not been filled in. */
 export function findUnfilled(text: string): { variable: string; from: number; to: number } | null {
   for (const { 1: variable, index } of text.matchAll(CODE_OR_UNFILLED)) {
     if (variable) return { variable, from: index, to: index + variable.length }

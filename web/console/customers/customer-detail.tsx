@@ -8,6 +8,7 @@ import { isAdmin, isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Details } from '../visitor/details.tsx'
 import { Profile, type ProfileView } from '../visitor/profile.tsx'
+import { useCustomer } from '../visitor/use-customer.ts'
 import { usePresence } from '../visitor/use-presence.ts'
 import { ConversationHistory } from './conversation-history.tsx'
 import { type Customer, type CustomerProfile, customerName } from './customer.ts'
@@ -140,6 +141,7 @@ function Panel({ view, profile, name, onChanged, onErased }: PanelProps) {
   const { session } = view
   const conversation = desk.conversation(session)
   const online = usePresence(session) ?? null
+  const [customer, setCustomer] = useCustomer(view, profile?.identities.length)
   const [dialog, setDialog] = useState<'merge' | 'link' | null>(null)
   const close = () => {
     setDialog(null)
@@ -159,7 +161,8 @@ function Panel({ view, profile, name, onChanged, onErased }: PanelProps) {
       <Profile
         view={view}
         isOnline={online !== null}
-        revision={profile?.identities.length}
+        customer={customer}
+        onChanged={setCustomer}
         actions={isSupervisor(role) && mergeButton}
       />
       {profile && <Identities profile={profile} onChanged={onChanged} onFind={() => setDialog('link')} />}

@@ -2,8 +2,8 @@
 // Invariant: the events match the server's, without gaps. Events that the socket does not deliver are fetched.
 // Replies and notes have separate uploads, and each kind of message takes only its own.
 
-import type { SiteApi } from '../../api/site-api.ts'
-import type { ConversationView } from '../../api/types.ts'
+import { isTemporary, type SiteApi } from '../../api/site-api.ts'
+import type { ConversationCustomer, ConversationView } from '../../api/types.ts'
 import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { BotStream } from '../../protocol/bot-stream.ts'
@@ -48,6 +48,8 @@ export interface ConversationState {
   session: string
   /** Null until the first response. */
   view: ConversationView | null
+  /** Null until `loadCustomer` has succeeded. */
+  customer: ConversationCustomer | null
   items: readonly TimelineItem[]
   hasEarlier: boolean
   isLoading: boolean
@@ -94,6 +96,8 @@ export class Conversation extends Observable<ConversationState> {
   readonly #uploads: Record<Mode, Uploads>
   readonly #acceptedKeys = new Set<string>()
   #view: ConversationView | null = null
+  #customer: ConversationCustomer | null = null
+  #customerRequests = 0
   #visitorRead = 0
   #visitorReceived = 0
   #myRead = 0
@@ -203,6 +207,7 @@ export class Conversation extends Observable<ConversationState> {
     return {
       session: this.session,
       view: this.#view,
+      customer: this.#customer,
       items: buildTimeline({
         events,
         unsent,
@@ -267,6 +272,18 @@ export class Conversation extends Observable<ConversationState> {
       }
       this.#changed()
     } while (this.#isOutdated)
+  }
+
+  /** Loads the linked customer. While the conversation is displayed, it retries until the customer can be read. */
+  async loadCustomer(): Promise<void> {
+    const request = ++this.#customerRequests
+    const { api } = this.#options
+    const found = await api.get<ConversationCustomer>(`conversations/${this.session}/customer`).catch(isTemporary)
+    if (request !== this.#customerRequests || api.isStopped) return
+    if (typeof found === 'object') this.#customer = found
+    this.#changed()
+    if (typeof found === 'object' ? found.partial : found)
+      setTimeout(() => this.hasListeners && request === this.#customerRequests && this.loadCustomer(), RETRY_MS)
   }
 
   async #catchUp(head: number) {

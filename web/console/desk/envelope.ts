@@ -1,7 +1,7 @@
 // The recipients and subject of a reply by email.
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 
-export type Envelope = Required<EmailEnvelope>
+export type Envelope = Required<Omit<EmailEnvelope, 'quote' | 'reply_to'>>
 export type Audience = Pick<Envelope, 'to' | 'cc'>
 export const RECIPIENT_FIELDS = ['to', 'cc', 'bcc'] as const
 const RECIPIENTS_MAX = 50
@@ -14,6 +14,11 @@ export const envelopeOf = (
   defaults: Envelope | null | undefined,
   changes: EmailEnvelope | undefined,
 ): EmailEnvelope | undefined => (defaults || changes ? { ...defaults, ...changes } : undefined)
+
+/** The agent's changes without their choice to quote, which applies to one email only. */
+export function withoutQuote({ quote: _, reply_to: __, ...others }: EmailEnvelope = {}): EmailEnvelope | undefined {
+  return Object.keys(others).length > 0 ? others : undefined
+}
 
 /** Why the email cannot be sent, or null. The node fills in the fields that are absent. */
 export function envelopeProblem(envelope: EmailEnvelope): 'no_recipient' | 'invalid' | 'too_many' | null {

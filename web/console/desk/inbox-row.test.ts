@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { FakeSite } from '../testing/fake-site.ts'
-import { lastConversation, rowFromConversation } from './inbox-row.ts'
+import { lastConversation, mergeRows, rowFromConversation } from './inbox-row.ts'
 
 const visitor = { kind: 'visitor', id: 'v1' } as const
 const fern = { kind: 'agent', id: 'a1' } as const
@@ -43,6 +43,18 @@ it('a row shows the edited text of the last message', () => {
 it('a closed conversation has no waiting time', () => {
   const { view, events } = sessionOf({ kind: 'message', from: visitor, text: 'Thanks' }, { kind: 'closed', by: fern })
   expect(rowFromConversation(view, events)).toMatchObject({ waitingSince: null, unread: 0, state: 'closed' })
+})
+
+it('a ticket waits again after an undo, and the server decides since when', () => {
+  const { view, events } = sessionOf(
+    { kind: 'message', from: visitor, text: 'My tent leaks' },
+    { kind: 'message', from: fern, text: '' },
+    { kind: 'recalled', from: fern, of: 2 },
+  )
+  const rowAfter = (count: number) => rowFromConversation({ ...view, channel: 'email' }, events.slice(0, count))
+  expect(rowAfter(3)).toMatchObject({ waitingSince: 1000, text: 'My tent leaks' })
+  // For example, the reply went only to a supplier.
+  expect(mergeRows({ ...rowAfter(2), waitingSince: 900 }, rowAfter(2)).waitingSince).toBe(900)
 })
 
 it('numbers conversations the same way as the server', () => {

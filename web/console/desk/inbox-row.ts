@@ -58,6 +58,8 @@ export function rowFromConversation(
   let beforeClose = { at: 0, waitingSince: waitingSince as number | null }
   let unread = 0
   const edits = new Map<number, string>()
+  // An email that was undone has answered nobody.
+  const undone = new Set(isTicket(view) ? events.filter(({ kind }) => kind === 'recalled').map(({ of }) => of) : [])
   for (const event of events) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')
@@ -69,7 +71,7 @@ export function rowFromConversation(
       waitingSince ??= beforeClose.waitingSince
     // The wait for an agent starts at the handoff.
     if (event.bot?.record?.handoff) waitingSince = event.ts
-    if (event.kind !== 'message') continue
+    if (event.kind !== 'message' || undone.has(event.seq)) continue
     last = event
     if (event.from?.kind === 'visitor') {
       waitingSince ??= event.ts
@@ -146,6 +148,8 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   comment: own.comment ?? listed.comment,
   at: Math.max(own.at, listed.at),
   waitingSince: own.waitingSince && (listed.waitingSince ?? own.waitingSince),
+  // Whose turn it is in a ticket depends on recipients and deliveries, which only the server knows.
+  ...(isTicket(own) && own.state === listed.state && { waitingSince: listed.waitingSince, sla: listed.sla }),
 })
 
 /** Returns a detail of the visitor. A stored attribute takes precedence over a fact that their page reports. */

@@ -81,3 +81,12 @@ it('loads the turn and links again after an event in the open ticket', async () 
   }
   expect(site.requests).toEqual(['a', 'a'])
 })
+
+it('loads a ticket again at once after the agent has changed it', async () => {
+  const { site, tickets } = start()
+  tickets.setVisible('list', [row('a'), row('b')])
+  await vi.advanceTimersByTimeAsync(1000)
+  tickets.invalidate('b')
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(site.requests).toEqual(['a,b', 'b'])
+})

@@ -38,6 +38,7 @@ export class Tickets extends Observable<object> {
   #agentCount: () => number
   /** Each ticket with the row for which it was loaded. */
   #cache = new Map<string, { row: Row; ticket: Ticket | undefined; isComplete: boolean }>()
+  #outdated = new Set<string>()
   #visible = new Map<string, readonly Row[]>()
   #state = {}
   #requestedAt = Number.NEGATIVE_INFINITY
@@ -66,6 +67,13 @@ export class Tickets extends Observable<object> {
     this.#schedule()
   }
 
+  /** Loads these tickets again as soon as they are visible, because the agent has changed them. */
+  invalidate(...sessions: string[]): void {
+    for (const session of sessions) this.#outdated.add(session)
+    this.#requestedAt = Number.NEGATIVE_INFINITY
+    this.#schedule()
+  }
+
   stop(): void {
     this.#visible.clear()
     clearTimeout(this.#timer)
@@ -90,7 +98,7 @@ export class Tickets extends Observable<object> {
   /** The request interval for this row. Infinite if its ticket is current. */
   #intervalFor(row: Row): number {
     const known = this.#cache.get(row.session)
-    if (!known) return NEW_EVERY_MS
+    if (!known || this.#outdated.has(row.session)) return NEW_EVERY_MS
     if (known.ticket?.turn && row.ticketHead && row.ticketHead !== known.row.ticketHead) return NEW_EVERY_MS
     // A row with marks lacks only the number, which changes when a conversation begins.
     const hasBegun = ['closed', 'bot'].includes(known.row.state) || row.state === 'closed'
@@ -125,6 +133,7 @@ export class Tickets extends Observable<object> {
     const rows = this.#rows.filter(row => Number.isFinite(this.#intervalFor(row)))
     if (rows.length === 0) return
     this.#requestedAt = Date.now()
+    for (const { session } of rows) this.#outdated.delete(session)
     const path = `tickets?sessions=${rows.map(({ session }) => session).join()}`
     const page = await this.#api.get<SiteResponse<'Tickets'>>(path).catch(() => null)
     for (const row of rows) {

@@ -121,6 +121,8 @@ const ACTIVITY_KINDS = new Set<string>([
   'declined',
 ])
 
+const SILENT_MARKS = ['$unread', '$left', '$linked']
+
 export function buildTimeline(input: TimelineInput): TimelineItem[] {
   const items: TimelineItem[] = []
   const messages = new Map<number, Mutable<MessageItem>>()
@@ -147,7 +149,7 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
       // Waiting for the customer is a status followed by a snooze, whose end has no meaning.
       const previous = items.at(-1)
       const isWait = activity === 'snoozed' && previous?.kind === 'activity' && previous.event.name === '$status'
-      const isSilentMark = event.name === '$unread' || (event.name === '$undelivered' && !event.value)
+      const isSilentMark = SILENT_MARKS.includes(event.name ?? '') || (event.name === '$undelivered' && !event.value)
       const isHidden = isWait || (activity === 'attribute' && isSilentMark)
       const isRedundant = (activity === 'assigned' && agent === assignee) || isImplied || isHidden
       if (!isRedundant && !isIdentityAttribute(event))

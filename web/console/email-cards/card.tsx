@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks'
+import { warn } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { useScreen } from '../use-screen.ts'
 import { useAction } from '../visitor/use-action.ts'
@@ -14,9 +16,17 @@ export function EmailHeader({ email, isIncoming }: { email: Email; isIncoming: b
   const addresses = { ...email, from: email.from ? [email.from] : [] }
   return (
     <div class="email-header">
+      {isIncoming && email.verification === 'failed' && (
+        <p class="email-warning">
+          <Icon path={warn} size={16} />
+          <span>
+            <b>{t('email_card.maybe_forged', { address: email.from?.address ?? email.author })}</b>{' '}
+            {t('email_card.check_failed')}
+          </span>
+        </p>
+      )}
       <p class="email-subject">
         <b dir="auto">{sanitizeName(email.subject) || t('email_card.no_subject')}</b>
-        {isIncoming && !email.verified && <span class="tag warn">{t('email_card.unverified')}</span>}
       </p>
       <dl>
         {FIELDS.filter(field => addresses[field].length > 0).map(field => (

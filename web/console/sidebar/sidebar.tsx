@@ -22,7 +22,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { keyLabels } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
 import { type Count, siteCount } from '../desk/counts.ts'
-import { ownLoad } from '../desk/ownership.ts'
+import { hasOwnership, isTicket, ownLoad } from '../desk/ownership.ts'
 import type { ViewId } from '../desk/views.ts'
 import { CountBadge } from '../outage/count-badge.tsx'
 import { isAdmin, isSupervisor } from '../permissions.ts'
@@ -130,7 +130,7 @@ export function Sidebar() {
           <span class="truncate">{t('action.admin')}</span>
         </a>
       )}
-      {seat && <CapacityMeter open={ownLoad(site, mine)} capacity={seat.capacity} />}
+      {seat && <CapacityMeter capacity={seat.capacity} />}
     </nav>
   )
 }
@@ -196,11 +196,19 @@ function NavItem({ view, icon, count, isUrgent, isNew, children }: NavItemProps)
 /** Up to this capacity, the meter has one segment for each conversation. */
 const SEGMENTS_MAX = 12
 
-function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
+function CapacityMeter({ capacity }: { capacity: number }) {
   const t = useWords()
+  const { site, mine } = useDesk()
+  const open = ownLoad(site, mine)
+  // Owned tickets use no capacity, so they are counted apart from the chats.
+  const tickets = hasOwnership(site) ? mine.filter(({ row }) => isTicket(row)).length : 0
+  const unit = tickets > 0 ? 'chat_' : ''
   return (
     <div class="capacity">
-      <span>{t(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.capacity', { n: open, all: capacity })}</span>
+      <span>
+        {t(capacity === CAPACITY_MAX ? `seat.${unit}count` : `seat.${unit}capacity`, { n: open, all: capacity })}
+        {tickets > 0 && ` · ${t('seat.tickets', { n: tickets })}`}
+      </span>
       {capacity <= SEGMENTS_MAX && (
         <span class="capacity-slots" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (

@@ -14,15 +14,16 @@ interface Props {
   field: ContactName
   value: string | null
   onSaved(customer: Customer): void
+  isReadOnly: boolean
   /** How the value is shown. */
   children: ComponentChildren
 }
 
 /** A name, email address or phone number that is edited in place. Enter or leaving the field saves, Escape cancels. */
-export function ContactField({ session, field, value, onSaved, children }: Props) {
+export function ContactField({ session, field, value, onSaved, isReadOnly, children }: Props) {
   const t = useVisitorWords()
   const { desk } = useScreen()
-  const canEdit = useDesk().me.role !== 'viewer'
+  const canEdit = useDesk().me.role !== 'viewer' && !isReadOnly
   const [isEditing, setEditing] = useState(false)
   const { run, problem, setProblem } = useAction()
   const control = useRef<HTMLElement | null>(null)

@@ -7,6 +7,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type FormField, inLanguage, useFormFields } from './form-fields.ts'
+import type { Customer } from './use-customer.ts'
 import { useVisitorWords, type VisitorKey } from './words.ts'
 
 /** These fields are shown separately in the panel. */
@@ -16,9 +17,20 @@ const FACT_TITLES = new Map<string, VisitorKey>([
   ['timezone', 'contact.time_zone'],
 ])
 
+interface DetailsProps {
+  view: ConversationView
+  online: OnlineView | null
+  conversation: Conversation
+  /** The customer whose attributes are shown and edited, in place of the session's own. */
+  linked?: Customer | undefined
+}
+
 /** Shows the details of the visitor and the conversation. Attributes can be edited in place. */
-export function Details(props: { view: ConversationView; online: OnlineView | null; conversation: Conversation }) {
-  const { view, online, conversation } = props
+export function Details({ view: own, online, conversation, linked }: DetailsProps) {
+  const view = {
+    ...own,
+    attributes: { ...own.attributes, visitor: { ...own.attributes.visitor, ...linked?.attributes } },
+  }
   const t = useVisitorWords()
   const { attributes: defined, me } = useDesk()
   const attributes = defined.filter(({ whose, name }) => whose !== 'visitor' || name !== 'phone')
@@ -41,6 +53,7 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
           view={view}
           attributes={attributes}
           conversation={conversation}
+          linked={linked}
           onClose={() => setEditing(false)}
         />
       ) : rows.length > 0 ? (
@@ -120,24 +133,30 @@ interface FormProps {
   view: ConversationView
   attributes: readonly AttributeView[]
   conversation: Conversation
+  linked: Customer | undefined
   onClose: () => void
 }
 
-function AttributeForm({ view, attributes, conversation, onClose }: FormProps) {
+function AttributeForm({ view, attributes, conversation, linked, onClose }: FormProps) {
   const t = useVisitorWords()
   const { api } = useScreen().desk
   const [isRefused, setRefused] = useState(false)
   const save = async (form: HTMLFormElement) => {
     const data = new FormData(form)
-    const body: Record<string, Record<string, unknown>> = { visitor: {}, conversation: {} }
+    const body: Record<AttributeView['whose'], Record<string, unknown>> = { visitor: {}, conversation: {} }
     for (const attribute of attributes) {
       const text = String(data.get(`${attribute.whose} ${attribute.name}`) ?? '').trim()
       if (text === (view.attributes[attribute.whose][attribute.name] ?? '')) continue
-      ;(body[attribute.whose] as Record<string, unknown>)[attribute.name] = parseValue(attribute, text)
+      body[attribute.whose][attribute.name] = parseValue(attribute, text)
     }
     try {
-      await api.writeWithRetry('PUT', `conversations/${conversation.session}/attributes`, body)
-      await conversation.refresh()
+      if (linked && Object.keys(body.visitor).length > 0) {
+        await api.writeWithRetry('PUT', `customers/${linked.session}`, { attributes: body.visitor })
+        body.visitor = {}
+      }
+      if (Object.keys({ ...body.visitor, ...body.conversation }).length > 0)
+        await api.writeWithRetry('PUT', `conversations/${conversation.session}/attributes`, body)
+      await Promise.all([conversation.refresh(), linked && conversation.loadCustomer()])
       onClose()
     } catch {
       setRefused(true)

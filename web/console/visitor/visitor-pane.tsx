@@ -9,6 +9,7 @@ import { pastConversations } from '../conversation/thread.ts'
 import { formatTimestamp } from '../format-time.ts'
 import { LabelDot } from '../label-dot.tsx'
 import { useNow, useScreen } from '../use-screen.ts'
+import { CustomerNotice, OtherConversations } from './customer-sections.tsx'
 import { Details } from './details.tsx'
 import { Profile } from './profile.tsx'
 import { usePresence } from './use-presence.ts'
@@ -22,7 +23,9 @@ export function VisitorPane({ session }: { session: string }) {
   const { showsVisitorPane } = useStore(screen)
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
-  const { view } = state
+  const { view, customer: known } = state
+  // The ticket decides whether the customer can be changed, and the conversation merged.
+  useStore(screen.desk.tickets)
   const online = usePresence(session)
   if (!view || !showsVisitorPane) return null
   const past = pastConversations(state.items)
@@ -32,6 +35,9 @@ export function VisitorPane({ session }: { session: string }) {
       <Profile
         view={view}
         isOnline={Boolean(online)}
+        customer={known?.customer ?? null}
+        sender={known?.sender}
+        onChanged={() => void conversation.loadCustomer()}
         corner={
           <button
             type="button"
@@ -58,13 +64,27 @@ export function VisitorPane({ session }: { session: string }) {
           </>
         }
         actions={
-          <a class="btn small" href={`#customers/${session}`}>
-            {t('contact.view_customer')}
-          </a>
+          <>
+            <a class="btn small" href={`#customers/${session}`}>
+              {t('contact.view_customer')}
+            </a>
+            {screen.can('changeCustomer') && (
+              <button type="button" class="btn small" onClick={() => screen.open('changeCustomer')}>
+                {t('ticket.change_customer')}
+              </button>
+            )}
+          </>
         }
       />
+      {known && <CustomerNotice known={known} />}
       {online !== undefined && !view.link && <Pages online={online} />}
-      <Details view={view} online={online ?? null} conversation={conversation} />
+      <Details
+        view={view}
+        online={online ?? null}
+        conversation={conversation}
+        linked={known?.scope === 'customer' ? known.customer : undefined}
+      />
+      {known && known.others.length > 0 && <OtherConversations known={known} />}
       {(past.length > 0 || state.hasEarlier) && (
         <section>
           <h3>{t('visitor.previous_conversations')}</h3>

@@ -10,6 +10,8 @@ export const adminAutomationEn = {
   'automation.include_existing_hint': 'Otherwise the rule starts with each conversation’s next message.',
   'automation.conditions_hint': 'Without conditions, the rule applies to every conversation.',
   'automation.steps_hint': 'Snooze, Wait for customer, Mark as spam, Transfer, and Resolve can only be the last step.',
+  'automation.cannot_reply':
+    'This reply won’t reach new senders at {mailboxes}. In Email and messaging, let rules acknowledge new emails there, or verify senders.',
   'automation.order': 'Order',
   'automation.order_hint': 'Rules with lower numbers run first.',
   'automation.preview': 'Preview matches',

@@ -13,6 +13,8 @@ export const adminAutomationZhCN: Record<keyof typeof adminAutomationEn, Word> =
   'automation.include_existing_hint': '关闭时，规则从每个对话的下一条消息开始生效。',
   'automation.conditions_hint': '不设条件时，规则适用于所有对话。',
   'automation.steps_hint': '稍后处理、等待客户回复、标为垃圾信息、转接和结束对话只能作为最后一步。',
+  'automation.cannot_reply':
+    '{mailboxes} 的新发件人不会收到这条回复。请在“邮箱与消息平台”中允许规则发送收件确认，或验证发件人。',
   'automation.order': '顺序',
   'automation.order_hint': '数字较小的规则先运行。',
   'automation.preview': '预览匹配结果',

@@ -384,7 +384,8 @@ export const adminEn = {
   'canned.shortcut': 'Shortcut',
   'canned.shortcut_hint': 'Use letters, numbers, hyphens, underscores, or periods, with no spaces.',
   'canned.text': 'Text',
-  'canned.text_hint': "Use {variable} for the visitor's name and {agent} for the agent's name.",
+  'canned.text_hint':
+    "Use {variable} for the visitor's name, {agent} for the agent's name, and {ticket} for the ticket number.",
   'canned.visibility': 'Available to',
 
   'macro.description': 'Macros run several actions at once. Agents run one by typing \\ and its name.',

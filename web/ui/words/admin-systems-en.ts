@@ -90,8 +90,12 @@ export const adminSystemsEn = {
 
   'mail.description':
     'Email visitors the replies they missed, and get notified of messages left outside business hours.',
-  'mail.no_server': 'No mail server is configured on this node. Ask your operator to set --smtp-url.',
+  'mail.no_server':
+    'This node has no mail server. Send through a mailbox that you have connected in Email and messaging, or ask your operator to set --smtp-url.',
   'mail.enabled': 'Send email notifications',
+  'mail.mailbox': 'Send through a mailbox',
+  'mail.mailbox_hint': 'Used while the node has no mail server. Transcripts and password links still need one.',
+  'mail.no_mailbox': 'None',
   'mail.base_url': 'Everdesk URL',
   'mail.base_url_hint': 'Used for links in emails and to files on channels.',
   'mail.sender': 'Sender name',

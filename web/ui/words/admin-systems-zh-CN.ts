@@ -83,8 +83,12 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'identity.created_hint': '请在服务器上将其设为环境变量 EVERDESK_IDENTITY_KEY，切勿写入前端代码',
 
   'mail.description': '通过邮件向访客发送未读回复，并接收非工作时间的留言通知',
-  'mail.no_server': '此节点未配置邮件服务器，请联系运维人员通过 --smtp-url 配置',
+  'mail.no_server':
+    '此节点未配置邮件服务器。请通过在“邮箱与消息平台”中接入的邮箱发送，或联系运维人员通过 --smtp-url 配置',
   'mail.enabled': '启用邮件通知',
+  'mail.mailbox': '通过邮箱发送',
+  'mail.mailbox_hint': '节点未配置邮件服务器时使用。聊天记录和密码链接仍需要邮件服务器',
+  'mail.no_mailbox': '不使用',
   'mail.base_url': 'Everdesk 访问地址',
   'mail.base_url_hint': '用于生成邮件中的链接和渠道中的文件链接',
   'mail.sender': '发件人名称',

@@ -365,7 +365,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'canned.shortcut': '快捷词',
   'canned.shortcut_hint': '支持字母、数字和 - _ .，不能包含空格',
   'canned.text': '内容',
-  'canned.text_hint': '{variable} 会替换为访客称呼，{agent} 会替换为客服昵称',
+  'canned.text_hint': '{variable} 会替换为访客称呼，{agent} 会替换为客服昵称，{ticket} 会替换为工单编号',
   'canned.visibility': '使用范围',
 
   'macro.description': '将多个操作合为一步，客服输入 \\ 加名称即可执行',

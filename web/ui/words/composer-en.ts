@@ -28,7 +28,8 @@ export const composerEn = {
   'personal_reply.empty': 'Save replies that you write often, then type / in the composer to insert one.',
   'personal_reply.shortcut': 'Shortcut',
   'personal_reply.text': 'Text',
-  'personal_reply.hint': 'Only you can use this reply. You can include variables such as {visitor} and {agent}.',
+  'personal_reply.hint':
+    'Only you can use this reply. You can include variables such as {visitor}, {agent} and {ticket}.',
   'personal_reply.name_fallback': 'there',
   'personal_reply.delete': 'Delete',
   'personal_reply.confirm_delete': 'Confirm delete',

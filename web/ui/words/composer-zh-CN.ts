@@ -28,7 +28,7 @@ export const composerZhCN: Record<keyof typeof composerEn, Word> = {
   'personal_reply.empty': '保存常用的回复，之后在输入框中输入 / 即可插入',
   'personal_reply.shortcut': '快捷词',
   'personal_reply.text': '内容',
-  'personal_reply.hint': '仅你本人可用。支持 {visitor}、{agent} 等变量',
+  'personal_reply.hint': '仅你本人可用。支持 {visitor}、{agent}、{ticket} 等变量',
   'personal_reply.name_fallback': '您',
   'personal_reply.delete': '删除',
   'personal_reply.confirm_delete': '确认删除',

@@ -1,0 +1,105 @@
+import { useState } from 'preact/hooks'
+import { ApiError } from '../../protocol/api.ts'
+import { bubble, mail } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { useStore } from '../../ui/store.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { stateName } from '../list/chips.ts'
+import { useLoaded } from '../use-loaded.ts'
+import { useScreen } from '../use-screen.ts'
+import { FormDialog } from '../visitor/form-dialog.tsx'
+import { InputError } from '../visitor/use-action.ts'
+import { useVisitorWords } from '../visitor/words.ts'
+import { Choices } from './choices.tsx'
+import { haveSameCustomer, numberIn, onlyLinks, targetProblem } from './merge-targets.ts'
+import { fetchSummaries, numberOf, type Summary, titleOf, useSummaries } from './summaries.ts'
+
+const TYPING_PAUSE_MS = 200
+
+/** Merges the open conversation into another one, and then opens that one. */
+export function MergeConversations() {
+  const t = useVisitorWords()
+  const screen = useScreen()
+  const { desk } = screen
+  const [conversation] = useState(() => desk.conversation(screen.state.activeSession ?? ''))
+  const { session } = conversation
+  const [seen] = useState(conversation.head)
+  const { customer } = useStore(conversation)
+  const [query, setQuery] = useState('')
+  const [picked, pick] = useState<string>()
+  const number = numberIn(query)
+  const related = [
+    ...(customer?.others.map(other => other.session) ?? []),
+    ...(desk.tickets.get(session)?.linked ?? []),
+  ]
+  const known = useSummaries([...new Set([session, ...related])])
+  const numbered = useLoaded(number ?? null, () => fetchSummaries(desk.api, `number=${number}`), TYPING_PAUSE_MS)
+  const source = known?.find(({ ticket }) => ticket.session === session)
+  const matching = known?.filter(each => titleOf(each).toLowerCase().includes(query.trim().toLowerCase()))
+  const targets = [...(numbered ?? []), ...(matching ?? [])].filter(
+    (each, at, all) =>
+      !targetProblem(each, session) && all.findIndex(({ line }) => line.session === each.line.session) === at,
+  )
+  const target = targets.find(({ ticket }) => ticket.session === (picked ?? numbered?.[0]?.ticket.session))
+  const isLink = source && target && onlyLinks(source, target)
+  const numbers = { source: numberOf(source, t), target: numberOf(target, t) }
+
+  const merge = async () => {
+    if (!source || !target) throw new InputError('merge_tickets.required')
+    const into = target.ticket.session
+    await conversation.whenSent()
+    const { merged } = await desk.api
+      .write<{ merged: boolean }>('POST', `conversations/${session}/ticket/merge`, { into, seen })
+      .catch(error => {
+        throw error instanceof ApiError && error.status === 409 ? new InputError('merge_tickets.changed') : error
+      })
+    desk.tickets.invalidate(session, into)
+    await conversation.refresh()
+    if (merged) screen.select(into)
+    else if (!isLink) throw new InputError('merge_tickets.only_linked')
+  }
+  const status = () => {
+    const results = number ? numbered : known
+    const problem = numbered?.[0] && targetProblem(numbered[0], session)
+    if (results === null || known === null) return t('empty.load_failed')
+    if (problem) return t(`merge_tickets.${problem}`)
+    return results !== undefined && targets.length === 0 && t(number ? 'merge_tickets.not_found' : 'merge_tickets.none')
+  }
+  const describe = (each: Summary) => {
+    const sender = sanitizeName(each.line.email ?? each.line.name ?? '')
+    const relation = source && haveSameCustomer(source, each) && t('merge_tickets.same_customer')
+    return [numberOf(each, t), stateName(each.line.state, t), sender, relation].filter(Boolean).join(' · ')
+  }
+  return (
+    <FormDialog
+      title={t('ticket.merge')}
+      action={target ? t(isLink ? 'merge_tickets.link' : 'merge_tickets.submit', numbers) : t('merge_tickets.merge')}
+      onSubmit={merge}
+      onClose={() => screen.open(null)}
+    >
+      <Choices
+        label={t('merge_tickets.search')}
+        query={query}
+        onQuery={text => {
+          setQuery(text)
+          pick(undefined)
+        }}
+        choices={targets.map(each => ({
+          key: each.ticket.session,
+          icon: <Icon path={each.line.channel === 'email' ? mail : bubble} size={16} />,
+          title: titleOf(each),
+          detail: describe(each),
+        }))}
+        chosen={target?.ticket.session}
+        onChoose={pick}
+        status={status()}
+      />
+      {source && target && !haveSameCustomer(source, target) && (
+        <p class="banner warn" role="alert">
+          {t(isLink ? 'merge_tickets.link_other_customer' : 'merge_tickets.other_customer', numbers)}
+        </p>
+      )}
+      {target && <p>{t(isLink ? 'merge_tickets.link_effect' : 'merge_tickets.effect', numbers)}</p>}
+    </FormDialog>
+  )
+}

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { haveSameCustomer, numberIn, onlyLinks, targetProblem } from './merge-targets.ts'
+import type { Summary } from './summaries.ts'
+
+const summary = (ticket: Partial<Summary['ticket']>, channel = 'email') => ({ ticket, line: { channel } }) as Summary
+
+it('reads a ticket number with or without its sign', () => {
+  expect(['1042', ' #1042', '＃１０４２', 'invoice 1042'].map(numberIn)).toEqual(['1042', '1042', '1042', undefined])
+})
+
+it('offers no target that the node would refuse', () => {
+  const targets = [{ session: 'a' }, { side: true }, { spam: true }, { merge_target: 'c' }, { session: 'b' }]
+  const problems = targets.map(ticket => targetProblem(summary(ticket), 'a'))
+  expect(problems).toEqual(['same', 'unsuitable', 'unsuitable', 'already_merged', null])
+})
+
+it('treats two unknown customers as different, and only links a chat', () => {
+  expect(haveSameCustomer(summary({ session: 'a', customer: null }), summary({ session: 'b', customer: null }))).toBe(
+    false,
+  )
+  expect(haveSameCustomer(summary({ session: 'a', customer: 'b' }), summary({ session: 'b' }))).toBe(true)
+  expect([onlyLinks(summary({}), summary({})), onlyLinks(summary({}), summary({}, 'web'))]).toEqual([false, true])
+})

@@ -1,0 +1,65 @@
+// Shows how the open conversation was merged with others.
+import { useEffect } from 'preact/hooks'
+import { layers } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { visitorName } from '../../ui/names.ts'
+import { useStore } from '../../ui/store.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { LogRows } from '../conversation/log.tsx'
+import type { History } from '../conversation/use-merged-histories.ts'
+import { useEmails } from '../email-cards/emails.ts'
+import { useScreen } from '../use-screen.ts'
+import { useVisitorWords } from '../visitor/words.ts'
+import { numberOf, useSummaries } from './summaries.ts'
+import './tickets.css'
+
+/** Points from a merged conversation to the one in which it continues. */
+export function MergedBanner({ target }: { target: string }) {
+  const t = useVisitorWords()
+  const screen = useScreen()
+  const number = numberOf(useSummaries([target])?.[0], t)
+  return (
+    <p class="banner">
+      <Icon path={layers} size={16} />
+      <span class="spacer">{t('merged.into', { number })}</span>
+      <button type="button" class="btn small" onClick={() => screen.select(target)}>
+        {t('merged.open', { number })}
+      </button>
+    </p>
+  )
+}
+
+/** The messages and notes of the other conversation. */
+export function MergedHistory({ history: { session, isTarget } }: { history: History }) {
+  const t = useVisitorWords()
+  const { desk } = useScreen()
+  const conversation = desk.conversation(session)
+  const state = useStore(conversation)
+  const emails = useEmails(desk.api, state)
+  const summary = useSummaries([session])?.[0]
+  useEffect(() => void conversation.refresh(), [conversation])
+  const title = t(isTarget ? 'merged.continued' : 'merged.from', { number: numberOf(summary, t) })
+  const name = visitorName(conversation.row, session, t)
+  return (
+    <li class="merged-history">
+      <details open>
+        <summary>
+          <b>{title}</b> <bdi>{sanitizeName(summary?.ticket.subject ?? '')}</bdi>
+        </summary>
+        <ol aria-label={title}>
+          {state.isNotFound && <li class="activity">{t('empty.not_found')}</li>}
+          {state.hasEarlier && (
+            <li class="activity">
+              <button type="button" class="btn ghost small" onClick={() => void conversation.loadEarlier()}>
+                {t('visitor.show_more')}
+              </button>
+            </li>
+          )}
+          <LogRows conversation={conversation} state={state} name={name} emails={emails} isMerged onCanned={ignore} />
+        </ol>
+      </details>
+    </li>
+  )
+}
+
+const ignore = () => {}

@@ -1,0 +1,46 @@
+// Loads what identifies other conversations to an agent: their numbers, subjects, senders and states.
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { LineView } from '../../protocol/agent-frames.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { Ticket } from '../desk/tickets.ts'
+import { useLoaded } from '../use-loaded.ts'
+import { useScreen } from '../use-screen.ts'
+import type { useVisitorWords } from '../visitor/words.ts'
+
+export interface Summary {
+  ticket: Ticket
+  line: LineView
+}
+
+const SESSIONS_MAX = 100
+const TITLE_CHARS_MAX = 200
+
+/** `query` is that of `GET /v1/tickets`. An incomplete result is a temporary error. */
+export async function fetchSummaries(api: Pick<SiteApi, 'get'>, query: string): Promise<Summary[]> {
+  const { tickets, partial } = await api.get<SiteResponse<'Tickets'>>(`tickets?${query}`)
+  if (partial) throw new ApiError(503)
+  if (tickets.length === 0) return []
+  const sessions = tickets.map(({ session }) => session).join()
+  const page = await api.get<{ lines: LineView[]; partial: boolean }>(`inbox/lines?sessions=${sessions}`)
+  if (page.partial) throw new ApiError(503)
+  return tickets.flatMap(ticket => {
+    const line = page.lines.find(({ session }) => session === ticket.session)
+    return line ? [{ ticket, line }] : []
+  })
+}
+
+/** Undefined while they load, and null while they cannot be loaded. */
+export function useSummaries(sessions: readonly string[]) {
+  const { api } = useScreen().desk
+  const list = sessions.slice(0, SESSIONS_MAX).join()
+  const found = useLoaded(list || null, () => fetchSummaries(api, `sessions=${list}`))
+  return list ? found : []
+}
+
+export const titleOf = ({ ticket, line }: Summary) =>
+  sanitizeName((ticket.subject || line.text || line.name || '').slice(0, TITLE_CHARS_MAX))
+
+export const numberOf = (summary: Summary | undefined, t: ReturnType<typeof useVisitorWords>) =>
+  summary?.ticket.number ? `#${summary.ticket.number}` : t('merged.unnumbered')

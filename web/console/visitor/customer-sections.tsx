@@ -1,0 +1,73 @@
+// The sections of the visitor panel that come from the linked customer.
+import type { ConversationCustomer } from '../../api/types.ts'
+import { bubble, mail } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { timeFormats } from '../../ui/times.ts'
+import { customerName } from '../customers/customer.ts'
+import { channelName, stateName } from '../list/chips.ts'
+import { titleOf, useSummaries } from '../tickets/summaries.ts'
+import { useScreen } from '../use-screen.ts'
+import { useVisitorWords } from './words.ts'
+
+/** Suggests a customer for a sender who has not proven who they are, or says that the customer could not be read. */
+export function CustomerNotice({ known: { suggestion, partial } }: { known: ConversationCustomer }) {
+  const t = useVisitorWords()
+  if (!suggestion && !partial) return null
+  return (
+    <section class="customer-notice">
+      {suggestion && (
+        <a href={`#customers/${suggestion.session}`}>
+          {t('contact.suggestion', { name: customerName(suggestion, t) })}
+        </a>
+      )}
+      <p class="hint">{t(suggestion ? 'contact.suggestion_hint' : 'contact.partial')}</p>
+    </section>
+  )
+}
+
+export function OtherConversations({ known: { customer, others, more } }: { known: ConversationCustomer }) {
+  const t = useVisitorWords()
+  const screen = useScreen()
+  const summaries = useSummaries(others.map(({ session }) => session))
+  return (
+    <section class="other-conversations" aria-label={t('contact.others')}>
+      <h3>
+        {t('contact.others')}
+        {more && (
+          <a class="muted" href={`#customers/${customer.session}`}>
+            {t('contact.view_all')}
+          </a>
+        )}
+      </h3>
+      <ul class="past-conversations">
+        {others.map(({ session, channel, state, at_ms }) => {
+          const summary = summaries?.find(({ ticket }) => ticket.session === session)
+          const number = summary?.ticket.number
+          return (
+            <li key={session}>
+              <button type="button" onClick={() => screen.select(session)}>
+                <Icon path={channel === 'email' ? mail : bubble} size={16} />
+                <span>
+                  <span class="truncate" dir="auto">
+                    {(summary && titleOf(summary)) || channelName(channel, t)}
+                  </span>
+                  <small class="muted numeric">
+                    {state === 'closed' ? stateName(state, t) : <b>{stateName(state, t)}</b>}
+                    {number && ` · #${number}`} · {timeFormats(t.locale).ago(at_ms, t('now'))}
+                  </small>
+                </span>
+              </button>
+            </li>
+          )
+        })}
+      </ul>
+      {screen.can('merge') && (
+        <div class="profile-actions">
+          <button type="button" class="btn small" onClick={() => screen.open('merge')}>
+            {t('ticket.merge')}
+          </button>
+        </div>
+      )}
+    </section>
+  )
+}

@@ -1,1 +1,0 @@
-import{ht as e,ln as t,r as n}from"./console-DhPbzXlo.js";import{t as r}from"./picker-CuT2Z35r.js";function i(n){let i=e(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return t(r,{...n,onPick:a,onClose:()=>i.open(null)})}function a(r){let i=e();return t(n,{...r,onClose:()=>i.open(null)})}export{i as n,a as t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-B9RagP-A.js";var t=()=>e();export{t};

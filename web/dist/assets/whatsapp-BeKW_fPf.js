@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-D58UUHhC.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{_n as e,cn as t,gn as n,ht as r,nn as i,pt as a}from"./console-DhPbzXlo.js";var o=t(()=>i(()=>import(`./template-dialog-vbM1DyF9.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:t}=r().desk,i=a().me.role===`viewer`,[o,s]=n([]);return e(()=>{i||t.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[t,i]),o}export{s as n,o as t};
