@@ -177,7 +177,7 @@ impl Shard {
             RequestStateRow::Assigned { agent, .. } if agent == from && request.part == part => {}
             _ => return Ok(Reply::Rejected(Rejection::OfferGone)),
         }
-        if let Some(refusal) = ctx.desk.assignment_rejection(to, request.need.channel) {
+        if let Some(refusal) = ctx.desk.assignment_rejection(to, session, request.need.channel) {
             return Ok(Reply::Rejected(refusal));
         }
         ctx.leave(session, &request, false)?;

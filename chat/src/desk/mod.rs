@@ -157,7 +157,8 @@ impl Seat {
             (self.has_ticket_room(), self.tickets.active_on(channel))
         } else {
             let open = self.channels.get(&channel).copied().unwrap_or(0);
-            (self.used_slots() < self.rules.capacity, open.saturating_sub(self.tickets.left_on(channel)))
+            let used = self.used_slots() + self.tickets.excess_chats();
+            (used < self.rules.capacity, open.saturating_sub(self.tickets.left_on(channel)))
         };
         has_room && limit.map_or(true, |at| count < self.rules.channels[at].1)
     }

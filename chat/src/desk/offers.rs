@@ -72,7 +72,7 @@ impl Shard {
                 return Ok(Reply::Rejected(Rejection::OfferGone));
             }
             RequestStateRow::Queued { .. } | RequestStateRow::Deferred { .. } => {
-                match ctx.desk.assignment_rejection(agent, request.need.channel) {
+                match ctx.desk.assignment_rejection(agent, session, request.need.channel) {
                     Some(refusal) => return Ok(Reply::Rejected(refusal)),
                     None => 0,
                 }

@@ -90,6 +90,13 @@ impl SeatTickets {
         self.active.values().sum()
     }
 
+    /// How many chats whose visitor has left exceed the ticket limit. They keep their slots, because the desk cannot
+    /// tell them from live chats while they are queued, and would assign a whole night's chats to the first agent.
+    pub(super) fn excess_chats(&self) -> u32 {
+        let left: u32 = self.active.iter().filter(|(channel, _)| !channel.has_tickets()).map(|(_, count)| count).sum();
+        self.capacity.map_or(0, |capacity| self.active().saturating_sub(capacity).min(left))
+    }
+
     pub(super) fn left_on(&self, channel: Channel) -> u32 {
         self.left.get(&channel).copied().unwrap_or(0)
     }
@@ -148,9 +155,14 @@ impl Desk {
     }
 
     /// Returns why a conversation cannot be assigned to this agent by hand. Busy and away agents can get one.
-    pub(super) fn assignment_rejection(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
-        let is_available =
-            |seat: &&Seat| seat.state != SeatState::Offline || self.keeps_owners(channel) && seat.can_own();
+    pub(super) fn assignment_rejection(
+        &self,
+        agent: AgentId,
+        session: SessionId,
+        channel: Channel,
+    ) -> Option<Rejection> {
+        let is_ticket = self.keeps_owners(channel) || self.tickets.contains_key(&session);
+        let is_available = |seat: &&Seat| seat.state != SeatState::Offline || is_ticket && seat.can_own();
         let Some(seat) = self.seats.get(&agent).filter(is_available) else { return Some(Rejection::AgentNotOnline) };
         let has_room = if self.ownership.is_on { seat.open < OPEN_MAX_PER_AGENT } else { seat.has_room(channel) };
         (!has_room).then_some(Rejection::SeatFull)

@@ -346,8 +346,12 @@ impl Session {
     fn set_imported_turn(&mut self, rows: &dyn Rows, work: &Work) -> Result<(), ApplyError> {
         if self.open.is_some() && work.has(Feature::Turns) {
             let events = self.events_after(rows, self.id, 0)?;
-            if events.iter().rev().find_map(|event| event.body.message_author()) == Some(Party::Visitor) {
+            let mut authors = events.iter().rev().filter_map(|event| event.body.message_author());
+            if authors.next() == Some(Party::Visitor) {
                 self.owe_from_now(work);
+                if authors.all(|author| author == Party::Visitor) {
+                    self.stats.change().first_ms = work.clock_ms;
+                }
             }
         }
         Ok(())

@@ -330,7 +330,8 @@ impl Session {
         true
     }
 
-    /// Reopens the last conversation, which is closed, without an agent's request. Its last agent is preferred.
+    /// Reopens the last conversation, which is closed, without an agent's request. The author of its last template is
+    /// preferred, or else its last agent.
     pub(super) fn resume(&mut self, id: SessionId, work: &mut Work, first_seq: u64) {
         let (conversation, part, team) =
             (self.conversations, self.last_part + 1, self.team().filter(|team| team.0 > 0));
@@ -339,7 +340,8 @@ impl Session {
             OpenRow { number: conversation, first_seq, agent: None, is_requeued: false, part, snoozed: None, team };
         self.clear_mark(STATUS);
         self.open = Some(open);
-        let request = Box::new(RoutingRequest { preferred_agent: self.last_agent, ..self.routing_request(&open) });
+        let preferred_agent = self.link.ticket().and_then(|ticket| ticket.expected_agent).or(self.last_agent);
+        let request = Box::new(RoutingRequest { preferred_agent, ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, request });
     }
 }

@@ -110,6 +110,13 @@ impl Session {
             if ticket.is_side || address.as_ref().is_some_and(|address| ticket.third_parties.contains(address)) {
                 return self.require_review(work);
             }
+            // The first response does not include the time for which an agent waited without answering.
+            if ticket.last_wait.as_ref().is_some_and(|wait| wait.answers.is_empty())
+                && is_new_wait
+                && self.stats.row().first_ms > 0
+            {
+                self.stats.change().first_ms = work.clock_ms;
+            }
             let mut askers = self.askers();
             if askers.iter().all(|asker| asker.address != address) {
                 askers.push(Asker { address, since_ms: work.clock_ms });

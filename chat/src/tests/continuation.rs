@@ -73,7 +73,7 @@ fn label(id: u128) -> Command {
     Command::Act { session: session(id), site: Some(SITE), from, device: "d".into(), n: 0, cid: "label".into(), act }
 }
 
-fn mark(id: u128, by: Party, change: TicketChange) -> Command {
+pub(super) fn mark(id: u128, by: Party, change: TicketChange) -> Command {
     Command::Ticket { session: session(id), site: SITE, by, open: Some(1), change }
 }
 
@@ -185,6 +185,37 @@ fn chat_whose_visitor_left_frees_its_slot_and_keeps_its_offline_owner_until_they
     assert_eq!((owner(&world, 1), owner(&world, 2)), (Some(AgentId(ANN)), None));
     world.play(true, [(31, say(1, VISITOR, 2, "I am back"))]);
     assert_eq!((owner(&world, 1), ticket(&world, 1).has_left), (None, false));
+}
+
+#[test]
+fn first_agent_online_gets_only_some_of_the_nights_chats() {
+    let mut world = site();
+    for id in 20..40 {
+        let left = Command::LeftChat { session: session(id), has_left: true };
+        world.play(false, [(1, open(id)), (1, say(id, VISITOR, 1, "hello")), (1, left)]);
+    }
+    let assigned = |world: &World| (20..40).filter(|id| owner(world, *id).is_some()).count();
+    world.play(true, [(9, presence(ANN, true))]);
+    assert_eq!(assigned(&world), 5 + 1, "the ticket limit and the chat slot");
+    world.play(true, [(10, say(20, agent(ANN), 1, "answer"))]);
+    assert_eq!(assigned(&world), 7);
+}
+
+#[test]
+fn chat_can_be_transferred_to_an_offline_agent_only_after_its_visitor_left() {
+    const BOB: u64 = 5;
+    let mut world = site();
+    let setup = [login(BOB), presence(BOB, true), presence(BOB, false), presence(ANN, true), say(1, VISITOR, 1, "hi")];
+    world.play(true, setup.map(|command| (1, command)));
+    let (agent, to) = (AgentId(ANN), AgentId(BOB));
+    let transfer = Command::Transfer { site: SITE, agent, session: session(1), conversation: 1, part: 0, to };
+    world.play(true, [(2, transfer.clone())]);
+    assert_eq!(owner(&world, 1), Some(agent));
+    world.play(
+        true,
+        [(4, Command::LeftChat { session: session(1), has_left: true }), (5, transfer), (30, Command::Tick)],
+    );
+    assert_eq!(owner(&world, 1), Some(to));
 }
 
 #[test]

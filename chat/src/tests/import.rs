@@ -1,10 +1,12 @@
 //! Tests that an import stores history once and sends no notifications.
 
+use super::reports_sla::{clock, set_sla};
 use super::world::*;
 use crate::directory::store::{DirectoryRow, Reader, Section};
 use crate::session::message::{SendContent, Sender};
 use crate::state::kinds::Kind;
 use crate::{NumberKey, Rejection, Reply};
+use proto::client::SlaTarget;
 use proto::ids::{AgentId, AttachmentId, VisitorId};
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
@@ -216,6 +218,17 @@ fn reopened_thread_reaches_an_agent_and_sends_nothing() {
     let state =
         world.shard.with_session(&world.rows, session(1), |one| (one.assignee(), one.link.get().unwrap().queue.len()));
     assert_eq!(state.unwrap(), Some((Some(AgentId(4)), 0)));
+}
+
+#[test]
+fn reopened_thread_without_an_answer_is_due_for_its_first_response() {
+    let mut world = world();
+    world.play(false, [(1, Command::SetShardVersion { version: 6 }), (1, set_sla(None))]);
+    let mut thread = email_thread();
+    thread.messages[1].from = Party::Visitor;
+    thread.end.as_mut().unwrap().reopen = true;
+    world.play(true, [(5, import(thread))]);
+    assert_eq!(world.row_of(1).sla, clock(SlaTarget::FirstResponse, 10, 15));
 }
 
 #[test]

@@ -16,6 +16,7 @@ use proto::log::command::Command;
 use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
 use proto::model::desk::Channel;
 use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
+use proto::model::ticket::TicketChange;
 use proto::peer::report::ReportKind;
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
@@ -109,6 +110,25 @@ fn failed_answer_leaves_the_reports_until_it_is_resent() {
     assert_eq!(outcomes(&world, ReportKind::SiteSla, 0), [0, 1, 0, 0]);
     let times = all(&world, ReportKind::Site, 0).first_response;
     assert_eq!((times.count, times.sum_ms), (1, 19 * MINUTE_MS));
+}
+
+#[test]
+fn first_response_excludes_the_time_of_waiting_for_the_customer() {
+    let mut world = site(0);
+    ask(&mut world, 1, 1);
+    let wait = super::continuation::mark(1, agent(ANN), TicketChange::Wait { seen: 9 });
+    world.play(true, [(2, wait), (500, say(1, VISITOR, 2, "the photo")), (505, say(1, agent(ANN), 1, "answer"))]);
+    let times = all(&world, ReportKind::Site, 0).first_response;
+    assert_eq!((times.count, times.sum_ms), (1, 5 * MINUTE_MS));
+}
+
+#[test]
+fn late_load_of_an_earlier_assignment_is_ignored() {
+    let mut world = site(0);
+    ask(&mut world, 1, 1);
+    world.shard.desk_load(&world.rows, SITE, session(1), 1, 7, Load::Idle).unwrap();
+    (2..=9).for_each(|id| ask(&mut world, 2, id));
+    assert_eq!(world.shard.desk(&world.rows, SITE).unwrap().seats[0].tickets, 5);
 }
 
 #[test]

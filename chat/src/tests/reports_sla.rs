@@ -82,7 +82,7 @@ pub(super) fn outcomes(world: &World, kind: ReportKind, id: u64) -> [u64; 4] {
     [first_met, first_breached, next_met, next_breached]
 }
 
-fn clock(target: SlaTarget, warn_minute: u64, due_minute: u64) -> Option<SlaClock> {
+pub(super) fn clock(target: SlaTarget, warn_minute: u64, due_minute: u64) -> Option<SlaClock> {
     Some(SlaClock { target, warn_ms: warn_minute * MINUTE_MS, due_ms: due_minute * MINUTE_MS })
 }
 

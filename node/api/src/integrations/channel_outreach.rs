@@ -12,6 +12,7 @@ use node_base::util::secrets::mint_plain_token;
 use node_channels::accounts::{self, LiveAccount};
 use node_channels::email::filtered::email_state;
 use node_helpdesk::bots::NamePath;
+use node_helpdesk::conversations::writes::take_queued_ticket;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::Caller;
@@ -168,6 +169,7 @@ pub(super) async fn queue_template(
     message: Command,
 ) -> Result<HttpResponse, Problem> {
     let session = view.session;
+    take_queued_ticket(app, caller, view, view.head).await?;
     if let ShardReply::Sent { seq, .. } | ShardReply::Rewritten { seq, .. } =
         call_session(app, session, ShardCall::Propose(message)).await?
         && let Party::Agent(agent) = caller.party()

@@ -24,7 +24,6 @@ use node_sockets::calls::shards::{call_session, done};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party, Target};
 use proto::model::action::Act;
-use proto::model::ticket::LEFT;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Deserialize;
@@ -34,6 +33,26 @@ use utoipa::ToSchema;
 /// How long a response waits for a new assignment to become visible.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// With ticket ownership, assigns a queued ticket to the calling agent. Returns false if that does not apply.
+/// # Errors
+/// Someone else has taken the ticket since the event `seen`.
+pub async fn take_queued_ticket(app: &App, caller: &Caller, view: &SessionView, seen: u64) -> Result<bool, Problem> {
+    if let Party::Agent(agent) = caller.party()
+        && view.state == SessionState::Waiting
+        && view.is_ticket()
+        // A retry must not take a conversation that has returned to the queue since.
+        && view.open_from.is_some_and(|from| from <= seen)
+        // Without the desk, supervisors can still work on the ticket.
+        && let Ok(desk) = read_desk(app, caller.site, Some(agent)).await
+        && desk.rules.ticket_ownership == Some(true)
+    {
+        let take = Command::ReassignIfUnchanged { session: view.session, agent, seen };
+        call_session(app, view.session, ShardCall::Propose(take)).await?;
+        return Ok(true);
+    }
+    Ok(false)
+}
 
 /// Performs a caller's writes in one session with one idempotency key. Each write (a `part`) is applied once, however
 /// often the request is retried.
@@ -105,19 +124,8 @@ impl<'a> SessionWriter<'a> {
     /// Someone else has just taken the ticket.
     pub async fn take_if_queued(&mut self, seen: Option<u64>) -> Result<u64, Problem> {
         let seen = seen.unwrap_or(self.view.head);
-        if let Party::Agent(agent) = self.caller.party()
-            && self.view.state == SessionState::Waiting
-            && (self.view.channel.channel().has_tickets() || self.view.attributes.conversation.contains_key(LEFT))
-            // A retry must not take a conversation that has returned to the queue since.
-            && self.view.open_from.is_some_and(|from| from <= seen)
-            // Without the desk, supervisors can still work on the ticket.
-            && let Ok(desk) = read_desk(self.app, self.caller.site, Some(agent)).await
-            && desk.rules.ticket_ownership == Some(true)
-        {
-            let session = self.view.session;
-            let take = Command::ReassignIfUnchanged { session, agent, seen };
-            call_session(self.app, session, ShardCall::Propose(take)).await?;
-            self.view = read_session(self.app, session).await?;
+        if take_queued_ticket(self.app, self.caller, &self.view, seen).await? {
+            self.view = read_session(self.app, self.view.session).await?;
             if self.is_own() {
                 return Ok(self.view.head);
             }

@@ -217,7 +217,7 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
 /// Whether the conversation is a ticket that this agent would keep while offline.
 async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: AgentId) -> Option<bool> {
     let view = ask_leader(node, node.router.shard_of(Target::Session(session)), &SessionRequest { session }).await?;
-    if !view.channel.channel().has_tickets() {
+    if !view.is_ticket() {
         return Some(false);
     }
     let request = DeskRequest { site: view.site, only_seat: Some(agent) };

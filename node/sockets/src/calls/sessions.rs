@@ -13,6 +13,7 @@ use proto::ids::{AgentId, BotId, NodeId, SessionId, ShardId, SiteId, TeamId, Vis
 use proto::log::command::Target;
 use proto::model::action::Whose;
 use proto::model::identity::SignedIdentity;
+use proto::model::ticket::LEFT;
 use proto::peer::search::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -258,6 +259,13 @@ pub struct SessionView {
     /// The fields that the site API also returns.
     #[serde(flatten)]
     pub shown: Conversation,
+}
+
+impl SessionView {
+    /// Whether this is on email or a messaging channel, or a chat whose visitor has left.
+    pub fn is_ticket(&self) -> bool {
+        self.channel.channel().has_tickets() || self.attributes.conversation.contains_key(LEFT)
+    }
 }
 
 impl Deref for SessionView {
