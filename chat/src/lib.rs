@@ -56,7 +56,7 @@ pub use reports::drilldown::{DrilldownPage, DrilldownReader};
 pub use reports::query::ReportReader;
 pub use reports::rollup::label_id;
 pub use session::actions::is_recalled;
-pub use session::audience::{Audience, hidden_messages, is_on as is_on_email};
+pub use session::audience::{Audience, customer_since, hidden_messages, is_on as is_on_email};
 pub use session::automatic::{AWAY_DEVICE, AutomaticText, Withheld};
 pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::customer::Customer;

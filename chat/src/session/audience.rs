@@ -68,6 +68,15 @@ impl People {
     }
 }
 
+/// The seq of the newest change of customer among `events`, or 0.
+pub fn customer_since(events: &[Event]) -> u64 {
+    let is_change = |event: &&Event| match &event.body {
+        EventBody::Act { from: Party::System, device, .. } => *device == new_customer::DEVICE,
+        _ => false,
+    };
+    events.iter().rfind(is_change).map_or(0, |event| event.seq)
+}
+
 /// The seqs of the messages among `events` that a transcript for `reader` must omit. A reader who was on none of the
 /// emails, such as the customer at another address, sees what the customer would.
 pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeSet<u64> {
@@ -79,8 +88,7 @@ pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeS
     }
     let reader = reader.to_ascii_lowercase();
     let reader = if emails.values().any(|email| is_on(email, &reader)) { &reader } else { customer };
-    let is_change = |event: &&Event| matches!(&event.body, EventBody::Act { from: Party::System, device, .. } if *device == new_customer::DEVICE);
-    let customer_since = events.iter().rfind(is_change).map_or(0, |event| event.seq);
+    let customer_since = customer_since(events);
     let mut hidden = BTreeSet::new();
     for event in events {
         let EventBody::Message { reply_to, .. } = &event.body else { continue };

@@ -7,6 +7,7 @@ use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::automatic::Withheld;
+use crate::session::channel_rating::is_sign_off;
 use crate::session::message::{SendContent, Sender};
 use crate::session::replies::EmailWork;
 use crate::session::thread::{EmailLink, ThreadRow};
@@ -222,7 +223,8 @@ impl Session {
             && let (number, rest) = self.split_choice(author, text)
             && let Some(choice) = self.numbered_choice(number)
         {
-            *text = format!("{choice}{rest}").into();
+            // A bot recognizes a choice only as the whole text.
+            *text = format!("{choice}{}", if is_sign_off(rest) { "" } else { rest }).into();
         }
         content
     }

@@ -96,7 +96,7 @@ impl Session {
 }
 
 /// Whether a text is empty, or has only a greeting and then a name of up to two words.
-fn is_sign_off(text: &str) -> bool {
+pub(super) fn is_sign_off(text: &str) -> bool {
     let is_separator = |one: char| one.is_ascii_whitespace() || ",.!-，。！".contains(one);
     let is_greeting = |word: &&str| SIGN_OFF_WORDS.split(',').any(|known| known.eq_ignore_ascii_case(word));
     let is_name = |word: &&str| match word.chars().next() {

@@ -177,8 +177,10 @@ pub(crate) fn check_automatic(
         if work.withheld.is_some() || rating::must_skip(account, work, now_ms) {
             return Some(Decision::Log(skipped(work)));
         }
-        // The request must not delay the messages behind it.
-        let is_early = work.link.queue.len() == 1 && now_ms < since_ms + rating_delay_ms;
+        // The request must not delay an agent's messages behind it.
+        let mut events = work.messages.iter().filter_map(|(_, event)| event.as_deref());
+        let is_early =
+            events.all(|event| AutomaticText::of(&event.body).is_some()) && now_ms < since_ms + rating_delay_ms;
         return is_early.then_some(Decision::Wait);
     }
     let left = account.and_then(|account| send_limits(account.platform.spec(), &work.link).1);

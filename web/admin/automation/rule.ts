@@ -79,7 +79,8 @@ export function examples(t: (key: Parameters<RuleTranslator>[0]) => string): rea
       name: t('automation.example_remind'),
       trigger: 'visitor_silent',
       after_s: DAY,
-      when,
+      // Messaging platforms refuse a text a day after the customer's last message.
+      when: [...when, { fact: 'channel', is: ['email'] }],
       actions: [{ say: t('automation.example_remind_text') }],
     },
     { name: t('automation.example_sla'), trigger: 'sla_breached', actions: [{ priority: 'urgent' }] },

@@ -629,6 +629,7 @@ export interface components {
             readonly suggestion?: components["schemas"]["Customer"] | null;
         };
         readonly ConversationEmails: {
+            readonly customer_since: number;
             readonly emails: readonly components["schemas"]["EmailHeadersView"][];
             readonly next?: number | null;
             readonly thread?: components["schemas"]["EmailThreadView"] | null;

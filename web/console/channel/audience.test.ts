@@ -24,6 +24,10 @@ it('replies to the newest email, or to the chosen one', () => {
   expect([0, 1].map(quoted => replyOf({ thread, emails }, quoted)?.audience)).toEqual([fitter, both])
 })
 
+it('replies to the new customer after a change of customer', () => {
+  expect(replyOf({ thread, emails, customer_since: 3 }, 0)?.audience).toEqual({ to: ['dee'], cc: ['noa'] })
+})
+
 it("uses the thread's recipients with an older node", () => {
   expect(replyOf({ thread, emails: [{ ...headers, of: 1, last: 1 }] }, 0)?.audience).toEqual({
     to: ['dee'],

@@ -11,10 +11,11 @@ export interface Reply {
 }
 
 /** The reply to the quoted email, or else to the newest one. Null if the node cannot send composed emails. */
-export function replyOf({ thread, emails }: ThreadEmails, quoted: number): Reply | null {
+export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, quoted: number): Reply | null {
   if (typeof thread?.signature !== 'string') return null
   const chosen = emails.find(({ of, last }) => of && of <= quoted && quoted <= (last ?? of))
-  const reply = (chosen ?? findLast(emails, email => Boolean(email.reply)))?.reply
+  // Emails from before a change of customer would address the earlier one.
+  const reply = (chosen ?? findLast(emails, ({ reply, of }) => Boolean(reply) && (of ?? 0) > customer_since))?.reply
   const customer = { to: [thread.to], cc: thread.cc }
   const { to, cc } = reply ?? customer
   return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }

@@ -26,6 +26,7 @@ export interface ThreadEmails {
     reply?: SiteSchema<'EmailAudience'> | null
   }[]
   thread: { subject: string; to: string; cc: readonly string[]; signature: string | null; quoting?: boolean } | null
+  customer_since?: number
 }
 
 export async function download({ url, name, type }: FileInfo, signal: AbortSignal | null = null): Promise<File> {

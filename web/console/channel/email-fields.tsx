@@ -111,8 +111,11 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           </p>
         ))}
       </div>
-      {hints.offered.length > 0 && (
+      {(hints.offered.length > 0 || envelope.cc.length > 0) && (
         <p class="envelope-row">
+          {envelope.cc.length > 0 &&
+            envelope.to.length > 0 &&
+            offer(t('email.reply_to_author', { address: envelope.to.join(', ') }), { cc: [] })}
           {hints.offered.map(address => offer(t('email.add_cc', { address }), { cc: [...envelope.cc, address] }))}
         </p>
       )}

@@ -49,7 +49,7 @@ export const adminAutomationEn = {
   'automation.state_spam': 'Spam',
   'automation.example_resolve': 'Resolve after 3 days without a reply',
   'automation.example_resolve_reason': 'No reply for 3 days',
-  'automation.example_remind': 'Remind the customer after a day',
+  'automation.example_remind': 'Remind the customer by email after a day',
   'automation.example_remind_text': 'Do you still need help? Reply here and we will continue.',
   'automation.example_sla': 'Escalate when the SLA is breached',
   'automation.example_refund': 'Label refund requests',

@@ -50,7 +50,7 @@ export const adminAutomationZhCN: Record<keyof typeof adminAutomationEn, Word> =
   'automation.state_spam': '垃圾信息',
   'automation.example_resolve': '3 天未回复则自动结束',
   'automation.example_resolve_reason': '3 天未回复',
-  'automation.example_remind': '1 天后提醒客户',
+  'automation.example_remind': '1 天后用邮件提醒客户',
   'automation.example_remind_text': '请问还需要帮助吗？直接回复即可，我们会继续为您处理。',
   'automation.example_sla': '超出响应时限时升级',
   'automation.example_refund': '为退款请求添加标签',

@@ -38,6 +38,7 @@ export const channelsEn = {
   'email.outdated': 'A reply to the newest email would go to {addresses}.',
   'email.use_latest': 'Use these recipients',
   'email.omits_customer': "The customer won't get this email.",
+  'email.reply_to_author': 'Reply only to {address}',
   'email.write_to_customer': 'Write to customer',
   'email.add_cc': 'Add {address} to Cc',
   'email.awaiting': "{address} is waiting for an answer, and won't get this email.",

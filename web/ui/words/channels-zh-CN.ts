@@ -36,6 +36,7 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'email.outdated': '回复最新邮件时，收件人为 {addresses}。',
   'email.use_latest': '改用这些收件人',
   'email.omits_customer': '客户不会收到这封邮件。',
+  'email.reply_to_author': '仅回复 {address}',
   'email.write_to_customer': '写给客户',
   'email.add_cc': '抄送给 {address}',
   'email.awaiting': '{address} 正在等待回复，但不会收到这封邮件。',

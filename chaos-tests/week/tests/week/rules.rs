@@ -17,14 +17,15 @@ pub const REMINDER: &str = "Do you still need help? Reply here and we will conti
 
 /// The examples of web/admin/automation/rule.ts on elapsed time.
 static ON_TIME: LazyLock<[Rule; 3]> = LazyLock::new(|| {
-    let silence = |name, after_ms, action| Rule {
+    let silence = |name, after_ms, conditions, action| Rule {
         after_ms,
-        ..rule(name, Trigger::VisitorSilent, vec![is("state", &["waiting_for_customer"])], action)
+        ..rule(name, Trigger::VisitorSilent, conditions, action)
     };
+    let is_waiting = || is("state", &["waiting_for_customer"]);
     [
         rule("escalate", Trigger::SlaBreached, Vec::new(), RuleAction::Priority(Priority::Urgent)),
-        silence("remind", DAY_MS, RuleAction::Say(REMINDER.into())),
-        silence("resolve", 3 * DAY_MS, RuleAction::Close("No reply for 3 days".into())),
+        silence("remind", DAY_MS, vec![is_waiting(), is("channel", &["email"])], RuleAction::Say(REMINDER.into())),
+        silence("resolve", 3 * DAY_MS, vec![is_waiting()], RuleAction::Close("No reply for 3 days".into())),
     ]
 });
 

@@ -6,7 +6,7 @@ use crate::site::{RATING_TEXT, SITE, Site, answering, party};
 use channels::email::Arrival;
 use chat::Turn;
 use proto::ids::{AgentId, SessionId};
-use proto::log::command::{Command, Party};
+use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::ChannelChange;
 use proto::model::ticket::TicketChange;
@@ -182,6 +182,36 @@ fn rating_is_requested_after_a_resolved_minute_and_keeps_questions() {
         assert_eq!((request.text.as_str(), &request.recipients[..]), (RATING_TEXT, &[MIA.to_owned()][..]));
         site.email(MIA, &answering(&request.message_id), "2\r\nStill broken. Please refund me.");
         assert!(site.row(session).needs_us && site.row(session).score == Some(2));
+    });
+}
+
+#[test]
+fn score_with_a_signature_is_a_rating_and_a_rules_text_does_not_hurry_the_request() {
+    story(|site, session| {
+        site.answer(session);
+        site.shards.0.lock().feed.clear();
+        site.resolve(session, ANN);
+        site.run_event_rules();
+        site.shards.pass(MINUTE_MS - 1);
+        assert!(site.deliver(|| false).is_empty());
+        let request = site.sent().remove(0);
+        site.email(MIA, &answering(&request.message_id), "5\r\n\r\n-- \r\nMia Wong\r\nHead of purchasing");
+        assert!(!site.row(session).needs_us && site.row(session).score == Some(5));
+    });
+}
+
+#[test]
+fn emailed_choice_loses_its_sign_off_but_not_a_request() {
+    story(|site, session| {
+        for (rest, stored) in [("Thanks, Noa", "Returns"), ("And refund me", "Returns\nAnd refund me")] {
+            let act = Act::Ask { text: "Which?".into(), choices: vec!["Returns".into()] };
+            let cid = site.marker().into();
+            let from = Party::System;
+            site.shards.apply(Command::Act { session, site: Some(SITE), from, device: "rest".into(), n: 0, cid, act });
+            let (_, seq) = site.email(MIA, &answering(&site.sent()[0].message_id), &format!("1\r\n{rest}"));
+            let event = site.shards.events(session).into_iter().find(|event| event.seq == seq).unwrap();
+            assert!(matches!(&event.body, EventBody::Message { text, .. } if *text == stored), "{event:?}");
+        }
     });
 }
 

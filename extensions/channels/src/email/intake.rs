@@ -262,7 +262,9 @@ impl<H: Host> Intake<'_, H> {
         let is_contact = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
         let is_trusted = headers.is_verified() && is_contact;
         let may_be_answered = is_exempt || host.takeover(session).follows(email.received_ms);
-        let mut is_for_bots = is_trusted && !email.is_relayed && !is_over_limit && has_text && !may_be_answered;
+        let is_own = email.mailboxes.iter().any(|own| own.eq_ignore_ascii_case(&contact.address));
+        let is_direct = !email.is_relayed && !is_own;
+        let mut is_for_bots = is_trusted && is_direct && !is_over_limit && has_text && !may_be_answered;
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
@@ -271,7 +273,7 @@ impl<H: Host> Intake<'_, H> {
                 return Ok(known_arrival(&place, &cid));
             }
             is_for_bots &= !Box::pin(placement.link_to_cited(host, &place)).await?;
-            let is_from_person = email.automatic.is_none() && !email.is_relayed && !is_over_limit;
+            let is_from_person = email.automatic.is_none() && is_direct && !is_over_limit;
             if verification == Verification::Unknown && is_contact && is_from_person && !may_be_answered {
                 Box::pin(crate::gate::allow_acknowledgment(host, account, session, &cid)).await?;
             }

@@ -39,6 +39,8 @@ pub struct ConversationEmails {
     next: Option<u64>,
     /// Null if the session is not linked to a mailbox.
     thread: Option<EmailThreadView>,
+    /// The sequence number of the newest change of customer among these events, or 0.
+    customer_since: u64,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -156,6 +158,7 @@ pub async fn list(
         emails,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
         thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature, quoting)),
+        customer_since: chat::customer_since(&events),
     }))
 }
 

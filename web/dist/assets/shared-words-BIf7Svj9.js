@@ -1,0 +1,1 @@
+import{at as e}from"./admin-BjXvPRWB.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-DxxkqvUl.js";var t=()=>e();export{t};
