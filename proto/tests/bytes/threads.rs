@@ -78,3 +78,9 @@ fn verification_extends_the_bytes_of_a_bool() {
     assert_eq!(values.map(|value| encode_bare(&value)), [encode_bare(&false), encode_bare(&true), vec![2], vec![3]]);
     assert_eq!(values.map(Verification::since), [5, 5, 6, 6]);
 }
+
+#[test]
+fn email_from_before_version_6_keeps_its_warning_only_if_it_could_have_passed() {
+    let resolved = [true, false].map(|has_trusted_server| Verification::Unrecorded.resolved(has_trusted_server));
+    assert_eq!(resolved, [Verification::Failed, Verification::Unknown]);
+}

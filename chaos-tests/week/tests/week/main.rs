@@ -7,6 +7,7 @@ mod bot;
 mod customer_stories;
 mod customers;
 mod delivery;
+mod gate_stories;
 mod moves;
 mod retention;
 mod rules;

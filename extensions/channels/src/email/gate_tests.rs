@@ -60,10 +60,6 @@ impl Desk {
         session
     }
 
-    fn queued(&self, session: SessionId) -> usize {
-        self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap().messages.len()
-    }
-
     fn decide(&self, session: SessionId) -> Result<Decision, Failure> {
         let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
         ready(gate::decide(&self.host, Queue { session, work: &work, account: Some(&self.account) }, 60_000, 0))

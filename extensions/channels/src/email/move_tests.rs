@@ -57,7 +57,7 @@ impl Desk {
         (source, target)
     }
 
-    fn erase_thread(&self, session: SessionId) {
+    fn close_and_erase(&self, session: SessionId) {
         self.host.apply(Command::Close { session, by: Party::System }).unwrap();
         self.host.apply(Command::Erase { session, upto: u64::MAX, forget: true }).unwrap();
         self.deliver_mail();
@@ -70,7 +70,7 @@ impl Desk {
         Ok(())
     }
 
-    fn queued(&self, session: SessionId) -> usize {
+    pub(super) fn queued(&self, session: SessionId) -> usize {
         self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().map_or(0, |work| work.messages.len())
     }
 }
@@ -148,7 +148,7 @@ fn email_that_was_pinned_before_a_merge_reopens_the_source_once() {
 fn erasing_the_target_reopens_an_unanswered_source() {
     let desk = Desk::with_moves();
     let (source, target) = desk.merge_two();
-    desk.erase_thread(target);
+    desk.close_and_erase(target);
     assert!(desk.is_owed(source) && desk.ticket_of(source).merge_target.is_none());
 }
 
@@ -156,7 +156,7 @@ fn erasing_the_target_reopens_an_unanswered_source() {
 fn erasing_the_source_removes_its_people_from_the_target() {
     let desk = Desk::with_moves();
     let (source, target) = desk.merge_two();
-    desk.erase_thread(source);
+    desk.close_and_erase(source);
     assert_eq!(desk.thread_of(target).participants, [MIA]);
     assert!(desk.is_owed(target) && desk.ticket_of(target).awaiting.is_empty());
 }

@@ -73,7 +73,7 @@ const QUERIES: [&str; 18] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 72] = [
+const CLOSED: [&str; 73] = [
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
