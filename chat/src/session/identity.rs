@@ -34,7 +34,7 @@ pub(crate) struct KnownSenderRow {
     pub copy: CopiedAttributes,
 }
 
-proto::frozen!(IdentityRow = 184, KnownSenderRow = 185,);
+proto::frozen!(IdentityRow = 184, KnownSenderRow = 218,);
 
 /// The values of the visitor's latest proof, and the attributes copied from their customer. They have their own row.
 #[derive(Default)]

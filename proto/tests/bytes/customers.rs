@@ -38,8 +38,13 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         mentions: vec![AgentId(5)],
         attachments: vec![AttachmentId(7)],
     };
+    std::iter::once(("note with files", note)).chain(samples_of(|version| version < 6)).collect()
+}
+
+/// The samples of changes, by their format version, because golden files grow only at their end.
+pub fn samples_of(has_version: fn(u16) -> bool) -> impl Iterator<Item = (&'static str, Command)> {
     let command = |(name, change)| (name, Command::Customer { session: SESSION, site: SITE, change: Box::new(change) });
-    std::iter::once(("note with files", note)).chain(changes().into_iter().map(command)).collect()
+    changes().into_iter().map(command).filter(move |(_, command)| has_version(command.version()))
 }
 
 pub fn body_sample() -> (&'static str, EventBody) {

@@ -24,7 +24,8 @@ const ROLES: [(AgentRole, &str); 5] = [
 /// API keys cannot use this route with any scope, because only an agent can invite a visitor.
 const NOT_FOR_KEYS: &str = "conversations invite";
 /// Routes that an agent may use only in their own conversation.
-const OWN_CONVERSATION_ONLY: [&str; 2] = ["conversations read", "conversations typing"];
+const OWN_CONVERSATION_ONLY: [&str; 3] =
+    ["conversations change-customer", "conversations read", "conversations typing"];
 /// Routes where agents may change only their personal entries, while supervisors may also change shared ones.
 const PERSONAL_OR_SHARED: [&str; 4] = ["canned set", "canned remove", "views set", "views remove"];
 
@@ -119,13 +120,14 @@ impl Resources {
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
             "customers import" => json!({ "customers": [{ "session": self.session, "name": "by somebody else" }] }),
-            "customers merge" => json!({ "into": self.session }),
+            "customers merge" | "conversations merge" => json!({ "into": self.session }),
             "customers link" => json!({ "parent": self.session }),
             "reviews dismiss" => json!({ "ids": ["by somebody else"] }),
             "connectors set" => json!({ "url": self.receiver.url(), "model": "by somebody else", "key": "other" }),
             "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
             "conversations assist" => json!({ "task": "summary" }),
             "filtered release" => json!({}),
+            "conversations change-customer" => json!({ "address": "somebody@else.example" }),
             "conversations resend" => json!({ "seq": 1 }),
             "whatsapp open" => json!({ "phone": "+15550100199" }),
             "conversations fill-template" => json!({ "name": "shipped", "language": "en" }),

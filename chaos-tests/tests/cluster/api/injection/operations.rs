@@ -73,7 +73,9 @@ const QUERIES: [&str; 18] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 73] = [
+const CLOSED: [&str; 75] = [
+    "conversations_change_customer body address",
+    "conversations_merge body into",
     "conversations_email body attachments[]",
     "conversations_email body bcc[]",
     "conversations_email body cc[]",
@@ -151,7 +153,8 @@ const CLOSED: [&str; 73] = [
 ];
 
 /// Fields whose values the API never returns.
-const SECRET: [&str; 24] = [
+const SECRET: [&str; 25] = [
+    "conversations_change_customer body name",
     "conversations_email body subject",
     "conversations_email body text",
     "actions_set body headers{value}",
@@ -382,7 +385,8 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "customers_add" => new.into(),
         "customers_import" => new.map(|one| json!({ "customers": [one] })).into(),
         "customers_link" => vec![json!({ "parent": at.session })],
-        "customers_merge" => vec![json!({ "into": at.session })],
+        "customers_merge" | "conversations_merge" => vec![json!({ "into": at.session })],
+        "conversations_change_customer" => vec![json!({ "address": "a@a.org", "name": "Ada" })],
         _ => Vec::new(),
     }
 }
