@@ -10,6 +10,7 @@ use proto::variables::{self, TICKET_NUMBER};
 /// A rule that is due this soon gets its data too, because reading the data takes time.
 const READ_AHEAD_MS: u64 = 60_000;
 /// Replaces the text of a rule whose conditions would reveal something about a customer.
+const UNNUMBERED_TEXT: &str = "The rule's message was not sent: the conversation has no ticket number yet.";
 const UNDISCLOSED_TEXT: &str =
     "The rule's message was not sent: the rule matched customer data, and the sender is not verified.";
 
@@ -82,6 +83,9 @@ impl Rule {
             RuleAction::Say(_) if !context.matches_disclosed(&self.conditions) => {
                 Some(RuleAction::Note(UNDISCLOSED_TEXT.to_owned()))
             }
+            RuleAction::Say(text) if context.ticket_number.is_none() && requires_number(text) => {
+                Some(RuleAction::Note(UNNUMBERED_TEXT.to_owned()))
+            }
             RuleAction::Say(text) => {
                 // Anyone can name an unverified address, so its owner gets nothing that the sender wrote.
                 let visitor = |name: &str| context.disclosed_value(name).filter(|_| !context.is_unverified_address);
@@ -100,6 +104,12 @@ impl Rule {
         });
         actions.collect()
     }
+}
+
+/// Whether the text has the ticket number without a fallback.
+fn requires_number(text: &str) -> bool {
+    let marked = variables::fill_or(text, |_| None, |name| (name == TICKET_NUMBER).then(|| "#".to_owned()));
+    marked != variables::fill(text, |_| None)
 }
 
 /// A text that its variables make too long becomes empty, so the session reports its action as skipped.

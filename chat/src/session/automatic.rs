@@ -200,7 +200,14 @@ impl Session {
         let has_gone_out = link.queue.is_empty()
             && self.undelivered().is_none()
             && self.link.ticket().is_none_or(|ticket| !ticket.omits_customer);
-        self.turn() == Turn::Theirs && has_gone_out && (self.has_answer() || self.bot.active().is_some())
+        // Waiting for the customer does not answer the others who have asked.
+        let last_wait = self.link.ticket().and_then(|ticket| ticket.last_wait.as_deref());
+        let skips_others = last_wait
+            .is_some_and(|wait| wait.answers.is_empty() && wait.askers.iter().any(|asker| asker.address.is_some()));
+        self.turn() == Turn::Theirs
+            && has_gone_out
+            && !skips_others
+            && (self.has_answer() || self.bot.active().is_some())
     }
 
     pub(super) fn is_rule_text(&self, rows: &dyn Rows, seq: u64) -> Result<bool, ApplyError> {

@@ -8,6 +8,7 @@ use crate::outcome::ApplyError;
 use crate::reports::tenure::Tenure;
 use crate::session::Session;
 use crate::session::bot::CarriedBot;
+use crate::session::ticket_merge::MergeSource;
 use crate::session::turn::Asker;
 use crate::state::rows::{self, AttributeRow, OpenRow, Rows, StatsRow};
 use crate::state::timers::TimerQueue;
@@ -40,6 +41,8 @@ pub(crate) struct CarriedTicket {
     pub participants: Vec<String>,
     pub third_parties: Vec<String>,
     pub bot: Option<CarriedBot>,
+    /// The threads that were merged into it earlier.
+    pub sources: Vec<MergeSource>,
 }
 
 proto::frozen!(CarriedTicket = 216,);
@@ -119,6 +122,7 @@ impl Session {
             is_waiting_for_customer: self.has_status(WAITING),
             participants: self.link.thread().map(|thread| thread.participants.clone()).unwrap_or_default(),
             third_parties: self.link.ticket().map(|ticket| ticket.third_parties.clone()).unwrap_or_default(),
+            sources: self.merge_sources().to_vec(),
             ..CarriedTicket::default()
         };
         let Some(open) = self.open else { return Ok(ticket) };

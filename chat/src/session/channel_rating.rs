@@ -23,7 +23,10 @@ const SCAN_MAX: usize = 32;
 const SIGN_OFF_BYTES_MAX: usize = 200;
 /// The words of sign-offs. Replicas compare comments with these lists, so they change only with a format version.
 const SIGN_OFF_WORDS: &str = "a,again,all,and,best,cheers,from,ipad,iphone,kind,lot,many,much,my,regards,sent,sincerely,so,thank,\
-    thanks,the,very,warm,wishes,you,yours,谢谢,谢谢你,谢谢您,多谢,感谢,此致,敬礼,祝好,发自我的iphone";
+    thanks,the,very,warm,wishes,you,yours,谢谢,谢谢你,谢谢您,多谢,感谢,此致,敬礼,祝好,发自我的iphone,发自网易邮箱大师";
+/// Capitalized words that begin a request, and are therefore not a name.
+const REQUEST_WORDS: &str = "call,cancel,help,no,not,please,refund,return,still,stop,unsubscribe,urgent,when,where,why";
+const SCORE_UNITS: [&str; 8] = ["", "/5", "out of 5", "star", "stars", "分", "星", "颗星"];
 const CHINESE_SURNAMES: &str = "王李张刘陈杨黄赵吴周徐孙马朱胡郭何林罗郑梁宋唐许韩冯邓曹";
 
 impl Session {
@@ -67,9 +70,10 @@ impl Session {
         }
         let is_asked = self.link.get().is_some_and(|link| link.choices == RATING_CHOICES);
         let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text).map(|(score, _)| score);
-        let score = match (tapped, text.parse::<u8>()) {
+        let typed = if Feature::AutomaticGate.is_in(author.version) { typed_score(text) } else { text.parse().ok() };
+        let score = match (tapped, typed) {
             (Some(score), _) => score,
-            (_, Ok(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
+            (_, Some(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
             _ => return Ok(content),
         };
         Ok(SendContent::Act(Act::Rate { conversation: self.conversations, score, comment: rest.trim().to_owned() }))
@@ -95,12 +99,23 @@ impl Session {
     }
 }
 
+/// The score in a line such as `5`, `5/5`, `5 stars!`, `５分` or `5. ★★★★★`. Replicas read messages with it, so it changes
+/// only with a format version.
+pub fn typed_score(line: &str) -> Option<u8> {
+    let mut chars = line.trim().chars();
+    let digit = chars.next()?;
+    let score = "12345１２３４５".chars().position(|known| known == digit)? % 5 + 1;
+    let unit = chars.as_str().trim_matches([' ', '.', '!', '。', '！', '★', '☆']);
+    SCORE_UNITS.iter().any(|known| known.eq_ignore_ascii_case(unit)).then_some(score as u8)
+}
+
 /// Whether a text is empty, or has only a greeting and then a name of up to two words.
 pub(super) fn is_sign_off(text: &str) -> bool {
     let is_separator = |one: char| one.is_ascii_whitespace() || ",.!-，。！".contains(one);
     let is_greeting = |word: &&str| SIGN_OFF_WORDS.split(',').any(|known| known.eq_ignore_ascii_case(word));
     let is_name = |word: &&str| match word.chars().next() {
         Some(first) if CHINESE_SURNAMES.contains(first) => word.chars().count() <= 3,
+        _ if REQUEST_WORDS.split(',').any(|known| known.eq_ignore_ascii_case(word)) => false,
         first => first.is_some_and(|first| first.is_ascii_uppercase()),
     };
     let words: Vec<&str> = text.split(is_separator).filter(|word| !word.is_empty()).collect();
@@ -110,15 +125,31 @@ pub(super) fn is_sign_off(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::is_sign_off;
+    use super::{is_sign_off, typed_score};
+
+    #[test]
+    fn score_may_have_a_unit_but_no_other_text() {
+        for line in ["4", "4.", "4/5", "4 Stars!", "４分", "4. ★★★★☆"] {
+            assert_eq!(typed_score(line), Some(4), "{line}");
+        }
+        for line in ["", "6", "45", "4.5", "4 tents", "4/6"] {
+            assert_eq!(typed_score(line), None, "{line}");
+        }
+    }
 
     #[test]
     fn request_after_a_greeting_is_not_a_sign_off() {
         for text in ["", "Thanks, Noa", "Best regards,\nMia Wong", "Sent from my iPhone", "谢谢！\n王芳"] {
             assert!(is_sign_off(text), "{text}");
         }
-        for text in ["Thanks, but refund me", "Thanks\nRefund me", "Refund", "谢谢，请退款", "Thanks WHERE IS IT"]
-        {
+        for text in [
+            "Thanks, but refund me",
+            "Thanks\nRefund me",
+            "Refund",
+            "谢谢，请退款",
+            "Thanks WHERE IS IT",
+            "Thanks\nPlease Cancel",
+        ] {
             assert!(!is_sign_off(text), "{text}");
         }
     }

@@ -17,6 +17,8 @@ pub struct LatestConversation {
     pub opened_ms: u64,
     /// Whether the desk has numbered it, or will when the session's mail arrives.
     pub expects_number: bool,
+    /// Whether a bot has a question that it may still hand off.
+    pub awaits_bot: bool,
 }
 
 impl Shard {
@@ -33,6 +35,7 @@ impl Shard {
             conversation: session.conversations,
             opened_ms: session.stats.row().opened_ms,
             expects_number: session.bot.active().is_none() && (session.open.is_some() || session.last_agent.is_some()),
+            awaits_bot: session.bot.active().is_some_and(|bot| bot.owes_answer()),
         };
         let latest = self.with_session(rows, id, read)?;
         Ok(latest.filter(|latest| latest.conversation > 0 && self.work.has(Feature::Tickets)))

@@ -7,7 +7,7 @@ pub(crate) mod automatic;
 pub(crate) mod bot;
 pub(crate) mod carried;
 pub(crate) mod channel;
-mod channel_rating;
+pub(crate) mod channel_rating;
 mod channel_work;
 mod continuation;
 pub(crate) mod customer;

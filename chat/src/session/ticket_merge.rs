@@ -88,7 +88,7 @@ impl Shard {
         ticket: CarriedTicket,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
-        let has_room = |one: &Session| one.merge_sources().len() < MERGE_SOURCES_MAX;
+        let has_room = |one: &Session| one.merge_sources().len() + ticket.sources.len() < MERGE_SOURCES_MAX;
         let mut guard = session::hold(&mut self.sessions, rows, id, work.tick)?
             .filter(|one| one.site == site && one.can_merge() && has_room(one));
         let session = guard.as_mut().map(|guard| guard.change());
@@ -97,7 +97,12 @@ impl Shard {
             work.mail(Mail::Ticket { session: from, site, from: id, message });
             return Ok(());
         };
-        session.add_source(work, from, &ticket);
+        for earlier in ticket.sources.iter().filter(|earlier| earlier.session != id) {
+            session.add_source(work, earlier.session, &earlier.people, &ticket.third_parties);
+            // The link makes it report its erasure here too.
+            session.send_ticket_message(work, earlier.session, TicketMessage::Link);
+        }
+        session.add_source(work, from, &ticket.participants, &ticket.third_parties);
         session.log_note(work, "Another conversation was merged into this one.");
         session.absorb(work, &mut self.timers, ticket);
         Ok(())
@@ -119,10 +124,12 @@ impl Shard {
         };
         let session = guard.change();
         let merge = session.change_ticket(work).and_then(|ticket| ticket.merge_target.take());
-        if let Some(merge) = merge.filter(|merge| merge.was_open && needs_answer) {
-            session.log_note(work, "The merge was undone, because the other conversation cannot hold this one.");
+        if let Some(merge) = merge.filter(|merge| needs_answer && (merge.was_open || target.is_some())) {
+            session.log_note(work, "The merge was undone, because the other conversation was erased or has changed.");
             session.return_to_agents(work, &mut self.timers);
-            session.add_wait(work, merge.askers, merge.review_ms);
+            // Without a wait of its own, the question arrived in the target.
+            let review_ms = merge.review_ms.or(merge.askers.is_empty().then_some(work.clock_ms));
+            session.add_wait(work, merge.askers, review_ms);
         }
         Ok(())
     }
@@ -186,10 +193,13 @@ impl Session {
     /// Ends the merges of a session that is about to be erased. `may_reopen` is false if it has only expired.
     pub(super) fn leave_merges(&mut self, work: &mut Work, may_reopen: bool) {
         let Some(ticket) = self.link.ticket().is_some().then(|| self.change_ticket(work)).flatten() else { return };
-        let needs_answer = may_reopen && (!ticket.askers.is_empty() || ticket.review_ms.is_some());
+        let askers = ticket.askers.clone();
+        let needs_review = ticket.review_ms.is_some();
         ticket.end_merge();
         let targets = std::mem::take(&mut ticket.linked);
         for source in std::mem::take(&mut ticket.merge_sources) {
+            let is_its_own = |asker: &Asker| source.people.is_empty() || asker.is_among(&source.people);
+            let needs_answer = may_reopen && (needs_review || askers.iter().any(is_its_own));
             self.send_ticket_message(work, source.session, TicketMessage::MergeEnded { needs_answer });
         }
         // Those that were never its target ignore this.
@@ -207,10 +217,10 @@ impl Session {
     }
 
     /// Lets the source's participants write here. They get no reply unless it names them or answers their email.
-    fn add_source(&mut self, work: &Work, source: SessionId, ticket: &CarriedTicket) {
+    fn add_source(&mut self, work: &Work, source: SessionId, participants: &[String], third_parties: &[String]) {
         let count = self.link.thread().map_or(0, |thread| thread.participants.len());
-        for address in &ticket.participants {
-            self.add_participant(work, address, ticket.third_parties.contains(address));
+        for address in participants {
+            self.add_participant(work, address, third_parties.contains(address));
         }
         let people = self.link.thread().map(|thread| thread.participants[count..].to_vec()).unwrap_or_default();
         let Some(state) = self.change_ticket(work) else { return };

@@ -25,6 +25,8 @@ pub(super) struct Failure {
     /// Whether an agent must learn of it.
     needs_agent: bool,
     is_unreachable: bool,
+    /// The addresses in an email's To, separated by commas. Empty on other platforms.
+    to: String,
 }
 
 impl Session {
@@ -46,7 +48,12 @@ impl Session {
         let needs_agent = self.is_agent_message(rows, self.id, seq)?
             || self.template_author(seq).is_some()
             || self.is_bot_answer(rows, seq)?;
-        Ok(Some(Failure { seqs, needs_agent, is_unreachable }))
+        let mut to = String::new();
+        if needs_agent && self.has_mailbox() && work.has(Feature::Audiences) && seq > self.log.archived.last() {
+            let event = self.log.find_unarchived(rows, self.id, seq)?;
+            to = self.reply_headers(rows, self.id, seq, event.as_deref())?.to.join(", ");
+        }
+        Ok(Some(Failure { seqs, needs_agent, is_unreachable, to }))
     }
 
     /// `recipients` are separated by commas, and empty if the messages reached nobody.
@@ -64,7 +71,8 @@ impl Session {
             self.begin(self.id, work, self.log.head(), Some(agent), &Default::default());
         }
         if failure.needs_agent {
-            self.return_undelivered(self.id, work, timers, recipients);
+            let names = if recipients.is_empty() { &failure.to } else { recipients };
+            self.return_undelivered(self.id, work, timers, names);
         }
         for seq in &failure.seqs {
             self.withdraw_answer(work, timers, *seq, missed.as_ref());
@@ -107,7 +115,8 @@ impl Session {
             return;
         }
         if self.has_failed(seq) {
-            self.on_failure(work, timers, &Failure { seqs: vec![seq], needs_agent: true, is_unreachable: false }, "");
+            let failure = Failure { seqs: vec![seq], needs_agent: true, is_unreachable: false, to: String::new() };
+            self.on_failure(work, timers, &failure, "");
         } else if self.open.is_some() {
             self.hand_off(self.id, work, timers, HandoffReason::TakenOver, None);
             self.on_answer(work, agent, seq, &People::CUSTOMER);

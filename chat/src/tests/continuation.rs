@@ -8,7 +8,7 @@ use crate::desk::rules::SEAT_DEFAULT;
 use crate::session::carried::CarriedTicket;
 use crate::session::ticket_merge::{MergeSource, MergeTarget};
 use crate::state::rows::TimerRow;
-use crate::{NumberKey, SessionView, Ticket, Turn};
+use crate::{NumberKey, Rejection, Reply, SessionView, Ticket, Turn};
 use proto::codec::{encode, encode_bare};
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
@@ -207,10 +207,10 @@ fn chat_can_be_transferred_to_an_offline_agent_only_after_its_visitor_left() {
     let mut world = site();
     let setup = [login(BOB), presence(BOB, true), presence(BOB, false), presence(ANN, true), say(1, VISITOR, 1, "hi")];
     world.play(true, setup.map(|command| (1, command)));
-    let (agent, to) = (AgentId(ANN), AgentId(BOB));
+    let agent = AgentId(ANN);
+    let to = AgentId(BOB);
     let transfer = Command::Transfer { site: SITE, agent, session: session(1), conversation: 1, part: 0, to };
-    world.play(true, [(2, transfer.clone())]);
-    assert_eq!(owner(&world, 1), Some(agent));
+    assert_eq!(world.reply(transfer.clone()), Reply::Rejected(Rejection::AgentNotOnline));
     world.play(
         true,
         [(4, Command::LeftChat { session: session(1), has_left: true }), (5, transfer), (30, Command::Tick)],

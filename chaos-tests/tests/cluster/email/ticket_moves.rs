@@ -35,3 +35,33 @@ async fn agent_changes_the_customer_of_a_thread_and_merges_another_into_it() -> 
     ensure!(receive("From: mia@example.org\r\nIn-Reply-To: <2@example.org>").await? == forwarded);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_their_subject() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    mail.call_ok("PUT", "/v1/rules", Some(json!({ "ticket_ownership": true }))).await?;
+    let (_, amy) = add_account(&mail.cluster, SITE, "amy", "agent").await?;
+    let (bob_id, bob) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
+    let writer = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;
+    let receive = async |from: &str, subject: &str| {
+        let raw = format!("From: {from}\r\nTo: {MAILBOX}\r\nSubject: {subject}\r\n\r\nHello\r\n");
+        let stored = json_of(&deliver(&mail, &bearer, &raw).await?)?;
+        anyhow::Ok(stored["session"].as_str().context("no session")?.to_owned())
+    };
+    let post = async |token: &str, session: &str, action: &str, body: Value| {
+        mail.call(token, "POST", &format!("/v1/conversations/{session}/{action}"), Some(body)).await
+    };
+    let target = receive("mia@example.org", "Overdue invoice").await?;
+    let source = receive("noa@example.org", "Door").await?;
+    let merged = json_of(&post(&writer, &source, "ticket/merge", json!({ "into": target })).await?)?;
+    ensure!(merged["merged"] == true && !merged.to_string().contains("example.org"), "{merged}");
+    ensure!(post(&writer, &target, "ticket/customer", json!({ "address": "spy@example.org" })).await?.status == 403);
+
+    json_of(&post(&amy, &target, "emails", json!({ "text": "Paid" })).await?)?;
+    ensure!(json_of(&post(&bob, &target, "transfer", json!({ "agent": bob_id })).await?)?["agent"] == json!(bob_id));
+    json_of(&post(&bob, &target, "emails", json!({ "text": "Fixed", "to": ["noa@example.org"], "cc": [] })).await?)?;
+    let emails = mail.call_ok("GET", &format!("/v1/conversations/{target}/emails"), None).await?;
+    ensure!(emails["emails"][2]["subject"] == "Door", "{emails}");
+    Ok(())
+}

@@ -292,6 +292,9 @@ fn generated_answer_is_filtered_only_if_it_announces_an_absence() {
     story(|site, session| {
         let headers = site.answer(session) + "Auto-Submitted: auto-generated\r\n";
         assert_eq!(site.email(MIA, &headers, "From our own helpdesk").0, session);
+        let exchange =
+            "Subject: Automatische Antwort\r\nX-MS-Exchange-Generated-Message-Source: Mailbox Rules Agent\r\n";
+        assert!(matches!(site.try_email(MIA, &format!("{headers}{exchange}"), "Im Urlaub"), Arrival::Ignored(_)));
         let headers = headers + "Subject: Mia is out of the office.\r\n";
         assert!(matches!(site.try_email(MIA, &headers, "I am away"), Arrival::Ignored(_)));
     });
@@ -329,5 +332,27 @@ fn resent_answer_leaves_a_newer_question_open() {
         site.email(MIA, &reply, "And my invoice?");
         assert!(site.log(session, ChannelChange::Resend { seq }));
         assert!(matches!(site.ticket(session).turn, Turn::Owed { .. }));
+    });
+}
+
+#[test]
+fn failed_email_names_its_own_recipient() {
+    story(|site, session| {
+        let seq = site.compose(session, ANN, &["mia@typo.example".into()], "Yes").unwrap();
+        let reason = proto::model::channel::FailureReason::Unreachable;
+        site.log(session, ChannelChange::Failed { seq, attempt: 0, reason, detail: String::new() });
+        assert_eq!(site.ticket(session).undelivered.as_deref(), Some("mia@typo.example"));
+    });
+}
+
+#[test]
+fn silence_does_not_close_a_ticket_in_which_someone_else_has_no_answer() {
+    story(|site, session| {
+        let reply = site.answer(session);
+        site.email(NOA, &reply, "My price?");
+        site.mark(session, ANN, TicketChange::Wait { seen: u64::MAX });
+        site.shards.pass(4 * DAY_MS);
+        site.run_timed_rules();
+        assert_eq!(site.row(session).state, State::Snoozed);
     });
 }

@@ -71,7 +71,9 @@ fn passes(header: &str, from: &str) -> bool {
     let [result] = dmarc_results(header).collect::<Vec<_>>()[..] else { return false };
     let domain = format!("header.from={}", from.rsplit('@').next().unwrap_or_default());
     let mut words = result.split_whitespace();
-    words.next().is_some_and(|word| PASSES.contains(&word)) && words.any(|word| word == domain)
+    // QQ Mail folds the header in the middle of a word.
+    let is_folded = || result.split_whitespace().collect::<String>().ends_with(&domain);
+    words.next().is_some_and(|word| PASSES.contains(&word)) && (words.any(|word| word == domain) || is_folded())
 }
 
 /// A header's value in lower case, without comments and quoted strings, which can contain text that the sender chose.

@@ -31,6 +31,11 @@ impl RuleSite for Shop {
     }
 }
 
+fn rule(actions: Vec<RuleAction>) -> Rule {
+    let trigger = AutomationTrigger::VisitorMessage;
+    Rule { name: "Acknowledge".into(), order: 0, trigger, after_ms: 0, since_ms: 0, conditions: Vec::new(), actions }
+}
+
 impl Desk {
     fn with_acknowledgment(setting: &str) -> Desk {
         let mut account = mailbox("threads");
@@ -41,18 +46,10 @@ impl Desk {
     /// Receives an email, and runs a rule that answers it twice.
     fn receive_with_rule(&self, email: Incoming) -> SessionId {
         let Arrival::Message(session, stored) = self.try_accept(email).unwrap() else { panic!("it was not stored") };
-        let rule = Rule {
-            name: "Acknowledge".into(),
-            order: 0,
-            trigger: AutomationTrigger::VisitorMessage,
-            after_ms: 0,
-            since_ms: 0,
-            conditions: Vec::new(),
-            actions: vec![RuleAction::Say(TEXT.into()), RuleAction::Say("Second text".into())],
-        };
+        let rule = rule(vec![RuleAction::Say(TEXT.into()), RuleAction::Say("Second text".into())]);
         let context = self.host.read(|shard, rows| shard.rule_context(rows, session, Some(stored.seq)));
         let mut context = context.unwrap().unwrap();
-        assert!(rule.needs_number(&context, 1_000));
+        assert!(rule.needs_number(&context, self.host.now_ms()));
         context.ticket_number = Some(42);
         let actions = rule.actions(&Shop, &context);
         let run = Box::new(RuleRun { rule: rule.name, anchor: context.anchor, seen: context.seen, actions });
@@ -60,7 +57,7 @@ impl Desk {
         session
     }
 
-    fn decide(&self, session: SessionId) -> Result<Decision, Failure> {
+    pub(super) fn decide(&self, session: SessionId) -> Result<Decision, Failure> {
         let work = self.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
         ready(gate::decide(&self.host, Queue { session, work: &work, account: Some(&self.account) }, 60_000, 0))
     }
@@ -84,6 +81,7 @@ impl Desk {
 fn unverified_sender_gets_one_acknowledgment_with_nothing_that_they_wrote() {
     let desk = Desk::with_acknowledgment("on");
     let thread = desk.receive_with_rule(email(MIA, 1, "", "Call 555-0100"));
+    *desk.host.clock_ms.lock() += 1;
     assert_eq!(desk.receive_with_rule(email(MIA, 2, &answering(1), "Thanks!")), thread);
     assert_eq!(desk.queued(thread), 1);
     let raw = desk.permitted(thread).unwrap();
@@ -104,6 +102,21 @@ fn acknowledgment_needs_the_setting_and_skips_failed_and_relayed_emails() {
         let desk = Desk::with_acknowledgment(setting);
         assert_eq!(desk.queued(desk.receive_with_rule(email(MIA, 1, headers, "Hello"))), 0, "{setting} {headers}");
     }
+}
+
+#[test]
+fn text_that_needs_a_missing_ticket_number_becomes_a_note() {
+    let desk = Desk::with_acknowledgment("on");
+    let Ok(Arrival::Message(session, stored)) = desk.try_accept(email(MIA, 1, PASS, "Hello")) else {
+        panic!("not stored")
+    };
+    let context = desk.host.read(|shard, rows| shard.rule_context(rows, session, Some(stored.seq))).unwrap().unwrap();
+    let rule = rule(vec![RuleAction::Say(TEXT.into()), RuleAction::Say("Ticket {{ticket.number|new}}".into())]);
+    let actions = rule.actions(&Shop, &context);
+    assert!(
+        matches!(&actions[..], [RuleAction::Note(_), RuleAction::Say(text)] if text == "Ticket new"),
+        "{actions:?}"
+    );
 }
 
 #[test]

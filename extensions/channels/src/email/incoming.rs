@@ -21,6 +21,7 @@ use sha2::{Digest, Sha256};
 /// Bytes of a header that are read if the whole email cannot be.
 const PARTIAL_BYTES_MAX: usize = 64 << 10;
 const ABSENCE_SUBJECTS: [&str; 5] = ["auto:", "out of the office", "out of office", "automatic reply", "自动回复"];
+const SOURCE_HEADER: &str = "X-MS-Exchange-Generated-Message-Source";
 const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
 /// An email whose body has not been parsed yet.
@@ -81,7 +82,11 @@ impl Incoming {
         let thread = Thread::from_email(&email);
         // Ticket systems mark a person's answer in the same way, so the subject must show an absence too.
         let subject = thread.subject.to_lowercase();
-        let is_absence = ABSENCE_SUBJECTS.iter().any(|words| subject.contains(words));
+        // Exchange translates the subject, but always names the source.
+        let is_absence = ABSENCE_SUBJECTS.iter().any(|words| subject.contains(words))
+            || email
+                .fields()
+                .any(|(name, value)| name.eq_ignore_ascii_case(SOURCE_HEADER) && value.contains("Mailbox Rules Agent"));
         let answers_us = email.headers.in_reply_to().as_text().and_then(session_in).is_some();
         let generated_answer =
             automatic(&email).filter(|header| answers_us && is_absence && *header == "Auto-Submitted");

@@ -138,6 +138,7 @@ fn only_dmarc_pass_from_trusted_server_verifies_sender() {
     for (headers, expected) in [
         (PASS.to_owned(), Passed),
         (PASS.replace("dmarc=pass", "dmarc=bestguesspass"), Passed),
+        (PASS.replace("=example.org", "=example\r\n\t .org"), Passed),
         (PASS.replace("dmarc=pass", "dmarc=none"), Unknown),
         (PASS.replace("mx.shop", "mx.other"), Unknown),
         (PASS.replace("example.org", "example.org.other.example"), Unknown),

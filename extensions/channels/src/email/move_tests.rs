@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::email::change_customer;
+use crate::email::placement::read_pins;
 use chat::{Ticket, Turn};
 use proto::model::directory::DirectoryChange;
 use proto::model::thread::EmailAddress;
@@ -133,8 +134,14 @@ fn email_that_was_pinned_before_a_merge_reopens_the_source_once() {
     let target = desk.receive(email(MIA, 1, "", "My door"));
     let source = desk.receive(email(MIA, 2, "", "My window"));
     let late = email(MIA, 3, &answering(2), "And the roof");
-    *desk.host.commands_left.lock() = Some(1);
-    assert!(desk.try_accept(late.clone()).is_err());
+    let pin = pin_of(&desk.account, "email", &format!("{MIA}\n3@example.org"));
+    for commands in 1.. {
+        *desk.host.commands_left.lock() = Some(commands);
+        assert!(desk.try_accept(late.clone()).is_err());
+        if ready(read_pins(&desk.host, &desk.account, vec![pin])).unwrap() == [Some(source)] {
+            break;
+        }
+    }
     *desk.host.commands_left.lock() = None;
     desk.start_merge(source, target, u64::MAX).unwrap();
     for _ in 0..2 {
@@ -150,6 +157,33 @@ fn erasing_the_target_reopens_an_unanswered_source() {
     let (source, target) = desk.merge_two();
     desk.close_and_erase(target);
     assert!(desk.is_owed(source) && desk.ticket_of(source).merge_target.is_none());
+}
+
+#[test]
+fn erasing_the_target_reopens_a_closed_source_whose_customer_has_written_since() {
+    let desk = Desk::with_moves();
+    let target = desk.receive(email(MIA, 1, "", "My door"));
+    let sources = [(NOA, 2), (BOSS, 3)].map(|(from, id)| desk.receive(email(from, id, "", "Her door")));
+    for session in sources {
+        desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
+        desk.start_merge(session, target, u64::MAX).unwrap();
+    }
+    desk.deliver_mail();
+    assert_eq!(desk.receive(email(NOA, 4, &answering(2), "And her window?")), target);
+    desk.close_and_erase(target);
+    assert!(matches!(sources.map(|source| desk.ticket_of(source).turn), [Turn::Review { .. }, Turn::Theirs]));
+}
+
+#[test]
+fn second_merge_carries_the_first_source_and_its_erasure() {
+    let desk = Desk::with_moves();
+    let (first, second) = desk.merge_two();
+    let target = desk.receive(email(BOSS, 3, "", "Their door"));
+    desk.start_merge(second, target, u64::MAX).unwrap();
+    assert_eq!(desk.ticket_of(target).merge_sources, [first, second]);
+    desk.close_and_erase(first);
+    assert_eq!(desk.thread_of(target).participants, [BOSS, MIA]);
+    assert_eq!(desk.ticket_of(target).awaiting, [MIA]);
 }
 
 #[test]

@@ -204,7 +204,7 @@ impl Batch {
             (true, "") => name.clone(),
             (true, subject) => subject.to_owned(),
             (false, "") => "Re:".to_owned(),
-            (false, subject) => format!("Re: {subject}"),
+            (false, subject) => format!("Re: {}", super::thread::without_prefixes(subject)),
         };
         let mut builder = Message::builder()
             .from(Mailbox::new(Some(name.clone()).filter(|name| !name.is_empty()), from.clone()))

@@ -129,7 +129,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
         own.left_out = format!("{}\n{}", own.left_out, std::mem::take(&mut content.trimmed)).trim().to_owned();
     }
     // A file would keep a score from becoming a rating, and the note below has the whole signature.
-    let is_score = matches!(own.text.lines().next().map(|line| line.trim().parse()), Some(Ok(1..=5_u8)));
+    let is_score = own.text.lines().next().and_then(chat::typed_score).is_some();
     let is_signed_score = is_score && omissions.is_empty() && own.left_out.len() <= EXCERPT_BYTES_MAX;
     if !own.left_out.is_empty() {
         let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];

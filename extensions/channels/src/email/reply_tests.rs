@@ -106,6 +106,7 @@ fn a_quoted_reply_that_begins_with_a_greeting_needs_no_note() {
         "--- 原始邮件 ---\n发件人: Shop <desk@shop.example>;\n发送时间: 星期一\n收件人: Ada\n主题: 订单\n",
         "发件人： Shop\n发送时间： 2025-11-03 09:04\n收件人： Ada\n抄送： Bo\n主题： 订单",
         "From: Shop\nDate: 2025-11-03 09:04\nTo: Ada\nSubject: Re: Order",
+        "--- 原始邮件 ---\n发件人: Shop <desk@shop.example>;\n发送时间: 星期一\n收件人: Ada\n\n主题: 订单\n",
     ] {
         for ours in ["Hi Ada,\n\nIs the address still right?\n\nAnn", "您好，\n地址对吗？"] {
             let found = mailbox_reply(ours, &format!("Yes\n\n{header}\n{ours}"));

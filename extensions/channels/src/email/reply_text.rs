@@ -227,7 +227,12 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
         }
         let top = at - above().count();
         let is_one_block = line.has_quote_marker || top > 0 && lines[top - 1].is_separator();
-        (if is_one_block { top } else { at }, at + headers_below)
+        let end = at + headers_below;
+        // QQ Mail puts a blank line before the subject.
+        let is_subject = |line: &Line<'_>| line.is_header() && header_field(line.text) == Some(SUBJECT);
+        let has_late_subject = !lines[at..end].iter().any(is_subject)
+            && matches!(&lines[end..], [blank, next, ..] if blank.kind == Kind::Blank && is_subject(next));
+        (if is_one_block { top } else { at }, if has_late_subject { end + 2 } else { end })
     } else {
         let is_end = |line: &Line<'_>| line.text.ends_with([':', '：']) || line.is_separator();
         let last = (at..lines.len().min(at + 2)).find(|at| lines[*at].kind == Kind::Visitor && is_end(&lines[*at]))?;

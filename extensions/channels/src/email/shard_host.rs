@@ -20,6 +20,8 @@ pub(crate) struct ShardHost {
     pub fake: FakeHost,
     shard: Mutex<(Shard, RowMap)>,
     objects: Mutex<BTreeMap<String, Archived>>,
+    /// Milliseconds since 1970.
+    pub clock_ms: Mutex<u64>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
     /// Whether it reports no earlier deliveries, like a leader of an earlier release.
@@ -40,6 +42,7 @@ impl ShardHost {
             fake: FakeHost::default(),
             shard,
             objects: Mutex::default(),
+            clock_ms: Mutex::new(1_000),
             commands_left: Mutex::new(None),
             hides_deliveries: Mutex::new(false),
             erasures: Mutex::default(),
@@ -59,7 +62,7 @@ impl ShardHost {
     pub fn apply(&self, command: Command) -> Result<ShardReply, Error> {
         let mut guard = self.shard.lock();
         let (shard, rows) = &mut *guard;
-        let reply = shard.apply(&*rows, 1_000, command).unwrap().reply;
+        let reply = shard.apply(&*rows, self.now_ms(), command).unwrap().reply;
         chat::fuzzing::write(rows, shard.begin_checkpoint());
         shard.end_checkpoint(true);
         shard.evict(0);
@@ -201,7 +204,7 @@ impl Host for ShardHost {
     async fn sleep(&self, _: std::time::Duration) {}
 
     fn now_ms(&self) -> u64 {
-        1_000
+        *self.clock_ms.lock()
     }
 
     fn version(&self) -> u16 {

@@ -41,6 +41,8 @@ pub(super) fn routes() -> Vec<Route<Access>> {
             "Merge an email thread into another one, or link two conversations",
             || web::post().to(merge),
         )
+        .unaudited()
+        .once()
         .takes::<MergeTicketBody>()
         .answers::<MergedTicket>(200),
         Route::post(
@@ -50,6 +52,8 @@ pub(super) fn routes() -> Vec<Route<Access>> {
             "Give an email thread to another customer",
             || web::post().to(change_customer),
         )
+        .unaudited()
+        .once()
         .takes::<TicketCustomerBody>()
         .answers::<TicketView>(200),
     ]
@@ -93,7 +97,7 @@ async fn merge(
         let ticket = wait_for(async || {
             Ok(Some(read_ticket(&app, site, into).await?).filter(|target| target.linked.contains(&session)))
         });
-        return Ok(Json(MergedTicket { merged: false, ticket: ticket.await? }));
+        return Ok(Json(MergedTicket { merged: false, ticket: ticket_for(&caller, ticket.await?) }));
     }
     if source.merge_target != Some(into) {
         check_merge(&source, &target)?;
@@ -108,7 +112,7 @@ async fn merge(
         }
         Ok(target.merge_sources.contains(&session).then_some(target))
     });
-    Ok(Json(MergedTicket { merged: true, ticket: ticket.await? }))
+    Ok(Json(MergedTicket { merged: true, ticket: ticket_for(&caller, ticket.await?) }))
 }
 
 /// Explains the refusals that the shards would make.
@@ -118,7 +122,7 @@ fn check_merge(source: &TicketView, target: &TicketView) -> Result<(), Problem> 
         () if source.spam || target.spam => "spam cannot be merged: reopen it first",
         () if source.merge_target.is_some() => "this conversation is already merged: reopen it first",
         () if target.merge_target.is_some() => "into: that conversation was merged, so choose its merge_target",
-        () if target.merge_sources.len() >= MERGE_SOURCES_MAX => {
+        () if target.merge_sources.len() + source.merge_sources.len() >= MERGE_SOURCES_MAX => {
             "into: too many conversations were merged into that one"
         }
         () => return Ok(()),
@@ -147,6 +151,10 @@ async fn change_customer(
     let session = view.session;
     app.cluster.require(Feature::TicketMoves).map_err(Problem::refused)?;
     check_owner(&caller, &view)?;
+    // The new address would receive the subject and later replies.
+    if !caller.can_read_conversations() {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "to change the customer, a key needs conversations:read"));
+    }
     let state = email_state(&app, site, session).await?.filter(|state| state.thread.is_some() && !state.is_side);
     let state = state.ok_or_else(|| Problem::refused("only the customer of an email thread can be changed"))?;
     let account = accounts::find(&app, site, &state.account);
@@ -166,6 +174,14 @@ async fn change_customer(
     Box::pin(email::change_customer(&NodeHost(app.clone()), &account, session, sides, contact)).await?;
     wait_for(async || Ok(email_state(&app, site, session).await?.filter(|state| state.contact == address))).await?;
     Ok(Json(read_ticket(&app, site, session).await?))
+}
+
+/// A key that cannot read conversations learns no subject and no address.
+fn ticket_for(caller: &Caller, ticket: TicketView) -> TicketView {
+    if caller.can_read_conversations() {
+        return ticket;
+    }
+    TicketView { subject: None, undelivered: None, awaiting: Vec::new(), ..ticket }
 }
 
 /// Any agent can change a queued or closed conversation.

@@ -21,7 +21,7 @@ use node_sockets::calls::sessions::{
     Conversation, SessionPath, SessionState, SessionView, closed, parse_session_id, read_session, read_site_session,
 };
 use node_sockets::calls::shards::{call_session, done};
-use proto::ids::{AgentId, SessionId, TeamId};
+use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{ShardCall, ShardReply};
@@ -34,18 +34,22 @@ use utoipa::ToSchema;
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// Whether ticket ownership applies, so that any agent can take the conversation. False while the desk is unavailable,
+/// so that supervisors can still work on it.
+async fn is_owned_as_ticket(app: &App, site: SiteId, agent: AgentId, view: &SessionView) -> bool {
+    view.is_ticket()
+        && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.ticket_ownership == Some(true))
+}
+
 /// With ticket ownership, assigns a queued ticket to the calling agent. Returns false if that does not apply.
 /// # Errors
 /// Someone else has taken the ticket since the event `seen`.
 pub async fn take_queued_ticket(app: &App, caller: &Caller, view: &SessionView, seen: u64) -> Result<bool, Problem> {
     if let Party::Agent(agent) = caller.party()
         && view.state == SessionState::Waiting
-        && view.is_ticket()
         // A retry must not take a conversation that has returned to the queue since.
         && view.open_from.is_some_and(|from| from <= seen)
-        // Without the desk, supervisors can still work on the ticket.
-        && let Ok(desk) = read_desk(app, caller.site, Some(agent)).await
-        && desk.rules.ticket_ownership == Some(true)
+        && is_owned_as_ticket(app, caller.site, agent, view).await
     {
         let take = Command::ReassignIfUnchanged { session: view.session, agent, seen };
         call_session(app, view.session, ShardCall::Propose(take)).await?;
@@ -172,7 +176,11 @@ impl<'a> SessionWriter<'a> {
         {
             return Err(Problem::not_found("no such agent"));
         }
-        let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
+        let can_manage_all = match to.filter(|to| self.caller.party() == Party::Agent(*to)) {
+            _ if self.caller.role() >= AgentRole::Supervisor => true,
+            Some(me) => is_owned_as_ticket(self.app, site, me, &self.view).await,
+            None => false,
+        };
         if to.is_some() && to == assignee {
             // This is a retry, possibly by the previous assignee.
             return Ok(());

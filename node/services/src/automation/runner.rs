@@ -23,6 +23,8 @@ use std::time::Duration;
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of immediate retries when the conversation changes between evaluating and running a rule.
 const REFUSALS_MAX: u32 = 8;
+/// How long a text with the ticket number waits for a bot's handoff. Other rules of the shard wait behind it.
+const BOT_WAIT_MS: u64 = 5_000;
 
 /// The work is not finished. Repeating it is safe, because a rule runs once per anchor.
 pub(super) struct TryAgain;
@@ -86,6 +88,9 @@ impl Runner {
             && let Some(latest) = self.read(|state, rows| state.latest_conversation(rows, session))?
         {
             let wanted = Wanted { latest, age_ms: now_ms.saturating_sub(context.anchor_ms) };
+            if latest.awaits_bot && wanted.age_ms < BOT_WAIT_MS {
+                return Err(TryAgain);
+            }
             let numbers = Box::pin(ticket_numbers::wait_for(&node, site, &[wanted])).await;
             context.ticket_number = wanted.number(&numbers.filter(|found| !wanted.is_pending(found)).ok_or(TryAgain)?);
         }

@@ -160,6 +160,8 @@ fn verify_token(
     let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
     let (user, name) = (value(user, "sub")?, text(&claims, "name")?.and_then(name_attribute));
     let email = text(&claims, "email")?.map(|email| value(email, "email")).transpose()?;
+    // An address links the user to its owner's conversations and details.
+    let email = email.filter(|_| claims.get("email_verified") != Some(&Value::Bool(false)));
     // Other values are no error, because earlier releases accepted tokens with them.
     let is_email_verified = email.is_some() && claims.get("email_verified") == Some(&Value::Bool(true));
     #[expect(clippy::disallowed_methods, reason = "the signature was checked above")]
@@ -300,6 +302,10 @@ mod tests {
             let proven = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap();
             assert_eq!(proven.is_email_verified, is_verified, "{claims}");
         }
+        let mut claims = claims(|claims| claims["email"] = json!("zoe@example.org"));
+        claims["email_verified"] = json!(false);
+        let proven = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims)).unwrap();
+        assert_eq!(proven.identity.get("email"), None);
     }
 
     #[test]

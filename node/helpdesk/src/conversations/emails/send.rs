@@ -3,6 +3,7 @@
 use super::audience;
 use crate::conversations::event_writer::SentView;
 use crate::conversations::send_body::WriteKind;
+use crate::conversations::tickets::by_sessions;
 use crate::conversations::writes::SessionWriter;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -18,7 +19,7 @@ use node_services::http::extractors::Answer;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::SessionPath;
 use node_sockets::calls::shards::call_session;
-use proto::ids::{AttachmentId, SessionId};
+use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::Command;
 use proto::model::channel::ChannelChange;
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, Verification};
@@ -145,16 +146,38 @@ async fn compose(
     };
     let (default_to, default_cc) = match answered.filter(|audience| to.as_ref().is_none_or(|to| *to == audience.to)) {
         Some(audience) => (audience.to, audience.cc),
-        None => (vec![state.contact], state.thread.map(|thread| thread.cc).unwrap_or_default()),
+        None => (vec![state.contact.clone()], state.thread.map(|thread| thread.cc).unwrap_or_default()),
     };
     let to = to.unwrap_or(default_to);
     let cc = cc.unwrap_or(default_cc);
     let mut headers = recipients(account.get("address"), [to, cc, bcc]).map_err(Problem::refused)?;
     headers.subject = subject_line(&subject);
+    if (subject.is_empty() || subject == state.subject)
+        && !chat::is_on_email(&headers, &state.contact)
+        && let Some(own) = Box::pin(merged_subject(app, caller.site, session, &headers.to[0].address)).await?
+    {
+        headers.subject = own;
+    }
     if is_signed != Some(false) {
         headers.signature = signature(app, &account, caller.party());
     }
     Ok(WriteKind::Email { text, reply_to, attachments, headers: Box::new(headers) })
+}
+
+/// The subject of the merged thread whose customer has this address. The target's subject is another customer's text.
+async fn merged_subject(
+    app: &Data<App>,
+    site: SiteId,
+    session: SessionId,
+    address: &str,
+) -> Result<Option<String>, Problem> {
+    let tickets = by_sessions(app, site, vec![session]).await?.tickets;
+    for source in tickets.into_iter().flat_map(|ticket| ticket.merge_sources) {
+        if let Some(state) = email_state(app, site, source).await?.filter(|state| state.contact == address) {
+            return Ok(Some(state.subject));
+        }
+    }
+    Ok(None)
 }
 
 /// Builds the headers from the addresses in To, Cc and Bcc. An address is kept only where it first appears.
