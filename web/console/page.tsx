@@ -4,6 +4,7 @@ import { Icon } from '../ui/icon.tsx'
 import { lazy } from '../ui/lazy.tsx'
 import { useStore } from '../ui/store.ts'
 import { ConnectionBanner } from './connection-banner.tsx'
+import { MailboxNotice } from './mailbox-notice.tsx'
 import { isSupervisor } from './permissions.ts'
 import type { ScreenState } from './screen.ts'
 import { useDesk, useScreen } from './use-screen.ts'
@@ -57,6 +58,7 @@ export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
           <h1>{t('empty.team')}</h1>
         </div>
       )}
+      <MailboxNotice />
       <ConnectionBanner />
       {actionError && (
         <p class="banner warn" role="alert">

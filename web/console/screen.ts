@@ -72,8 +72,8 @@ const REPEAT_MS = 500
 /** Lets other components control the composer of the open conversation. */
 export interface ComposerHandle {
   focus(mode?: Mode): void
-  /** Starts a reply to this message. */
-  quote(item: MessageItem): void
+  /** Starts a reply to this message. With `dropsCc`, an email goes only to its author. */
+  quote(item: MessageItem, dropsCc?: boolean): void
   /** Starts editing this message. */
   edit(item: MessageItem): void
   canAssist(task: AssistTask): boolean
@@ -345,6 +345,17 @@ export class Screen extends Observable<ScreenState> {
     this.#actAndAdvance('resolve', 'resolved', session => this.desk.resolve(session))
   }
 
+  /** Resolves a conversation once its queued reply is stored. If the reply is rejected, the conversation stays open. */
+  resolveAfterReply(session: string): void {
+    const resolve = async () => {
+      if (!(await this.desk.conversation(session).whenAccepted())) throw new Error('the reply was rejected')
+      await this.desk.resolve(session)
+    }
+    // The agent can open another conversation while a queued ticket is being claimed.
+    if (session === this.#state.activeSession) this.#actAndAdvance('resolve', 'resolved', resolve)
+    else resolve().catch(() => {})
+  }
+
   snooze(until: number): void {
     this.#actAndAdvance('snooze', 'snoozed', async (session, conversation) => {
       this.desk.conversation(session).sendAction({ snooze: { conversation, until } })
@@ -410,9 +421,9 @@ export class Screen extends Observable<ScreenState> {
     const at = entries.findIndex(entry => entry.session === session)
     if (at < 0) return session
     // A reply moves a conversation to the end of the inbox, away from the visitors who are waiting.
-    const [first] = entries
+    const waiting = entries.find(({ row }) => row?.waitingSince)
     const isAnswered = view === 'mine' && order === 'wait' && entries[at]?.row?.waitingSince === null
-    if (isAnswered && first?.row?.waitingSince) return first.session
+    if (isAnswered && waiting) return waiting.session
     return (entries[at + 1] ?? entries[at - 1])?.session ?? null
   }
 

@@ -92,7 +92,7 @@ async function reply(text: string) {
 }
 
 async function resolve() {
-  await agent.getByRole('button', { name: 'Resolve' }).click()
+  await agent.getByRole('button', { name: 'Resolve', exact: true }).click()
   await agent.getByRole('button', { name: 'Undo' }).waitFor()
 }
 

@@ -198,7 +198,7 @@ test('the palette transfers only if the query starts with "transfer"', async () 
   try {
     await page.reload()
     const search = async (text: string, first: RegExp) => {
-      await page.getByRole('button', { name: 'Resolve' }).waitFor()
+      await page.getByRole('button', { name: 'Resolve', exact: true }).waitFor()
       await page.keyboard.press('Control+k')
       await page.getByRole('combobox').fill(text)
       await page.getByRole('dialog').getByRole('option', { name: first, selected: true }).waitFor()

@@ -185,7 +185,7 @@ test('a message survives a reload without a network, and keeps the conversation 
 test('both sides save a transcript without the notes', async () => {
   await button(panel, 'More').click()
   const visitorTranscript = await download(panel.getByRole('menuitem', { name: 'Transcript' }))
-  await alder.locator('.conversation > .bar').getByRole('button', { name: /^More/ }).click()
+  await alder.locator('.conversation > header').getByRole('button', { name: /^More/ }).click()
   for (const page of [visitorTranscript, await download(alder.getByRole('menuitem', { name: /transcript/i }))]) {
     expect(page).toContain(REPLY)
     expect(page).toContain('&#60;b&#62;被锁了')

@@ -82,7 +82,7 @@ test.each(['websocket', 'sse', 'poll'])('a visitor gets an answer and a file by 
   )
   expect([...new Set(protocols.filter(Boolean))]).toEqual(['h2'])
 
-  await agent.getByRole('button', { name: 'Resolve' }).first().click()
+  await agent.getByRole('button', { name: 'Resolve', exact: true }).first().click()
   await panel.getByText('ended').first().waitFor()
   await page.context().close()
 })

@@ -50,7 +50,7 @@ test('an agent at capacity answers a queued email, and then only the person in C
 
   const session = await receive('queued', CUSTOMER, `Cc: ${FITTER}`)
   await agent.goto(`${site.base}console/#all/${session}`)
-  const recipients = () => agent.locator('.recipient bdi').allTextContents()
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
   await poll(recipients).toEqual([CUSTOMER, FITTER])
   await conversation(session).toMatchObject({ state: 'waiting' })
   await replyField(agent).fill('It is 90.')
@@ -60,12 +60,68 @@ test('an agent at capacity answers a queued email, and then only the person in C
 
   await receive('alone', FITTER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
   await poll(recipients).toEqual([FITTER])
+  await agent.getByText('the customer, was not on this email').waitFor()
+  await agent.getByRole('button', { name: 'Without customer' }).click()
   await agent.getByRole('button', { name: 'Write to customer' }).waitFor()
 
   await replyField(agent).fill('Your trade price is 60.')
   await receive('again', CUSTOMER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
   await agent.getByRole('button', { name: 'Use these recipients' }).waitFor()
   expect(await recipients()).toEqual([FITTER])
+})
+
+test('the ticket screen keeps room for the thread, and sends to the recipients of the chosen email', async () => {
+  await site.api('PUT', 'channel-accounts/help', {
+    platform: 'email',
+    fields: { address: MAILBOX, threading: 'threads' },
+  })
+  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
+  const session = await receive('screen', 'ada@home.example', `Cc: ${FITTER}`)
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const main = agent.getByRole('main')
+  const recipients = () => main.locator('.envelope-summary bdi').allTextContents()
+  const threadHeight = async () => (await main.getByRole('log').boundingBox())?.height
+  await main.getByRole('heading', { name: 'Price' }).waitFor()
+  await main.getByRole('button', { name: 'Priority Normal' }).click()
+  await main.getByRole('menuitem', { name: 'High' }).click()
+  await main.getByRole('button', { name: 'Priority High' }).waitFor()
+
+  const card = main.locator('.is-email').first()
+  await card.getByRole('button', { name: 'Forward' }).click()
+  await agent.getByRole('dialog').getByLabel('To', { exact: true }).fill('depot@trade.example')
+  await agent.getByRole('button', { name: 'Write email' }).click()
+  await poll(recipients).toEqual(['depot@trade.example'])
+  await replyField(agent).press('Control+Enter')
+  await main.getByRole('button', { name: 'Undo' }).waitFor()
+  await main.getByRole('button', { name: 'Original conversation' }).click()
+  await main
+    .getByRole('list', { name: /^Side conversation with depot@/ })
+    .getByText('Question screen')
+    .waitFor()
+
+  await card.getByRole('button', { name: 'Reply all' }).click()
+  await replyField(agent).fill('It is 90.\nIt ships today.')
+  await poll(recipients).toEqual(['ada@home.example', FITTER])
+  await poll(threadHeight).toBeGreaterThanOrEqual(500)
+  await agent.evaluate(axe)
+  expect.soft(await axeViolations(agent)).toEqual([])
+  await main.getByRole('button', { name: 'Note', exact: true }).click()
+  await poll(recipients).toEqual([])
+  await main.locator('.email-composer').getByRole('button', { name: 'Reply' }).click()
+  await card.getByRole('button', { name: 'Reply', exact: true }).click()
+  await poll(recipients).toEqual(['ada@home.example'])
+
+  // A phone of 780 px with a keyboard of 340 px.
+  await agent.setViewportSize({ width: 390, height: 440 })
+  await poll(threadHeight).toBeGreaterThanOrEqual(200)
+  await main.getByRole('button', { name: 'Send and resolve' }).click()
+  await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({ state: 'closed' })
+  const { emails } = await site.api<SiteResponse<'ConversationEmails'>>('GET', `conversations/${session}/emails`)
+  expect(emails.at(-1)).toMatchObject({ to: [{ address: 'ada@home.example' }], cc: [] })
+  await agent.setViewportSize({ width: 1366, height: 768 })
+  await agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Resolved' }).click()
+  await agent.locator(`#row-${session}`).waitFor()
+  await agent.context().close()
 })
 
 test('an agent gives a forwarded request to its customer, and merges it with their other email', async () => {

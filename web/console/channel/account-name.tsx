@@ -7,7 +7,7 @@ import { useScreen } from '../use-screen.ts'
 let known = new Map<string, string>()
 
 /** The display name of a channel account, or else its name. */
-export function AccountName({ account }: { account: string }) {
+export function useAccountName(account: string): string {
   const { api } = useScreen().desk
   const [names, setNames] = useState(known)
   useEffect(() => {
@@ -19,9 +19,14 @@ export function AccountName({ account }: { account: string }) {
       () => {},
     )
   }, [api, account])
+  return sanitizeName(names.get(account) ?? account)
+}
+
+export function AccountName({ account }: { account: string }) {
+  const name = useAccountName(account)
   return (
     <span class="wide-only">
-      · <bdi>{sanitizeName(names.get(account) ?? account)}</bdi>
+      · <bdi>{name}</bdi>
     </span>
   )
 }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { Drafts } from '../desk/drafts.ts'
-import type { Audience } from '../desk/envelope.ts'
-import { hintsOf, quotationOf, replyOf } from './audience.ts'
+import { type Audience, forAnswer } from '../desk/envelope.ts'
+import { hintsOf, noticeOf, quotationOf, replyOf } from './audience.ts'
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
@@ -48,6 +48,24 @@ it('names those who wait for an answer and would not get this one', () => {
 it("offers other recipients after a new email, but not after the agent's own change", () => {
   expect(hints(both, both)?.isOutdated).toBe(true)
   expect(hints(both, fitter)?.isOutdated).toBe(false)
+})
+
+it('gives one notice about the recipients, with its fix', () => {
+  const notice = (quoted: number, audience: Audience, kept?: Audience, awaiting?: string[]) => {
+    const reply = replyOf({ thread, emails }, quoted)
+    const shown = { ...audience, bcc: [], subject: '', signature: true }
+    return reply && noticeOf(reply, shown, hintsOf(reply, shown, kept, awaiting))
+  }
+  expect([notice(2, fitter), notice(1, both), notice(1, { ...both, cc: [] })]).toEqual([null, null, null])
+  expect(notice(2, both, both, ['kim'])).toMatchObject({ kind: 'outdated', fix: fitter })
+  expect(notice(2, both, undefined, ['kim'])).toMatchObject({ kind: 'awaiting', fix: { cc: ['fitter', 'kim'] } })
+  expect(notice(2, { to: ['dee'], cc: [] })).toMatchObject({ kind: 'customer_added', fix: fitter })
+  expect(notice(1, { ...both, cc: ['kim'] })).toMatchObject({ kind: 'left_out', fix: { cc: ['kim', 'fitter'] } })
+})
+
+it('lets the answered email decide To and Cc, and keeps the other changes', () => {
+  const changes = { ...both, bcc: ['kim'], quote: true, reply_to: 1 }
+  expect([forAnswer(changes, false), forAnswer(changes, true)]).toEqual([{ bcc: ['kim'] }, { bcc: ['kim'], cc: [] }])
 })
 
 it('quotes an email by default only if every recipient was on it', () => {

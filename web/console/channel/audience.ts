@@ -1,6 +1,6 @@
 // Chooses the default recipients of a reply by email, and the alternatives that the composer offers.
 import { findLast } from '../../ui/list.ts'
-import { type Audience, type Envelope, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import { type Audience, type Envelope, hasRecipient, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 
 export interface Reply {
@@ -21,9 +21,11 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
   return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }
 }
 
+export type Hints = ReturnType<typeof hintsOf>
+
 /** `kept` are the default recipients from when the draft was started. `awaiting` are others who wait for an answer. */
 export function hintsOf(reply: Reply, shown: Envelope, kept: Audience | undefined, awaiting: readonly string[] = []) {
-  const isMissing = (address: string) => RECIPIENT_FIELDS.every(field => !shown[field].includes(address))
+  const isMissing = (address: string) => !hasRecipient(shown, address)
   const differs = (audience: Audience) => keyOf(audience) !== keyOf(reply.audience)
   return {
     isOutdated: kept !== undefined && differs(kept) && differs(shown),
@@ -31,6 +33,30 @@ export function hintsOf(reply: Reply, shown: Envelope, kept: Audience | undefine
     awaiting: awaiting.filter(isMissing),
     offered: reply.offered.filter(address => isMissing(address) && !awaiting.includes(address)),
   }
+}
+
+export interface Notice {
+  kind: 'outdated' | 'awaiting' | 'customer_added' | 'left_out'
+  address: string
+  /** The recipients that settle it. */
+  fix: Partial<Envelope>
+}
+
+/** The most important difference between the shown recipients and the expected ones. The composer shows only one. */
+export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: Hints): Notice | null {
+  const expected = [...audience.to, ...audience.cc]
+  const adding = (address: string) => ({ address, fix: { cc: [...shown.cc, address] } })
+  if (hints.isOutdated) return { kind: 'outdated', address: expected.join(', '), fix: audience }
+  if (hints.awaiting[0]) return { kind: 'awaiting', ...adding(hints.awaiting[0]) }
+  const added = customer.to.find(address => hasRecipient(shown, address) && !expected.includes(address))
+  if (added) {
+    const without = (addresses: readonly string[]) => addresses.filter(address => address !== added)
+    const to = without(shown.to).length > 0 ? without(shown.to) : audience.to
+    return { kind: 'customer_added', address: added, fix: { to, cc: without(shown.cc), bcc: without(shown.bcc) } }
+  }
+  // An empty Cc is what Reply means, as opposed to Reply all.
+  const missing = (shown.cc.length > 0 ? expected : audience.to).find(address => !hasRecipient(shown, address))
+  return missing ? { kind: 'left_out', ...adding(missing) } : null
 }
 
 /** The email that a reply can quote, and whether it is quoted unless the agent chooses otherwise. */

@@ -7,17 +7,23 @@ import { useStore } from '../../ui/store.ts'
 import type { ComposerState } from '../conversation/use-composer-state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { isReplyStarted } from '../desk/drafts.ts'
-import { type Audience, envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
-import { hintsOf, quotationOf, replyOf } from './audience.ts'
+import { hintsOf, noticeOf, quotationOf, replyOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
-import { ForwardDialog } from './forward-dialog.tsx'
+import { EnvelopeBar } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
 import { useChannelWords } from './words.ts'
 
 const RETRY_MS = 3000
 const SUBJECT_MAX = 250
+const NOTICE_ACTIONS = {
+  outdated: 'email.use_latest',
+  awaiting: 'email.add_recipient',
+  left_out: 'email.add_recipient',
+  customer_added: 'email.remove_customer',
+} as const
 
 interface EmailFieldsProps {
   conversation: Conversation
@@ -26,7 +32,7 @@ interface EmailFieldsProps {
   onType: () => void
 }
 
-/** The recipients, subject and signature of a reply. It is outside the composer's form, so Enter never sends. */
+/** The recipients of a reply in one line, which opens to edit them, the subject, the quotation and the signature. */
 export function EmailFields({ conversation, composer, onType }: EmailFieldsProps) {
   const t = useChannelWords()
   const screen = useScreen()
@@ -36,8 +42,7 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   // The ticket says who waits, and whether the customer can be changed.
   useStore(screen.desk.tickets)
   const loaded = useThreadEmails(conversation)
-  const [showsCopies, setShowsCopies] = useState(false)
-  const [isForwarding, setForwarding] = useState(false)
+  const [isOpen, setOpen] = useState(false)
   const draft = drafts.get(session)
   const reply = loaded ? replyOf(loaded, composer.target?.item.seq ?? 0) : undefined
   const defaults = reply && { ...(draft.audience ?? reply.audience), bcc: [], subject: reply.subject, signature: true }
@@ -51,74 +56,35 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   const envelope = { ...defaults, ...draft.envelope }
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
   const hints = hintsOf(reply, envelope, draft.audience, screen.desk.tickets.get(session)?.awaiting)
-  const offer = (label: string, recipients: Partial<Audience>) => (
-    <button
-      type="button"
-      key={label}
-      class="btn small"
-      onClick={() => {
-        onType()
-        change(recipients)
-        // The button disappears.
-        screen.write()
-      }}
-    >
+  const choose = (recipients: EmailEnvelope) => {
+    onType()
+    change(recipients)
+    // The button disappears, and a menu gives the focus back to its own button first.
+    setTimeout(() => screen.write())
+  }
+  const offer = (label: string, recipients: EmailEnvelope) => (
+    <button type="button" key={label} class="envelope-action" onClick={() => choose(recipients)}>
       {label}
     </button>
   )
   const incoming = findLast(conversation.state.items, item => item.kind === 'message' && item.from === 'visitor')
   const quotation = quotationOf(loaded, envelope.reply_to ?? composer.target?.item.seq ?? incoming?.seq ?? 0, envelope)
   const isQuoted = envelope.quote ?? quotation?.isDefault
-  const shown = RECIPIENT_FIELDS.filter(field => field === 'to' || showsCopies || envelope[field].length > 0)
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
+  const notice = problem ? null : noticeOf(reply, envelope, hints)
   const signature = loaded.thread?.signature
-  return (
-    <div class="envelope" onInput={onType}>
-      {shown.map(field => (
+  const missing = [...hints.awaiting, ...hints.offered].filter(address => address !== notice?.address)
+  const fields = (
+    <div class="envelope-fields">
+      {RECIPIENT_FIELDS.map(field => (
         <Recipients
           key={field}
           label={t(`email.${field}`)}
           addresses={envelope[field]}
           adders={composer.addressAdders}
-          onChange={addresses => {
-            if (field !== 'to') setShowsCopies(true)
-            change({ [field]: addresses })
-          }}
+          onChange={addresses => change({ [field]: addresses })}
         />
       ))}
-      <div aria-live="polite">
-        {hints.isOutdated && (
-          <p class="envelope-row envelope-hint">
-            {t('email.outdated', { addresses: [...reply.audience.to, ...reply.audience.cc].join(', ') })}
-            {offer(t('email.use_latest'), reply.audience)}
-          </p>
-        )}
-        {hints.omitsCustomer && (
-          <p class="envelope-row envelope-hint">
-            {t('email.omits_customer')}
-            {offer(t('email.write_to_customer'), reply.customer)}
-            {screen.can('changeCustomer') && (
-              <button type="button" class="btn small" onClick={() => screen.open('changeCustomer')}>
-                {t('ticket.change_customer')}
-              </button>
-            )}
-          </p>
-        )}
-        {hints.awaiting.map(address => (
-          <p key={address} class="envelope-row envelope-hint">
-            {t('email.awaiting', { address })}
-            {offer(t('email.add_recipient'), { cc: [...envelope.cc, address] })}
-          </p>
-        ))}
-      </div>
-      {(hints.offered.length > 0 || envelope.cc.length > 0) && (
-        <p class="envelope-row">
-          {envelope.cc.length > 0 &&
-            envelope.to.length > 0 &&
-            offer(t('email.reply_to_author', { address: envelope.to.join(', ') }), { cc: [] })}
-          {hints.offered.map(address => offer(t('email.add_cc', { address }), { cc: [...envelope.cc, address] }))}
-        </p>
-      )}
       <div class="envelope-row">
         <label for={id}>{t('email.subject')}</label>
         <input
@@ -130,23 +96,25 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           placeholder={defaults.subject}
           onInput={event => change({ subject: event.currentTarget.value })}
         />
-        <button
-          type="button"
-          class="btn small"
-          aria-expanded={showsCopies}
-          onClick={() => {
-            composer.addTypedAddresses()
-            setShowsCopies(!showsCopies)
-          }}
-        >
-          {t('email.copies')}
-        </button>
-        <button type="button" class="btn small" onClick={() => setForwarding(true)}>
-          {t('email.forward')}
-        </button>
       </div>
+      {hints.omitsCustomer && (
+        <p class="envelope-row is-text">
+          {t('email.omits_customer')}
+          {offer(t('email.write_to_customer'), reply.customer)}
+          {screen.can('changeCustomer') && (
+            <button type="button" class="envelope-action" onClick={() => screen.open('changeCustomer')}>
+              {t('ticket.change_customer')}
+            </button>
+          )}
+        </p>
+      )}
+      {missing.length > 0 && (
+        <p class="envelope-row is-text">
+          {missing.map(address => offer(t('email.add_cc', { address }), { cc: [...envelope.cc, address] }))}
+        </p>
+      )}
       {quotation && (
-        <div class="envelope-row">
+        <div class="envelope-row is-text">
           <label>
             {/* The choice names its email, so that one that arrives later is never quoted in its place. */}
             <input
@@ -156,11 +124,10 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
             />{' '}
             {t('email.quote', { address: quotation.author })}
           </label>
-          {isQuoted && !quotation.isShared && <span class="envelope-hint">{t('email.quote_shared')}</span>}
         </div>
       )}
       {signature && (
-        <div class="envelope-row">
+        <div class="envelope-row is-text">
           <label>
             <input
               type="checkbox"
@@ -176,10 +143,43 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
           )}
         </div>
       )}
-      {problem && <p role="alert">{t(`email.${problem}`)}</p>}
-      {isForwarding && (
-        <ForwardDialog conversation={conversation} subject={defaults.subject} onClose={() => setForwarding(false)} />
-      )}
+    </div>
+  )
+  // A quotation can show an email to someone who was not on it, which matters more than who is missing.
+  const exposesQuote = !problem && isQuoted && quotation && !quotation.isShared
+  return (
+    <div class="envelope" onInput={onType}>
+      <EnvelopeBar
+        envelope={envelope}
+        everyone={draft.audience ?? reply.audience}
+        omitsCustomer={hints.omitsCustomer}
+        isOpen={isOpen}
+        onToggle={() => {
+          composer.addTypedAddresses()
+          setOpen(!isOpen)
+        }}
+        onChoose={choose}
+      />
+      {isOpen && fields}
+      <div class="envelope-notices" aria-live="polite">
+        {problem && (
+          <p class="envelope-notice has-error" role="alert">
+            {t(`email.${problem}`)}
+          </p>
+        )}
+        {exposesQuote && (
+          <p class="envelope-notice">
+            <span>{t('email.quote_shared')}</span>
+            {offer(t('email.remove_quote'), { quote: false })}
+          </p>
+        )}
+        {notice && !exposesQuote && (
+          <p class="envelope-notice">
+            <span>{t(`email.${notice.kind}`, { address: notice.address })}</span>
+            {offer(t(NOTICE_ACTIONS[notice.kind]), notice.fix)}
+          </p>
+        )}
+      </div>
     </div>
   )
 }

@@ -1,7 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { FILES_MAX } from '../../protocol/actions.ts'
-import { findLast } from '../../ui/list.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
@@ -13,16 +12,18 @@ import { useChannelWords } from './words.ts'
 interface ForwardProps {
   conversation: Conversation
   subject: string
+  /** The keys of the messages that are chosen at first. */
+  initial: readonly string[]
   onClose: () => void
 }
 
 /** Copies the chosen messages and their files into the draft of a new thread. Notes are never offered. */
-export function ForwardDialog({ conversation, subject, onClose }: ForwardProps) {
+export function ForwardDialog({ conversation, subject, initial, onClose }: ForwardProps) {
   const t = useChannelWords()
   const screen = useScreen()
   const { view, items } = conversation.state
   const messages = items.filter((item): item is MessageItem => item.kind === 'message' && !item.isRecalled)
-  const [keys, setKeys] = useState(() => [findLast(messages, item => item.from === 'visitor')?.key])
+  const [keys, setKeys] = useState(initial)
   const chosen = messages.filter(({ key }) => keys.includes(key))
   const files = chosen.flatMap(item => item.files)
   const forward = async (data: FormData) => {

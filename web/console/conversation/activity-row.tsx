@@ -17,6 +17,8 @@ interface ActivityRowProps {
   attributes: readonly AttributeView[]
   me: string
   visitor: string
+  /** Whether its time names the day, in a log without date separators. */
+  showsDay: boolean
 }
 
 const TEXT_CHARS_MAX = 300
@@ -47,7 +49,7 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
     <li class="activity">
       <span>
         <span dir="auto">{describeActivity(props, t)}</span>
-        {` · ${timeFormats(t.locale).clock(item.at)}`}
+        {` · ${props.showsDay ? formatFutureTime(item.at, t) : timeFormats(t.locale).clock(item.at)}`}
         {comment && (
           <span class="comment" dir="auto">
             {truncate(comment, TEXT_CHARS_MAX)}

@@ -3,7 +3,7 @@ import type { SuggestedReply } from '../../api/types.ts'
 import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { canEdit } from '../../protocol/message-changes.ts'
 import { clip, more, pen, smile } from '../../ui/action-icons.ts'
-import { bolt, plus } from '../../ui/console-icons.ts'
+import { bolt, format, plus } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { hasCommandKey, isComposing, isSendKey, keyLabels } from '../../ui/keys.ts'
@@ -13,13 +13,17 @@ import { toComposerText } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
+import { hasRecipient } from '../desk/envelope.ts'
 import { factOf } from '../desk/inbox-row.ts'
+import { isEmailTicket } from '../desk/ownership.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import './composer.css'
+import './email-composer.css'
 import { FormatBar } from '../../ui/format/format-bar.tsx'
 import { applyEdit, applyFormat, autosize, handleFormatKey } from '../../ui/format/text-field.ts'
 import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
+import { ChatModes, EmailModes } from './composer-modes.tsx'
 import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
 import { EmailFields, EmojiPicker, MissedReplyWarning, ReplyWindow } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
@@ -54,14 +58,21 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const screen = useScreen()
   const { me, people } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
+  const frame = useRef<HTMLDivElement>(null)
   const composer = useComposerState(conversation)
   const { mode, text, target, uploads, canAttach, canInvite, isBlocked, setText, selectTarget } = composer
   const [caret, setCaret] = useState(0)
   const [showsEmojiPicker, setShowsEmojiPicker] = useState(false)
   const [hasPreview, setPreview] = useState(false)
+  const [showsFormatBar, setShowsFormatBar] = useState(false)
+  const [wasFocused, setWasFocused] = useState(false)
   const isNote = composer.field === 'note'
   const link = state.view?.link
-  const isEmail = !isNote && Boolean(link) && state.view?.channel === 'email'
+  const isEmailThread = isEmailTicket(state.view)
+  const isEmail = isEmailThread && !isNote
+  // A reply by email answers the newest email unless another one is named.
+  const newest = findLast(state.items, item => item.kind === 'message')
+  const showsTarget = target !== null && !(isEmail && target.item.seq === newest?.seq)
   const isEditing = composer.field === 'edit'
   const isOwnReply = composer.field === 'reply' && composer.canAnswer
   const suggestions = useSuggestions(state, text, caret, mode, isOwnReply)
@@ -89,21 +100,22 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     !(isEmail && uploads.some(upload => upload.failure)) &&
     (isNote || !state.unacceptedKey)
   const canSend = isComplete && (isNote || composer.isAddressed)
+  const canResolve = isEmail && screen.can('resolve') && !isBlocked && hasRecipient(composer.envelope, link?.address)
   useComposerFocus(composer, assist, field)
 
-  useLayoutEffect(() => autosize(field.current), [text, composer.field])
+  useLayoutEffect(() => autosize(field.current), [text, composer.field, wasFocused])
   // Popups open above the composer and must not leave the window.
   useLayoutEffect(() => {
-    const form = field.current?.form
-    if (suggestions || showsEmojiPicker)
-      form?.style.setProperty('--room-above', `${form.getBoundingClientRect().top}px`)
+    const box = isEmailThread ? frame.current : field.current?.form
+    if (suggestions || showsEmojiPicker) box?.style.setProperty('--room-above', `${box.getBoundingClientRect().top}px`)
   })
 
   // If the agent sends during an upload, the text stays in the field and is sent when the upload finishes.
   const [pendingSend, setPendingSend] = useState<typeof composer.field | null>(null)
   const failedKeys = uploads.filter(upload => upload.failure).map(upload => upload.key)
   const failedBeforeSend = useRef(failedKeys)
-  const submit = () => {
+  const resolvesAfterUpload = useRef(false)
+  const submit = (thenResolve = false) => {
     if (unfilled) {
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
@@ -111,15 +123,17 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     // Sending checks the recipients, because an address may still be in its field.
     if ((!(canInvite ? canSend : isComplete) && !isUploading) || isBlocked) return
     failedBeforeSend.current = failedKeys
+    resolvesAfterUpload.current = thenResolve
     if (isUploading) setPendingSend(composer.field)
-    else composer.send()
+    else composer.send(thenResolve)
   }
   useLayoutEffect(() => {
     const isWaiting = pendingSend === composer.field && canAttach
     if (!pendingSend || (isWaiting && isUploading)) return
     setPendingSend(null)
     // Send only from the field that was waiting. If an upload has failed since, the text may not make sense alone.
-    if (isWaiting && failedKeys.every(key => failedBeforeSend.current.includes(key))) submit()
+    if (isWaiting && failedKeys.every(key => failedBeforeSend.current.includes(key)))
+      submit(resolvesAfterUpload.current)
   }, [pendingSend, isUploading, composer.field, canAttach])
 
   const insertText = (insert: string, from: number, to: number) => {
@@ -166,12 +180,20 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     else if (isSendKey(event) && (!isEmail || hasCommandKey(event))) submit()
     else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link && !state.isEncrypted) {
       if (!editLast()) return
-    } else if (event.key === 'Escape' && target) selectTarget(null)
+    } else if (event.key === 'Escape' && showsTarget) selectTarget(null)
     else if (!handleFormatKey(event, isEmail)) return
     event.preventDefault()
     event.stopPropagation()
   }
 
+  const formatBar = (
+    <FormatBar
+      onFormat={chosen => field.current && applyFormat(field.current, chosen)}
+      hasPreview={hasPreview}
+      onPreview={setPreview}
+    />
+  )
+  const isSendDisabled = isBlocked || (!canSend && !isUploading)
   const form = (
     <form
       class={`composer ${isNote ? 'private' : ''}`}
@@ -197,23 +219,8 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       {assist.call?.status === 'running' && (
         <AssistPreview text={assist.call.text} onCancel={withFocus(assist.cancel)} />
       )}
-      <div class="composer-modes">
-        {(composer.canReply || composer.hasReply || !isNote) && (
-          <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
-            {t('composer.reply')}
-          </button>
-        )}
-        <button type="button" aria-pressed={isNote} onClick={() => screen.write('note')}>
-          {t('composer.note')}
-        </button>
-        {isNote && <span class="team-only truncate">{t('composer.team_only')}</span>}
-        <FormatBar
-          onFormat={format => field.current && applyFormat(field.current, format)}
-          hasPreview={hasPreview}
-          onPreview={setPreview}
-        />
-      </div>
-      <TargetBar composer={composer} name={recipient} />
+      {!isEmailThread && <ChatModes composer={composer}>{formatBar}</ChatModes>}
+      {showsTarget && <TargetBar composer={composer} name={recipient} />}
       <Uploads uploads={uploads} conversation={conversation} previews={files.previews} />
       {pendingSend && (
         <p class="hint" role="status">
@@ -230,7 +237,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         // Each field has its own element, so undo history and input methods cannot carry text from one to another.
         key={composer.field}
         ref={field}
-        rows={2}
+        rows={isEmailThread ? 1 : 2}
         dir="auto"
         aria-label={label}
         placeholder={label}
@@ -245,9 +252,13 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         onSelect={event => setCaret(event.currentTarget.selectionStart)}
         onKeyUp={event => setCaret(event.currentTarget.selectionStart)}
         onClick={event => setCaret(event.currentTarget.selectionStart)}
+        onFocus={() => setWasFocused(true)}
         onPaste={files.paste}
         onKeyDown={onKeyDown}
       />
+      {isEmail && composer.canAnswer && !conversation.isMine && (
+        <p class="hint wide-only">{t('composer.assigns_to_you')}</p>
+      )}
       {hasPreview && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
         <section class="composer-preview" aria-label={t('format.preview')} tabIndex={0}>
@@ -260,7 +271,19 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         {replies && ` ${t('composer.tab_hint')}`}
       </p>
       <ReplacementBar replacement={replacement} onUndo={withFocus(replacement.undo)} />
+      {showsFormatBar && formatBar}
       <div class="tools">
+        {isEmailThread && (
+          <button
+            type="button"
+            class={`icon-button small wide-only ${showsFormatBar ? 'active' : ''}`}
+            aria-label={t('format.title')}
+            aria-expanded={showsFormatBar}
+            onClick={withFocus(() => setShowsFormatBar(!showsFormatBar))}
+          >
+            <Icon path={format} size={16} />
+          </button>
+        )}
         {canAttach && (
           <button
             type="button"
@@ -273,7 +296,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
         )}
         <button
           type="button"
-          class="icon-button small"
+          class={`icon-button small ${isEmailThread ? 'wide-only' : ''}`}
           aria-label={t('chat.emoji')}
           aria-expanded={showsEmojiPicker}
           onClick={() => setShowsEmojiPicker(!showsEmojiPicker)}
@@ -314,11 +337,18 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
               ? t('chat.chars_over', { n: bytes - TEXT_BYTES_MAX })
               : t('chat.chars_left', { n: TEXT_BYTES_MAX - bytes }))}
         </span>
-        <button
-          type="submit"
-          class={`btn small ${isNote ? 'add' : 'primary'}`}
-          aria-disabled={isBlocked || (!canSend && !isUploading)}
-        >
+        {canResolve && (
+          <button
+            type="button"
+            class="btn small"
+            aria-disabled={isSendDisabled}
+            // The second click of a double click would send the next ticket's draft.
+            onClick={() => screen.hasJustAdvanced('conversation') || submit(true)}
+          >
+            {t('composer.send_and_resolve')}
+          </button>
+        )}
+        <button type="submit" class={`btn small ${isNote ? 'add' : 'primary'}`} aria-disabled={isSendDisabled}>
           {t(isEditing ? 'composer.save' : isNote ? 'composer.add_note' : 'composer.send')}{' '}
           <KeyHint of={isEmail ? `${keyLabels('ctrl')[0]} ↵` : '↵'} />
         </button>
@@ -326,19 +356,29 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
     </form>
   )
+  const isIdle = !wasFocused && !isNote && !composer.hasReply && !target
   return (
     <>
-      {link && (
+      {link && !(isEmailThread && isNote) && (
         <ReplyWindow
           conversation={conversation}
           link={link}
           text={isNote ? '' : text}
-          hasFields={isEmail && composer.hasEmailDefaults}
+          hasFields={isEmail && composer.hasEmailFields}
         />
       )}
-      {isEmail && <EmailFields conversation={conversation} composer={composer} onType={() => setPendingSend(null)} />}
       {!link && !isNote && state.view && factOf(state.view, 'email') && <MissedReplyWarning state={state} />}
-      {form}
+      <div
+        ref={frame}
+        class={isEmailThread ? `email-composer ${isNote ? 'private' : ''} ${isIdle ? 'is-idle' : ''}` : 'chat-composer'}
+      >
+        {isEmailThread && (
+          <EmailModes composer={composer}>
+            <EmailFields conversation={conversation} composer={composer} onType={() => setPendingSend(null)} />
+          </EmailModes>
+        )}
+        {form}
+      </div>
       {files.isOver && <p class="drop-zone">{t(isNote ? 'note.drop_files' : 'file.drop')}</p>}
     </>
   )

@@ -8,6 +8,7 @@ import { findLast } from '../../ui/list.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
+import { sanitizeName } from '../../ui/text.ts'
 import { ChannelBadge } from '../channel/badge.tsx'
 import { TICKET_COMMANDS } from '../commands.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
@@ -18,12 +19,21 @@ import { ReviewTag, SideTag, TicketNumber, TicketTag } from '../ticket-tags.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
-import { CannedDialog, EncryptionBanner, MergedBanner, SlaTag, usePreload } from './lazy-parts.ts'
+import {
+  CannedDialog,
+  EncryptionBanner,
+  MergedBanner,
+  SlaTag,
+  TicketFacts,
+  TypingTeammate,
+  usePreload,
+} from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
-import { type InboxRow, rowFromConversation } from '../desk/inbox-row.ts'
+import { rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
 import type { MessageTarget } from './use-found-message.ts'
+import { useLinks, useTicket } from './use-ticket.ts'
 
 const ACTION_ERRORS: Record<string, ConsoleKey> = {
   reassigned: 'action.reassigned',
@@ -46,6 +56,12 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const isKnown = state.view !== null || conversation.isMine
   const row = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(row, session, t)
+  const ticket = useTicket(row)
+  const links = useLinks(ticket)
+  const mergeTarget = state.view?.state === 'closed' && ticket?.merge_target
+  const isEmail = row?.channel === 'email'
+  const isUnassignedEmail = isEmail && row.state === 'waiting'
+  const subject = isEmail ? sanitizeName(row.marks?.subject ?? state.view?.link?.subject ?? ticket?.subject ?? '') : ''
   const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
@@ -79,20 +95,39 @@ export function ConversationPane({ session, target = null }: { session: string; 
   useEffect(() => (isHandledByOther ? screen.desk.watch(session) : undefined), [session, isHandledByOther])
 
   return (
-    <main class="conversation" aria-label={t('conversation.label', { name })}>
-      <header class="bar">
-        <button type="button" class="icon-button phone-only" aria-label={t('back')} onClick={() => screen.select(null)}>
-          <Icon path={back} flips />
-        </button>
-        <h2 class="truncate" dir="auto" aria-level={isPhone() ? 1 : 2}>
-          {name}
-        </h2>
-        {row && <ChannelBadge channel={row.channel} account={state.view?.link?.account} />}
-        {row && <TicketTags row={row} />}
-        <TeamTag session={session} />
-        <SlaTag state={state} />
-        <span class="spacer" />
-        <ConversationActions state={state} />
+    <main class={`conversation ${isEmail ? 'is-ticket' : ''}`} aria-label={t('conversation.label', { name })}>
+      <header>
+        <div class="bar">
+          <button
+            type="button"
+            class="icon-button phone-only"
+            aria-label={t('back')}
+            onClick={() => screen.select(null)}
+          >
+            <Icon path={back} flips />
+          </button>
+          <h2
+            class={subject ? 'subject' : 'truncate'}
+            dir="auto"
+            title={subject || undefined}
+            aria-level={isPhone() ? 1 : 2}
+          >
+            {subject || name}
+          </h2>
+          {!isEmail && (
+            <>
+              {row && <ChannelBadge channel={row.channel} account={state.view?.link?.account} />}
+              <TicketNumber number={ticket?.number} class="wide-only" />
+              <TicketTag marks={row?.marks} />
+              <ReviewTag ticket={ticket} />
+              <TeamTag session={session} />
+              <SlaTag state={state} />
+            </>
+          )}
+          <span class="spacer" />
+          <ConversationActions state={state} hasOwnerButton={isEmail} />
+        </div>
+        {isEmail && <TicketFacts state={state} ticket={ticket} />}
       </header>
       <div class="phone-only">
         <ConnectionBanner />
@@ -102,14 +137,23 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {t(ACTION_ERRORS[actionError] ?? 'action.failed')}
         </p>
       )}
-      <TicketBanners state={state} />
+      {mergeTarget ? <MergedBanner target={mergeTarget} /> : !isUnassignedEmail && <AssignmentBanner state={state} />}
+      <LinkedConversations ticket={ticket} linked={links.others} />
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
       {state.isEncrypted === false && device.status !== 'none' && <p class="banner">{t('e2e.plain')}</p>}
       {state.isNotFound ? (
         <p class="empty">{t('empty.not_found')}</p>
       ) : (
-        <Log conversation={conversation} state={state} name={name} target={target} onCanned={openCanned} />
+        <Log
+          conversation={conversation}
+          state={state}
+          name={name}
+          target={target}
+          sides={links.sides}
+          onCanned={openCanned}
+        />
       )}
+      {isEmail && <TypingTeammate agent={state.typingAgent} />}
       {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
       {!isViewer && isKnown && !isLocked && !state.isNotFound && (
         <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
@@ -126,39 +170,9 @@ function senderKey({ view, items }: ConversationState): string | null {
   return JSON.stringify([view.attributes.visitor, view.facts, view.link?.address, email ? email.seq : null])
 }
 
-function TicketTags({ row }: { row: InboxRow }) {
-  const { tickets } = useScreen().desk
-  useStore(tickets)
-  useEffect(() => {
-    tickets.setVisible('conversation', [row])
-    return () => tickets.setVisible('conversation', [])
-  }, [row.session, row.state, row.ticketHead, JSON.stringify(row.marks)])
-  return (
-    <>
-      <TicketNumber number={tickets.get(row.session)?.number} class="wide-only" />
-      <TicketTag marks={row.marks} />
-      <ReviewTag ticket={tickets.get(row.session)} />
-    </>
-  )
-}
-
-function TicketBanners({ state }: { state: ConversationState }) {
-  const { tickets } = useScreen().desk
-  useStore(tickets)
-  const ticket = tickets.get(state.session)
-  const target = state.view?.state === 'closed' && ticket?.merge_target
-  return (
-    <>
-      {target ? <MergedBanner target={target} /> : <AssignmentBanner state={state} />}
-      <LinkedConversations ticket={ticket} />
-    </>
-  )
-}
-
-function LinkedConversations({ ticket }: { ticket: Ticket | undefined }) {
+function LinkedConversations({ ticket, linked }: { ticket: Ticket | undefined; linked: readonly string[] }) {
   const t = useWords()
   const screen = useScreen()
-  const linked = ticket?.linked ?? []
   if (!ticket?.side && linked.length === 0) return null
   return (
     <p class="banner linked-conversations">
@@ -193,14 +207,14 @@ function usePollUnlessMine(isMine: boolean, poll: () => void) {
   }, [isMine])
 }
 
-function ConversationActions({ state }: { state: ConversationState }) {
+function ConversationActions({ state, hasOwnerButton }: { state: ConversationState; hasOwnerButton: boolean }) {
   const t = useWords()
   const screen = useScreen()
   const can = (action: ConversationAction) => screen.can(action)
   const isMine = can('write')
   return (
     <>
-      {can('transfer') && isMine && (
+      {can('transfer') && isMine && !hasOwnerButton && (
         <button
           type="button"
           class="icon-button wide-only"
@@ -259,7 +273,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
           </>
         )}
       </MenuButton>
-      {can('transfer') && !isMine && (
+      {can('transfer') && !isMine && !hasOwnerButton && (
         <button type="button" class="btn wide-only" title="T" onClick={() => screen.open('transfer')}>
           <Icon path={pass} size={16} flips />
           {t('conversation_header.assign')}

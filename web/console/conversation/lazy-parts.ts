@@ -13,6 +13,7 @@ export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').th
 const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const EmailFields = lazy(() => channelParts().then(file => file.EmailFields))
+export const ForwardDialog = lazy(() => channelParts().then(file => file.ForwardDialog))
 export const MissedReplyWarning = lazy(() => channelParts().then(file => file.MissedReplyWarning))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
 
@@ -20,17 +21,20 @@ const mergedParts = () => import('../tickets/merged.tsx')
 export const MergedBanner = lazy(() => mergedParts().then(file => file.MergedBanner))
 export const MergedHistory = lazy(() => mergedParts().then(file => file.MergedHistory))
 
-const emailCard = () => import('../email-cards/card.tsx')
-export const EmailHeader = lazy(() => emailCard().then(file => file.EmailHeader))
-export const EmailHtml = lazy(() => emailCard().then(file => file.EmailHtml))
-export const TrimmedContent = lazy(() => emailCard().then(file => file.TrimmedContent))
-export const AlwaysAllowed = lazy(() => emailCard().then(file => file.AlwaysAllowed))
+const emailParts = () => import('../email-cards/parts.ts')
+export const AlwaysAllowed = lazy(() => emailParts().then(file => file.AlwaysAllowed))
+export const EmailCard = lazy(() => emailParts().then(file => file.EmailCard))
+export const SideConversation = lazy(() => emailParts().then(file => file.SideConversation))
+export const TicketFacts = lazy(() => emailParts().then(file => file.TicketFacts))
+export const TrimmedContent = lazy(() => emailParts().then(file => file.TrimmedContent))
+export const TypingTeammate = lazy(() => emailParts().then(file => file.TypingTeammate))
 
 /** Loads these parts in the background, because the node that served the page may be gone when they are needed. */
 export function usePreload(): void {
   useEffect(() => {
     for (const part of [EmojiPicker, CannedDialog, NoteForm, SlaTag, Translation, DeliveryState, ReplyWindow])
       void part.preload()
+    for (const part of [EmailCard, EmailFields, TicketFacts]) void part.preload()
     loadPinyin().catch(() => {})
   }, [])
 }

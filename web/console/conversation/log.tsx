@@ -10,21 +10,23 @@ import { timeFormats } from '../../ui/times.ts'
 import { useScroll } from '../../ui/use-scroll.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
-import { type EmailPage, emailOf, useEmails, withoutSubjectLines } from '../email-cards/emails.ts'
+import { type EmailPage, emailOf, partsOf, useEmails, withoutSubjectLines } from '../email-cards/emails.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { ActivityRow } from './activity-row.tsx'
-import { AlwaysAllowed, MergedHistory } from './lazy-parts.ts'
+import { AlwaysAllowed, EmailCard, MergedHistory, SideConversation } from './lazy-parts.ts'
 import './log.css'
 import { Message } from './message.tsx'
 import { buildThread } from './thread.ts'
 import { type MessageTarget, useFoundMessage } from './use-found-message.ts'
-import { type History, useMergedHistories } from './use-merged-histories.ts'
+import { type History, useHistories } from './use-histories.ts'
 
 interface LogProps {
   conversation: Conversation
   state: ConversationState
   name: string
   target: MessageTarget
+  /** The sessions of the ticket's side conversations. */
+  sides: readonly string[]
   onCanned: (text: string) => void
 }
 
@@ -36,7 +38,8 @@ export function Log(props: LogProps) {
   const { items, visitorDraft, botDraft } = state
   const screen = useScreen()
   const emails = useEmails(screen.desk.api, state)
-  const histories = useMergedHistories(state)
+  const histories = useHistories(state, props.sides)
+  const isSide = screen.desk.tickets.get(state.session)?.side === true
   const last = items.at(-1)
   const isJustSent = last?.kind !== 'activity' && last?.delivery === 'sending'
   const requestedBefore = useRef<string | undefined>(undefined)
@@ -55,7 +58,7 @@ export function Log(props: LogProps) {
       jumpLabel={t('conversation.new_messages')}
     >
       {state.view && items.length === 0 && <li class="activity">{t('conversation.empty')}</li>}
-      <LogRows {...props} emails={emails} found={found} histories={histories} />
+      <LogRows {...props} emails={emails} found={found} histories={histories} isSide={isSide} />
       {emails?.thread?.always_allowed && <AlwaysAllowed session={state.session} canChange={me.role !== 'viewer'} />}
       {botDraft && (
         <li class="message me is-draft" aria-hidden="true" inert>
@@ -76,16 +79,17 @@ export function Log(props: LogProps) {
   )
 }
 
-interface LogRowsProps extends Omit<LogProps, 'target'> {
+interface LogRowsProps extends Omit<LogProps, 'target' | 'sides'> {
   emails: EmailPage | null
   /** The seq of the message to highlight. */
   found?: number | undefined
   histories?: readonly History[]
-  /** The rows belong to a merged conversation, so they cannot be answered here. */
+  /** The rows belong to a merged or side conversation, so they cannot be answered here. */
   isMerged?: boolean
+  isSide?: boolean
 }
 
-/** The rows of one session. The history of a merged conversation stands where it was merged. */
+/** The rows of one session. Merged and side conversations appear where they were merged or started. */
 export function LogRows({
   conversation,
   state,
@@ -94,6 +98,7 @@ export function LogRows({
   found,
   histories = [],
   isMerged = false,
+  isSide = false,
   onCanned,
 }: LogRowsProps) {
   const t = useWords()
@@ -101,7 +106,10 @@ export function LogRows({
   const screen = useScreen()
   const { items } = state
   const canWrite = !isMerged && (conversation.isMine || (Boolean(state.view?.link) && screen.can('reply')))
-  const rows = buildThread(state.view?.channel === 'email' ? withoutSubjectLines(items, emails) : items, me.agent)
+  const isEmail = state.view?.channel === 'email'
+  const rows = isEmail
+    ? buildThread(withoutSubjectLines(items, emails), me.agent).filter(({ kind }) => kind !== 'day')
+    : buildThread(items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
   const quotedBy = ({ replyTo }: MessageItem) => {
     if (replyTo === null) return undefined
@@ -109,38 +117,62 @@ export function LogRows({
     if (!quoted || quoted.kind === 'activity') return t('conversation.earlier_message')
     return plainTextOf(quoted) || quoted.files[0]?.name
   }
-  const elements = rows.map(row =>
-    row.kind === 'day' ? (
-      <li key={row.key} class="day">
-        {timeFormats(t.locale).day(row.at)}
-      </li>
-    ) : row.kind === 'activity' ? (
-      <ActivityRow key={row.key} item={row.item} people={people} attributes={attributes} me={me.agent} visitor={name} />
-    ) : (
-      <Message
+  const shared = { people, me: me.agent, visitor: name, showsDay: isEmail }
+  const elements = rows.map(row => {
+    if (row.kind === 'day') {
+      return (
+        <li key={row.key} class="day">
+          {timeFormats(t.locale).day(row.at)}
+        </li>
+      )
+    }
+    if (row.kind === 'activity')
+      return <ActivityRow key={row.key} {...shared} item={row.item} attributes={attributes} />
+    const { item, isLast, showsDeliveryState } = row
+    const email = emailOf(emails, item.seq)
+    const props = {
+      ...shared,
+      item,
+      isLast,
+      showsDeliveryState,
+      quoted: quotedBy(item),
+      email,
+      conversation,
+      canWrite,
+      isMerged,
+      link: state.view?.link,
+      isUnencrypted: state.isEncrypted === true && item.seq !== null && !item.encryption,
+      isHighlighted: item.seq === found,
+      onCanned,
+    }
+    if (!isEmail || item.kind !== 'message') return <Message key={row.key} {...props} />
+    const parts = partsOf(item, email, items)
+    if (item !== parts.at(-1)) return null
+    return (
+      <EmailCard
         key={row.key}
-        item={row.item}
-        isLast={row.isLast}
-        showsDeliveryState={row.showsDeliveryState}
-        people={people}
-        me={me.agent}
-        visitor={name}
-        quoted={quotedBy(row.item)}
-        email={emailOf(emails, row.item.seq)}
-        conversation={conversation}
-        canWrite={canWrite}
-        isMerged={isMerged}
-        link={state.view?.link}
-        isUnencrypted={state.isEncrypted === true && row.item.seq !== null && !row.item.encryption}
-        isHighlighted={row.item.seq === found}
-        onCanned={onCanned}
+        {...props}
+        isHighlighted={parts.some(({ seq }) => seq === found)}
+        parts={parts}
+        items={items}
+        thread={emails?.thread}
+        isSide={isSide}
       />
-    ),
-  )
+    )
+  })
   // Newest first, so that the earlier positions stay valid.
   for (const history of [...histories].sort((a, b) => b.at - a.at)) {
+    const { session, kind } = history
     const position = rows.filter(row => (row.kind === 'day' ? row.at : row.item.at) <= history.at).length
-    elements.splice(position, 0, <MergedHistory key={history.session} history={history} />)
+    elements.splice(
+      position,
+      0,
+      kind === 'side' ? (
+        <SideConversation key={session} session={session} customer={name} head={state.view?.head} />
+      ) : (
+        <MergedHistory key={session} history={history} />
+      ),
+    )
   }
   return <>{elements}</>
 }

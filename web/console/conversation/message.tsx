@@ -19,12 +19,13 @@ import { timeFormats } from '../../ui/times.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { authorOf, type Email } from '../email-cards/emails.ts'
+import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { DeliveryState, EmailHeader, EmailHtml, Translation, TrimmedContent } from './lazy-parts.ts'
+import { DeliveryState, Translation, TrimmedContent } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
-interface MessageProps {
+export interface MessageProps {
   item: MessageItem
   isLast: boolean
   /** Whether to show the delivery state, which only the agent's newest message has. */
@@ -45,15 +46,17 @@ interface MessageProps {
   isUnencrypted: boolean
   /** Whether it belongs to a merged conversation, and not to the open one. */
   isMerged: boolean
+  /** Whether its time names the day, in a log without date separators. */
+  showsDay: boolean
   onCanned: (text: string) => void
 }
 
 export const Message = memo((props: MessageProps) => {
-  const { item, isHighlighted, email } = props
+  const { item, isHighlighted } = props
   const t = useWords()
   const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, t)
-  const at = timeFormats(t.locale).clock(item.at)
+  const at = props.showsDay ? formatFutureTime(item.at, t) : timeFormats(t.locale).clock(item.at)
   const screenReaderLabel = <span class="sr-only">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     const { conversation, people, me } = props
@@ -71,16 +74,13 @@ export const Message = memo((props: MessageProps) => {
     )
   }
   const side = item.from === 'visitor' ? 'they' : 'me'
-  const [startsEmail, endsEmail] = [email?.of === item.seq, email?.last === item.seq]
-  const card = email ? `is-email ${startsEmail ? 'starts-email' : ''} ${endsEmail ? 'ends-email' : ''}` : ''
   return (
     <li
       id={props.isMerged ? undefined : `said-${item.seq}`}
-      class={`message ${side} ${card} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
+      class={`message ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isHighlighted ? 'highlighted' : ''}`}
       aria-current={isHighlighted || undefined}
     >
       {screenReaderLabel}
-      {email && startsEmail && <EmailHeader email={email} isIncoming={item.from === 'visitor'} />}
       {/* biome-ignore lint/a11y: a tap replaces hover on phones, and keyboard users have the menu button */}
       <div class="message-parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
@@ -96,13 +96,12 @@ export const Message = memo((props: MessageProps) => {
         )}
       </div>
       {item.trimmed && !item.isRecalled && <TrimmedContent text={item.trimmed} />}
-      {email?.html_url && endsEmail && <EmailHtml path={email.html_url} subject={email.subject} />}
       {isTranslated && item.text && (
         <Translation session={props.conversation.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
       <Reactions item={item} conversation={props.conversation} canWrite={props.canWrite && !props.link} />
       {props.isUnencrypted && <p class="meta">{t('e2e.plain')}</p>}
-      <MessageFooter {...props} isLast={props.isLast || endsEmail} name={name} at={at} />
+      <MessageFooter {...props} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
           item={item}
@@ -115,7 +114,7 @@ export const Message = memo((props: MessageProps) => {
   )
 })
 
-function authorName({ item, people, me, visitor, email }: MessageProps, t: ConsoleTranslator): string {
+export function authorName({ item, people, me, visitor, email }: MessageProps, t: ConsoleTranslator): string {
   if (item.from === 'visitor') return (email && authorOf(email)) || visitor
   if (item.bot) return `${botName(item.bot)} (${t('chat.bot')})`
   if (item.from === 'system') return sanitizeName(item.name ?? '') || t('conversation.system')
@@ -259,7 +258,7 @@ function Reactions({
   )
 }
 
-function MessageFooter(props: MessageProps & { name: string; at: string }) {
+export function MessageFooter(props: MessageProps & { name: string; at: string }) {
   const { item, isLast, showsDeliveryState, name, at, me } = props
   const t = useWords()
   if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.conversation} />

@@ -11,8 +11,14 @@ const TICK_MS = 1000
 /** The socket does not push changes to the site's SLA targets, so they are polled. */
 const RELOAD_MS = 30_000
 
+interface SlaTagProps {
+  state: ConversationState
+  /** Shows when the reply is due instead of the time left, which suits targets of hours or days. */
+  showsDeadline?: boolean
+}
+
 /** The time that is left for the next reply, if the site has an SLA. */
-export function SlaTag({ state: { session, view } }: { state: ConversationState }) {
+export function SlaTag({ state: { session, view }, showsDeadline = false }: SlaTagProps) {
   const { api } = useScreen().desk
   const [sla, setSla] = useState<LineView['sla']>()
   const reloadedAt = useNow(RELOAD_MS)
@@ -30,10 +36,16 @@ export function SlaTag({ state: { session, view } }: { state: ConversationState 
       isCurrent = false
     }
   }, [session, canBeDue, view?.head, reloadedAt])
-  return sla ? <Countdown sla={sla} skew_ms={api.skewMs} /> : null
+  return sla ? <Countdown sla={sla} skew_ms={api.skewMs} showsDeadline={showsDeadline} /> : null
 }
 
-function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_ms: number }) {
+interface CountdownProps {
+  sla: NonNullable<LineView['sla']>
+  skew_ms: number
+  showsDeadline: boolean
+}
+
+function Countdown({ sla, skew_ms, showsDeadline }: CountdownProps) {
   const t = useWords()
   const now = useNow(TICK_MS) + skew_ms
   const isBreached = now > sla.due_ms
@@ -45,7 +57,9 @@ function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_m
     >
       <Icon path={clock} size={14} />
       <span class="truncate">
-        {t(isBreached ? 'conversation_header.overdue' : 'conversation_header.due', { time })}
+        {showsDeadline && !isBreached
+          ? t('conversation_header.deadline', { time: formatFutureTime(sla.due_ms, t) })
+          : t(isBreached ? 'conversation_header.overdue' : 'conversation_header.due', { time })}
       </span>
     </span>
   )

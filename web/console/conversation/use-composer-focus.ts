@@ -28,8 +28,8 @@ export function useComposerFocus(
         // Focus synchronously, so that the next keystroke is text and does not trigger a shortcut.
         field.current?.focus()
       },
-      quote(item) {
-        composer.selectTarget({ kind: 'quote', item })
+      quote(item, dropsCc) {
+        composer.selectTarget({ kind: 'quote', item }, dropsCc)
         focusLater()
       },
       edit(item) {

@@ -115,6 +115,37 @@ test('the draft stays if a teammate took the ticket first', async () => {
   expect([render().text, screen.state.actionError]).toEqual(['Hi', 'reassigned'])
 })
 
+test.each([
+  [true, 'closed'],
+  [false, 'open'],
+])('Send and resolve resolves only if the reply is accepted (%s)', async (isAccepted, state) => {
+  const send = await draftInQueue()
+  send.mockRestore()
+  const conversation = screen.desk.conversation('s1')
+  vi.stubGlobal('fetch', async (url: string, init: RequestInit) => {
+    if (!String(url).endsWith('/emails')) return site.fetch(url, init)
+    return isAccepted ? Response.json(site.agent('s1', 'Hi')) : Response.json({}, { status: 422 })
+  })
+  render().send(true)
+  await vi.advanceTimersByTimeAsync(3000)
+  expect([conversation.state.view?.state, screen.state.actionError]).toEqual([state, isAccepted ? null : 'failed'])
+})
+
+test('an email is held back once if a teammate replied while it was written', async () => {
+  const send = await draftInQueue()
+  screen.desk.drafts.setText('s1', 'reply', '')
+  render().setText('Hi')
+  site.agent('s1', 'It is 90.', 0, 'a2')
+  void screen.desk.conversation('s1').refresh()
+  await settle()
+  render().send()
+  await settle()
+  expect([render().problem, send.mock.calls.length]).toEqual(['composer.teammate_replied', 0])
+  render().send()
+  await settle()
+  expect(send).toHaveBeenCalledOnce()
+})
+
 test('no email is sent before its recipients have loaded', async () => {
   const send = await draftInQueue()
   render().setEmailDefaults(undefined)

@@ -8,8 +8,9 @@ import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { type Draft, FILE_NAMES, type Mode } from '../desk/drafts.ts'
-import { type Envelope, envelopeOf, envelopeProblem, withoutQuote } from '../desk/envelope.ts'
-import type { MessageItem } from '../desk/timeline.ts'
+import { type Envelope, envelopeOf, envelopeProblem, forAnswer } from '../desk/envelope.ts'
+import { isEmailTicket } from '../desk/ownership.ts'
+import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
 
@@ -33,6 +34,8 @@ export function useComposerState(conversation: Conversation) {
   // Undefined while they load, and null if the node cannot send composed emails.
   const [emailDefaults, setEmailDefaults] = useState<Envelope | null>()
   const [addressAdders] = useState(() => new Set<() => void>())
+  // The last event when the agent started the reply, or was last warned about a teammate's.
+  const [seenSeq, setSeenSeq] = useState<number>()
   const envelope = envelopeOf(emailDefaults, draft.envelope)
   const isAddressed = !envelope || !envelopeProblem(envelope)
   const canInvite = screen.can('invite')
@@ -94,7 +97,21 @@ export function useComposerState(conversation: Conversation) {
     }
     return !envelopeProblem({ ...emailDefaults, ...drafts.get(session).envelope })
   }
-  const sendReply = () => {
+  /** Stops an email once if a teammate has replied since it was started. */
+  const checkTeammates = () => {
+    const { view, items } = conversation.state
+    const isNewReply = (item: TimelineItem) =>
+      item.kind === 'message' &&
+      !item.isRecalled &&
+      item.agent !== null &&
+      item.agent !== desk.state.me.agent &&
+      (item.seq ?? 0) > (seenSeq ?? Number.POSITIVE_INFINITY)
+    if (!isEmailTicket(view) || !items.some(isNewReply)) return true
+    setSeenSeq(conversation.head)
+    setProblem('composer.teammate_replied')
+    return false
+  }
+  const sendReply = (thenResolve = false) => {
     if (!checkRecipients()) return
     const changes = drafts.get(session).envelope
     const email = envelopeOf(emailDefaults, changes)
@@ -105,14 +122,15 @@ export function useComposerState(conversation: Conversation) {
     clear('reply')
     if (changes) drafts.setEnvelope(session, undefined)
     setTarget(previous => (previous === target ? null : previous))
+    if (thenResolve) screen.resolveAfterReply(session)
   }
   /** Takes the queued ticket first, so that the draft stays if another agent was faster. */
-  const claimAndSend = async () => {
+  const claimAndSend = async (thenResolve: boolean) => {
     if (!checkRecipients()) return
     const { reply, audience } = drafts.get(session)
     if (!(await screen.claim(session))) return
     const latest = drafts.get(session)
-    if (latest.reply === reply && latest.audience === audience) sendReply()
+    if (latest.reply === reply && latest.audience === audience) sendReply(thenResolve)
   }
 
   return {
@@ -128,7 +146,7 @@ export function useComposerState(conversation: Conversation) {
     isAddressed,
     addressAdders,
     addTypedAddresses,
-    hasEmailDefaults: Boolean(emailDefaults),
+    hasEmailFields: emailDefaults !== null,
     setEmailDefaults,
     /** True for a reply or an edit in a conversation that is not this agent's. The text is kept but not sent. */
     isBlocked: field === 'edit' ? !conversation.isMine : field === 'reply' && !canReply,
@@ -143,6 +161,7 @@ export function useComposerState(conversation: Conversation) {
     setText(next: string) {
       if (field === 'note') drafts.setMode(session, 'note')
       else if (field === 'reply') conversation.setTyping(next !== '')
+      if (field === 'reply' && (draft.reply === '' || seenSeq === undefined)) setSeenSeq(conversation.head)
       update(() => next)
     },
     /** Appends to the note and shows it. The reply is kept. */
@@ -150,13 +169,14 @@ export function useComposerState(conversation: Conversation) {
       drafts.setText(session, 'note', [drafts.get(session).note, text].filter(Boolean).join('\n\n'))
       setMode('note')
     },
-    selectTarget(next: Target | null) {
+    /** With `dropsCc`, a reply by email goes only to the author of the chosen email. */
+    selectTarget(next: Target | null, dropsCc = false) {
       if (next) setMode('reply')
       setTarget(next)
       // The chosen email now decides the default recipients.
       if (next?.kind === 'quote') {
         drafts.setAudience(session, undefined)
-        drafts.setEnvelope(session, withoutQuote(drafts.get(session).envelope))
+        drafts.setEnvelope(session, forAnswer(drafts.get(session).envelope, dropsCc))
       }
       if (next?.kind === 'edit') setEdit(next.item.text)
     },
@@ -165,13 +185,14 @@ export function useComposerState(conversation: Conversation) {
       setProblem(canAttach ? null : 'composer.files_not_allowed')
       return canAttach
     },
-    send() {
+    send(thenResolve = false) {
       setProblem(null)
       if (field === 'note') sendNote()
       else if (field === 'edit') sendEdit()
       else if (canInvite) void sendInvitation()
-      else if (conversation.isMine) sendReply()
-      else if (canAnswer) void claimAndSend()
+      else if (!checkTeammates()) return
+      else if (conversation.isMine) sendReply(thenResolve)
+      else if (canAnswer) void claimAndSend(thenResolve)
     },
     async runMacro(macro: MacroView) {
       if (!checkRecipients()) return

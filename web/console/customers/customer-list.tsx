@@ -157,7 +157,7 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
 })
 
 const CustomerAvatar = ({ customer: { name, email, session, visitor } }: { customer: Customer }) => (
-  <Avatar name={name ?? email ?? session.slice(0, 2)} id={visitor} size={24} />
+  <Avatar name={name ?? email ?? session.slice(0, 2)} id={email ?? visitor} size={24} />
 )
 
 function Empty({ status, isFiltered, onRetry }: { status: Results['status']; isFiltered: boolean; onRetry(): void }) {

@@ -61,6 +61,8 @@ export interface ConversationState {
   unacceptedKey: string | undefined
   /** The text that the visitor is typing, or null if they are not typing. */
   visitorDraft: string | null
+  /** The teammate who is writing a reply. Only supervisors who watch the conversation receive it. */
+  typingAgent: string | null
   /** The answer that a bot is writing. Only supervisors who watch the conversation receive it. */
   botDraft: BotDraft | null
   /** Whether the visitor has a page open, or null if no presence frame has arrived. */
@@ -102,6 +104,7 @@ export class Conversation extends Observable<ConversationState> {
   #visitorReceived = 0
   #myRead = 0
   #visitorDraft: string | null = null
+  #typingAgent: string | null = null
   #isVisitorOnline: boolean | null = null
   #isNotFound = false
   #isFollowed = false
@@ -110,6 +113,7 @@ export class Conversation extends Observable<ConversationState> {
   #notifiedState: ConversationState | null = null
   #row: InboxRow | undefined
   #typingTimer: ReturnType<typeof setTimeout> | undefined
+  #agentTypingTimer: ReturnType<typeof setTimeout> | undefined
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #refreshing: Promise<void> | null = null
   #isOutdated = false
@@ -224,6 +228,7 @@ export class Conversation extends Observable<ConversationState> {
       isEncrypted: this.isEncrypted,
       unacceptedKey: this.#unacceptedKey,
       visitorDraft: this.#visitorDraft,
+      typingAgent: this.#typingAgent,
       botDraft: this.#view?.state === 'bot' ? this.#botStream.draft : null,
       isVisitorOnline: this.#isVisitorOnline,
       uploads: { reply: this.#uploads.reply.list, note: this.#uploads.note.list },
@@ -402,6 +407,7 @@ export class Conversation extends Observable<ConversationState> {
 
   push(event: SessionEvent): void {
     if (event.from?.kind === 'visitor') this.#setVisitorDraft(null)
+    if (event.from?.kind === 'agent' && event.kind === 'message') this.#setTypingAgent(null)
     if (event.seq > (this.#log.cursor ?? 0)) this.#botStream.handleEvent(event)
     // There is a gap if events happened while the conversation was not this agent's, because those are not pushed.
     const isContiguous = this.#log.push(event)
@@ -419,6 +425,8 @@ export class Conversation extends Observable<ConversationState> {
     if (typing?.from.kind === 'visitor') {
       this.#setVisitorDraft(typing.on ? (typing.draft ?? '') : null)
     }
+    if (typing?.from.kind === 'agent' && typing.from.id !== this.#options.me)
+      this.#setTypingAgent(typing.on ? typing.from.id : null)
     if (typing) this.#botStream.handleTyping(typing)
     if (presence?.who.kind === 'visitor') this.#isVisitorOnline = presence.online
     this.#changed()
@@ -430,6 +438,16 @@ export class Conversation extends Observable<ConversationState> {
     if (draft === null) return
     this.#typingTimer = setTimeout(() => {
       this.#visitorDraft = null
+      this.#changed()
+    }, TYPING_TIMEOUT_MS)
+  }
+
+  #setTypingAgent(agent: string | null) {
+    clearTimeout(this.#agentTypingTimer)
+    this.#typingAgent = agent
+    if (agent === null) return
+    this.#agentTypingTimer = setTimeout(() => {
+      this.#typingAgent = null
       this.#changed()
     }, TYPING_TIMEOUT_MS)
   }
@@ -498,6 +516,13 @@ export class Conversation extends Observable<ConversationState> {
     while (this.#outbox.unsent.length) await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
 
+  /** Waits until the outbox is empty. Returns false if the server has rejected one of its messages. */
+  async whenAccepted(): Promise<boolean> {
+    const waiting = this.#outbox.unsent.map(({ cid }) => cid)
+    await this.whenSent()
+    return !this.#outbox.failed.some(({ cid }) => waiting.includes(cid))
+  }
+
   /** Waits until the conversation is assigned to this agent. Returns false after a timeout. */
   async whenMine(): Promise<boolean> {
     const until = Date.now() + ASSIGNMENT_TIMEOUT_MS
@@ -537,6 +562,7 @@ export class Conversation extends Observable<ConversationState> {
   stop(): void {
     this.#botStream.clear()
     clearTimeout(this.#typingTimer)
+    clearTimeout(this.#agentTypingTimer)
     clearTimeout(this.#refreshTimer)
   }
 

@@ -9,6 +9,9 @@ const ADDRESS = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*@[a-z\d-]+(
 
 export const isAddress = (text: string) => ADDRESS.test(text)
 
+export const hasRecipient = (envelope: EmailEnvelope | undefined, address = '') =>
+  RECIPIENT_FIELDS.some(field => envelope?.[field]?.includes(address))
+
 /** The defaults with the agent's changes. Without either, the reply is a plain message to the thread. */
 export const envelopeOf = (
   defaults: Envelope | null | undefined,
@@ -18,6 +21,14 @@ export const envelopeOf = (
 /** The agent's changes without their choice to quote, which applies to one email only. */
 export function withoutQuote({ quote: _, reply_to: __, ...others }: EmailEnvelope = {}): EmailEnvelope | undefined {
   return Object.keys(others).length > 0 ? others : undefined
+}
+
+/** The agent's changes after they click Reply or Reply all on an email, which then decides To and Cc. */
+export function forAnswer(
+  { to: _, cc: __, ...others }: EmailEnvelope = {},
+  dropsCc: boolean,
+): EmailEnvelope | undefined {
+  return withoutQuote(dropsCc ? { ...others, cc: [] } : others)
 }
 
 /** Why the email cannot be sent, or null. The node fills in the fields that are absent. */

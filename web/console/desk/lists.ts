@@ -15,6 +15,7 @@ import { Counts, type CountsState, NO_COUNTS } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
 import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
+import { isTicket } from './ownership.ts'
 import { pollInterval, reloadInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
 import { searchMessages } from './search-messages.ts'
@@ -509,9 +510,10 @@ export class Lists extends Observable<ListState> {
     return reuseIfEqual(this.#state.ownRows, rows)
   }
 
-  /** Conversations whose rows have not loaded yet come last. */
+  /** Live chats come before tickets. Conversations whose rows have not loaded yet come last. */
   #ownEntries(): ListEntry[] {
-    const rows = [...this.#state.ownRows].sort(compareBy(this.#state.order))
+    const compare = compareBy(this.#state.order)
+    const rows = [...this.#state.ownRows].sort((a, b) => Number(isTicket(a)) - Number(isTicket(b)) || compare(a, b))
     const loading = this.#desk.state.mine.filter(({ session, row }) => !row && !this.#open.get(session))
     return [...rows.map(row => this.#entryOf({ session: row.session }, row)), ...loading]
   }

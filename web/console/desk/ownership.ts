@@ -1,9 +1,10 @@
 // The rules that the site's `ticket_ownership` setting changes. The server enforces the same rules.
-import type { DeskView, SeatView } from '../../api/types.ts'
+import type { ConversationView, DeskView, SeatView } from '../../api/types.ts'
 
 type Row = { channel: string } | null | undefined
 
 export const isTicket = (row: Row) => !!row && row.channel !== 'web' && row.channel !== 'app'
+export const isEmailTicket = (view: ConversationView | null) => view?.channel === 'email' && Boolean(view.link)
 export const hasOwnership = (site: DeskView | null) => site?.rules?.ticket_ownership === true
 
 /** Any agent can answer or resolve such a ticket, which assigns it to them. */

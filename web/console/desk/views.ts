@@ -15,6 +15,7 @@ export type ViewId =
   | 'snoozed'
   | 'pending'
   | 'all'
+  | 'resolved'
   | 'ratings'
   | 'visitors'
   | `team:${string}`
@@ -23,7 +24,9 @@ export type ViewId =
   | `filter:${string}`
 
 export const isView = (text: string): text is ViewId =>
-  /^(mine|waiting|risk|bot|mentions|snoozed|pending|all|ratings|visitors|(team|channel|saved|filter):.+)$/s.test(text)
+  /^(mine|waiting|risk|bot|mentions|snoozed|pending|all|resolved|ratings|visitors|(team|channel|saved|filter):.+)$/s.test(
+    text,
+  )
 
 /** `wait` puts the longest wait for a reply first, and `last` puts the latest activity first. */
 export type Order = 'wait' | 'last'
@@ -41,6 +44,7 @@ export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | 
   if (view === 'waiting' || view === 'bot' || view === 'snoozed') return { state: view }
   if (view === 'pending') return { state: 'snoozed', waiting_for_customer: true }
   if (view === 'all') return { state: UNRESOLVED }
+  if (view === 'resolved') return { state: 'closed' }
   if (view === 'risk') return { state: `${UNRESOLVED},snoozed`, sla: 'at_risk' }
   if (view === 'ratings') return { rating_min: 1 }
   const [, kind, rest = ''] = /^(\w+):(.*)$/s.exec(view) ?? []

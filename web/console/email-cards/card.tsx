@@ -1,52 +1,9 @@
 import { useState } from 'preact/hooks'
-import { warn } from '../../ui/action-icons.ts'
-import { Icon } from '../../ui/icon.tsx'
-import { sanitizeName } from '../../ui/text.ts'
 import { useScreen } from '../use-screen.ts'
 import { useAction } from '../visitor/use-action.ts'
 import './card.css'
-import { type Email, urlOf } from './emails.ts'
+import { urlOf } from './emails.ts'
 import { useCardWords } from './words.ts'
-
-const FIELDS = ['from', 'reply_to', 'to', 'cc', 'bcc'] as const
-
-/** The subject and the addresses, above an email's text. */
-export function EmailHeader({ email, isIncoming }: { email: Email; isIncoming: boolean }) {
-  const t = useCardWords()
-  const addresses = { ...email, from: email.from ? [email.from] : [] }
-  return (
-    <div class="email-header">
-      {isIncoming && email.verification === 'failed' && (
-        <p class="email-warning">
-          <Icon path={warn} size={16} />
-          <span>
-            <b>{t('email_card.maybe_forged', { address: email.from?.address ?? email.author })}</b>{' '}
-            {t('email_card.check_failed')}
-          </span>
-        </p>
-      )}
-      <p class="email-subject">
-        <b dir="auto">{sanitizeName(email.subject) || t('email_card.no_subject')}</b>
-      </p>
-      <dl>
-        {FIELDS.filter(field => addresses[field].length > 0).map(field => (
-          <div key={field}>
-            <dt>{t(`email_card.${field}`)}</dt>
-            <dd>
-              {addresses[field].map(({ name, address }, at) => (
-                <span key={at}>
-                  {at > 0 && ', '}
-                  {name && <bdi>{sanitizeName(name)} </bdi>}
-                  <bdi>{name ? `<${address}>` : address}</bdi>
-                </span>
-              ))}
-            </dd>
-          </div>
-        ))}
-      </dl>
-    </div>
-  )
-}
 
 /** The sanitized HTML. Its frame runs no scripts, and loads remote images only after a click. */
 export function EmailHtml({ path, subject }: { path: string; subject: string }) {
@@ -56,7 +13,7 @@ export function EmailHtml({ path, subject }: { path: string; subject: string }) 
   const [hasImages, setHasImages] = useState(false)
   const url = urlOf(api, hasImages ? `${path}&images=true` : path)
   return (
-    <div class="email-html">
+    <div class={`email-html ${isShown ? 'is-shown' : ''}`}>
       <p>
         <button type="button" class="btn ghost small" aria-expanded={isShown} onClick={() => setShown(!isShown)}>
           {t(isShown ? 'email_card.hide_html' : 'email_card.show_html')}

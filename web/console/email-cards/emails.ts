@@ -7,7 +7,7 @@ import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { findLast } from '../../ui/list.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import type { ConversationState } from '../desk/conversation.ts'
-import type { TimelineItem } from '../desk/timeline.ts'
+import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
 
 export type Email = SiteResponse<'EmailHeadersView'>
 export type EmailPage = SiteResponse<'ConversationEmails'>
@@ -55,6 +55,15 @@ export function useEmails(api: SiteApi, { session, view, items }: ConversationSt
 
 export const emailOf = (page: EmailPage | null, seq: number | null): Email | undefined =>
   seq === null ? undefined : page?.emails.find(({ of, last }) => of !== null && of <= seq && seq <= (last ?? of))
+
+/** The messages of this message's email, oldest first. */
+export const partsOf = (item: MessageItem, email: Email | undefined, items: readonly TimelineItem[]): MessageItem[] =>
+  email?.of && email.last && email.last > email.of
+    ? items.filter(
+        (each): each is MessageItem =>
+          each.kind === 'message' && each.seq !== null && each.seq >= (email.of ?? 0) && each.seq <= (email.last ?? 0),
+      )
+    : [item]
 
 /** The name or address of the person who wrote the email. A form or a group names them in Reply-To. */
 export function authorOf({ author, from, reply_to }: Pick<Email, 'author' | 'from' | 'reply_to'>): string {

@@ -9,6 +9,7 @@ import { ConnectionBanner } from '../connection-banner.tsx'
 import { ownLoad } from '../desk/ownership.ts'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
 import { InstallHint } from '../install-hint.tsx'
+import { MailboxNotice } from '../mailbox-notice.tsx'
 import { ListNotice } from '../outage/list-notice.tsx'
 import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
@@ -97,6 +98,7 @@ export function ConversationList() {
       <ConnectionBanner />
       {seat?.out_of_office && <OutOfOfficeBanner />}
       <ListNotice />
+      <MailboxNotice />
       <PasswordLinkNotice />
       {hasSiteKeys && <DeviceNotice />}
       <InstallHint />

@@ -34,6 +34,8 @@ interface RowProps {
   /** Shows the rating's comment instead of the last message. */
   isRating: boolean
   hasDetails: boolean
+  /** An email's row has three lines, and its subject is the second. */
+  hasSubjectLine: boolean
   isCheckable: boolean
   /** Undefined while no row is checked. */
   isChecked: boolean | undefined
@@ -45,6 +47,7 @@ interface RowProps {
 
 export const Row = memo((props: RowProps) => {
   const { entry, isActive, isResolved, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
+  const { hasSubjectLine } = props
   const t = useWords()
   const { people, me, hasSla } = useDesk()
   const { session, row, online, hit, isRemoved } = entry
@@ -59,12 +62,36 @@ export const Row = memo((props: RowProps) => {
   const sla = status === null || (status === 'on_track' && row?.state === 'snoozed') ? null : row?.sla
   const isLate = sla ? status !== 'on_track' : isWaiting && !hasSla && since !== null && now - since >= LATE_MS
   const isNew = Boolean(row?.unread) && !isResolved && !isRemoved
+  const subject = marks?.subject ?? props.ticket?.subject
+  const preview = previewText(entry, people, me.agent, t)
+  const tags = (
+    <>
+      {marks?.undelivered ? <UndeliveredTag marks={marks} /> : <TicketTag marks={marks} />}
+      {/* A row has room for only one of these. */}
+      {props.ticket?.turn === 'review' ? (
+        <ReviewTag ticket={props.ticket} />
+      ) : props.ticket?.side ? (
+        <SideTag ticket={props.ticket} />
+      ) : (
+        row && !hasSubjectLine && <ChannelBadge channel={row.channel} />
+      )}
+      {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
+        <span class="tag">{t('inbox.visitor_left')}</span>
+      )}
+      {hasDraft && <span class="draft-mark">{t('inbox.draft')}</span>}
+    </>
+  )
+  const sender = (
+    <b class="truncate" dir="auto">
+      {name}
+    </b>
+  )
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list handles the keys
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
       id={`row-${session}`}
-      class={`row ${isActive ? 'active' : ''} ${isNew ? 'new' : ''} ${isResolved ? 'done' : ''} ${isRemoved ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
+      class={`row ${hasSubjectLine ? 'email-row' : ''} ${isActive ? 'active' : ''} ${isNew ? 'new' : ''} ${isResolved ? 'done' : ''} ${isRemoved ? 'removed' : ''} ${isCheckable ? 'checkable' : ''}`}
       role="option"
       aria-selected={isActive}
       aria-checked={isCheckable ? isChecked : undefined}
@@ -72,15 +99,25 @@ export const Row = memo((props: RowProps) => {
       aria-posinset={at}
       onClick={event => onPress(entry, isCheckable, event)}
     >
-      <Avatar name={row?.name ?? session.slice(0, 2)} id={row?.visitor ?? session} isOnline={props.isOnline} />
+      <Avatar
+        name={row?.name ?? session.slice(0, 2)}
+        id={row?.email ?? row?.visitor ?? session}
+        size={hasSubjectLine ? 20 : 32}
+        isOnline={props.isOnline}
+      />
       {isCheckable && (
         <span class="check" title={t('bulk.select')} aria-hidden="true">
           <span>{isChecked && <Icon path={check} size={14} />}</span>
         </span>
       )}
-      <b class="truncate" dir="auto">
-        {name}
-      </b>
+      {hasSubjectLine ? (
+        <span class="row-sender">
+          {sender}
+          {tags}
+        </span>
+      ) : (
+        sender
+      )}
       <span
         class={`row-time ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
         title={sla ? t(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, t, now) }) : undefined}
@@ -91,35 +128,30 @@ export const Row = memo((props: RowProps) => {
             ? t('ticket.waiting')
             : timeOf(entry, since, isResolved, now, t)}
       </span>
-      <span class="row-preview truncate" dir="auto">
-        {hit ? (
-          <Snippet parts={hit.snippet} />
-        ) : online ? (
-          pageOf(entry)
-        ) : isRating ? (
-          commentOf(entry, people, t)
-        ) : (
-          [!entry.mention && (marks?.subject ?? props.ticket?.subject), previewText(entry, people, me.agent, t)]
-            .filter(Boolean)
-            .join(' · ')
-        )}
-      </span>
+      {hasSubjectLine && (
+        <span class="row-subject truncate" dir="auto">
+          {/* A search result shows its match, and a shared list needs the third line for the owner. */}
+          {hit ? <Snippet parts={hit.snippet} /> : subject || preview}
+          {!hit && subject && hasDetails && <span class="row-preview"> · {preview}</span>}
+        </span>
+      )}
+      {!(hasSubjectLine && hasDetails) && (
+        <span class="row-preview truncate" dir="auto">
+          {hit ? (
+            <Snippet parts={hit.snippet} />
+          ) : online ? (
+            pageOf(entry)
+          ) : isRating ? (
+            commentOf(entry, people, t)
+          ) : (
+            [!entry.mention && !hasSubjectLine && subject, preview].filter(Boolean).join(' · ')
+          )}
+        </span>
+      )}
       <span class="row-badges">
         {props.isOnline && <span class="sr-only">{t('visitor.online')}</span>}
         <TicketNumber number={props.ticket?.number} />
-        {marks?.undelivered ? <UndeliveredTag marks={marks} /> : <TicketTag marks={marks} />}
-        {/* A row has room for only one of these. */}
-        {props.ticket?.turn === 'review' ? (
-          <ReviewTag ticket={props.ticket} />
-        ) : props.ticket?.side ? (
-          <SideTag ticket={props.ticket} />
-        ) : (
-          row && <ChannelBadge channel={row.channel} />
-        )}
-        {row?.hasLeft && !props.isOnline && !isPlatform(row.channel) && (
-          <span class="tag">{t('inbox.visitor_left')}</span>
-        )}
-        {hasDraft && <span class="draft-mark">{t('inbox.draft')}</span>}
+        {!hasSubjectLine && tags}
         {isNew && row && (
           <span class="count">
             <span aria-hidden="true">{row.unread}</span>

@@ -2,10 +2,13 @@ import { useCallback, useEffect, useMemo, useRef } from 'preact/hooks'
 import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import { seqOf } from '../desk/lists.ts'
+import { isTicket } from '../desk/ownership.ts'
 import { filtersOf } from '../desk/views.ts'
 import { isPhone, useNow, useScreen } from '../use-screen.ts'
 import { EmptyState } from './empty.tsx'
+import { GroupTitle } from './group-title.tsx'
 import { type DisplayedEntry, keepOrder } from './keep-order.ts'
+import { rowsOf } from './layout.ts'
 import { Row, RowSkeleton, UndoRow } from './row.tsx'
 import { useHover } from './use-hover.ts'
 import { useOnline } from './use-online.ts'
@@ -13,39 +16,9 @@ import { useVirtualList } from './use-virtual-list.ts'
 
 const TICK_MS = 5000
 
-type RowItem = { kind: 'entry'; entry: DisplayedEntry; isResolved: boolean } | { kind: 'title' | 'undo' | 'skeleton' }
-
-interface RowSource {
-  entries: readonly DisplayedEntry[]
-  /** The number of entries, including those that are not loaded yet. */
-  total: number
-  resolved: readonly DisplayedEntry[]
-  /** The index of the undo row, or -1 if there is none. */
-  undoIndex: number
-}
-
-/** Computes rows on demand by index, because a list can have 10,000. */
-function rowsOf({ entries, total, resolved, undoIndex }: RowSource) {
-  const open = total + (undoIndex >= 0 ? 1 : 0)
-  const isAfter = (at: number) => undoIndex >= 0 && at >= undoIndex
-  return {
-    undoIndex,
-    count: open + (resolved.length > 0 ? resolved.length + 1 : 0),
-    at(at: number): RowItem {
-      if (at === undoIndex) return { kind: 'undo' }
-      if (at === open) return { kind: 'title' }
-      const isResolved = at > open
-      const entry = isResolved ? resolved[at - open - 1] : entries[isAfter(at) ? at - 1 : at]
-      return entry ? { kind: 'entry', entry, isResolved } : { kind: 'skeleton' }
-    },
-    find(session: string | null): number {
-      const at = entries.findIndex(entry => entry.session === session)
-      if (at >= 0) return isAfter(at) ? at + 1 : at
-      const resolvedIndex = resolved.findIndex(entry => entry.session === session)
-      return resolvedIndex < 0 ? -1 : open + 1 + resolvedIndex
-    },
-  }
-}
+/** Heights as multiples of a chat's row. */
+const EMAIL_ROW_HEIGHT = 1.3
+const TITLE_HEIGHT = 0.55
 
 /** A virtual list, which renders only the visible rows. */
 export function Rows({ title }: { title: string }) {
@@ -92,15 +65,32 @@ export function Rows({ title }: { title: string }) {
     ({ session }) => session !== undo?.session && !open.some(each => each.session === session),
   )
   const total = Math.max(open.length, lists.total - (entries.length - open.length))
+  const undoneRow = undo ? screen.lists.row(undo.session) : undefined
+  const firstTicket = open.findIndex(({ row }) => isTicket(row))
+  // Titles that appear under the pointer would move the rows.
+  const hasGroups = useRef(false)
+  if (!isHovered) hasGroups.current = lists.view === 'mine' && (firstTicket >= 0 || isTicket(undoneRow))
   const rows = rowsOf({
     entries: open,
     total,
     resolved,
-    undoIndex: undo ? Math.min(undoIndex.current, open.length) : -1,
+    undo: undo && { at: Math.min(undoIndex.current, open.length), isTicket: isTicket(undoneRow) },
+    ticketsFrom: !hasGroups.current ? -1 : firstTicket >= 0 ? firstTicket : open.length,
   })
+  const heightOf = (at: number) => {
+    const row = rows.at(at)
+    if (row.kind === 'title' && row.group !== 'resolved') return TITLE_HEIGHT
+    const shown = row.kind === 'entry' ? row.entry.row : row.kind === 'undo' ? undoneRow : undefined
+    return shown?.channel === 'email' ? EMAIL_ROW_HEIGHT : 1
+  }
 
   const activeIndex = rows.find(activeSession)
-  const { list, probe, rowHeight, first, end, onScroll } = useVirtualList(rows.count, activeIndex)
+  const { list, probe, topOf, first, end, onScroll } = useVirtualList(
+    rows.count,
+    activeIndex,
+    lists.view === 'mine' ? heightOf : null,
+  )
+  const slotStyle = (at: number) => ({ top: `${topOf(at)}px`, height: `${topOf(at + 1) - topOf(at)}px` })
   const rendered = Array.from({ length: Math.max(0, end - first) }, (_, at) => ({
     row: rows.at(first + at),
     at: first + at,
@@ -140,7 +130,7 @@ export function Rows({ title }: { title: string }) {
           <RowSkeleton />
         </div>
         {rows.count > 0 && (
-          <div class="all-rows" style={{ height: `${rows.count * rowHeight}px` }} {...pointer}>
+          <div class="all-rows" style={{ height: `${topOf(rows.count)}px` }} {...pointer}>
             <div
               class="options"
               role="listbox"
@@ -155,7 +145,7 @@ export function Rows({ title }: { title: string }) {
                   key={at}
                   class="row-slot"
                   role="presentation"
-                  style={{ top: `${at * rowHeight}px`, height: `${rowHeight}px` }}
+                  style={slotStyle(at)}
                 >
                   {row.kind === 'entry' && (
                     <Row
@@ -166,6 +156,7 @@ export function Rows({ title }: { title: string }) {
                       isOnline={Boolean(row.entry.online) || online.has(row.entry.session)}
                       isRating={isRating}
                       hasDetails={hasDetails}
+                      hasSubjectLine={(hasDetails || lists.view === 'mine') && row.entry.row?.channel === 'email'}
                       isCheckable={screen.selection.isAvailable && !row.isResolved && !row.entry.isRemoved}
                       isChecked={checked.size > 0 ? checked.has(row.entry.session) : undefined}
                       onPress={onPress}
@@ -175,22 +166,12 @@ export function Rows({ title }: { title: string }) {
                     />
                   )}
                   {row.kind === 'skeleton' && <RowSkeleton />}
-                  {row.kind === 'title' && (
-                    <p class="day" role="presentation">
-                      {t('inbox.resolved_today')}
-                    </p>
-                  )}
+                  {row.kind === 'title' && <GroupTitle group={row.group} />}
                 </div>
               ))}
             </div>
             {undo && (
-              <div
-                class="row-slot"
-                style={{
-                  top: `${rows.undoIndex * rowHeight}px`,
-                  height: `${rowHeight}px`,
-                }}
-              >
+              <div class="row-slot" style={slotStyle(rows.undoIndex)}>
                 <UndoRow undo={undo} />
               </div>
             )}

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
 import { CAPACITY_MAX } from '../../api/people.ts'
-import { bubble, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
+import { bubble, check, clock, mail, moon, robot, warn } from '../../ui/action-icons.ts'
 import { CHANNELS } from '../../ui/channels.ts'
 import {
   chart,
@@ -86,6 +86,9 @@ export function Sidebar() {
       </NavItem>
       <NavItem view="all" icon={layers} count={siteCount(viewCounts, ({ open, waiting }) => open + waiting)}>
         {t('inbox.all')}
+      </NavItem>
+      <NavItem view="resolved" icon={check} count={null}>
+        {t('inbox.resolved')}
       </NavItem>
       <NavItem view="ratings" icon={star} count={null}>
         {t('inbox.ratings')}

@@ -100,7 +100,7 @@ it('a draft note stays a note when its author is assigned', async () => {
     const { site } = window as unknown as { site: import('../testing/fake-site.ts').FakeSite }
     site.assign('wait0')
   })
-  await page.getByRole('button', { name: 'Resolve' }).waitFor()
+  await page.getByRole('button', { name: 'Resolve', exact: true }).waitFor()
   await page.keyboard.type('eful')
   await page.keyboard.press('Enter')
   await page.locator('.note').getByText('angry, be careful').waitFor()

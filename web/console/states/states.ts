@@ -3,6 +3,7 @@ import type { OnlineView, Role } from '../../api/types.ts'
 import type { Screen } from '../screen.ts'
 import { BOT, type FakeSite, minutes } from '../testing/fake-site.ts'
 import { channelStates } from './channel-states.ts'
+import { ticketStates } from './ticket-states.ts'
 
 export interface State {
   site(site: FakeSite): void
@@ -297,6 +298,7 @@ const checked = (more: (screen: Screen, site: FakeSite) => unknown): State => ({
 
 export const states: Record<string, State> = {
   ...channelStates,
+  ...ticketStates,
   mine: { site: offered },
   conversation: {
     site: offered,

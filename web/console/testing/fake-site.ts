@@ -17,6 +17,7 @@ import type {
 import type { LineView, ListFilter, Offer, Seat } from '../../protocol/agent-frames.ts'
 import type { BotRecord, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import type { Connect, TransportEvents } from '../../protocol/transport.ts'
+import type { Ticket } from '../desk/tickets.ts'
 import type { SavedView } from '../desk/views.ts'
 import { FakeAssist } from './fake-assist.ts'
 import { inboxCounts, inboxPage, lineView } from './fake-inbox.ts'
@@ -58,6 +59,9 @@ export class FakeSite {
   views: SavedView[] = []
   attributes: AttributeView[] = []
   online: OnlineView[] = []
+  tickets: Ticket[] = []
+  /** Fixed responses to GET requests, by path. */
+  readonly fixed = new Map<string, unknown>()
   /** The probabilities that a request or a response is lost. */
   faults = { lostRequests: 0, lostResponses: 0 }
   /** Every request and connection attempt fails. */
@@ -290,6 +294,7 @@ export class FakeSite {
   #respond(method: string, path: string, query: URLSearchParams, body: Record<string, unknown>): FakeResponse {
     const ok = (json: unknown): FakeResponse => ({ status: 200, body: json })
     const [first = '', session = '', action = ''] = path.split('/')
+    if (method === 'GET' && this.fixed.has(path)) return ok(this.fixed.get(path))
     if (first === 'conversations' && session)
       return this.#respondForSession(method, session, action, query, body as unknown as SendBody & Offer)
     if (path === 'me/seat' && method === 'PUT') this.updateSeat({ state: body.state as Seat['state'] })
@@ -353,7 +358,10 @@ export class FakeSite {
           return { lines: stored.map(lineView), partial }
         },
       }),
-      tickets: () => ({ tickets: [], partial }),
+      tickets: () => ({
+        tickets: this.tickets.filter(each => query.get('sessions')?.split(',').includes(each.session)),
+        partial,
+      }),
       search: () => ({ hits: this.#search(query), next: null, partial }),
     }
     const response = routes[path]
@@ -411,7 +419,7 @@ export class FakeSite {
     body: SendBody & Offer,
   ): FakeResponse {
     const stored = this.sessions.get(session)
-    if (!stored) return { status: 404 }
+    if (!stored || action === 'customer') return { status: 404 }
     const from = { kind: 'agent', id: 'a1' } as const
     if (action === 'events' && method === 'GET') {
       const [after, before, limit] = ['after', 'before', 'limit'].map(name => Number(query.get(name) ?? 0))

@@ -6,7 +6,7 @@ import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { LogRows } from '../conversation/log.tsx'
-import type { History } from '../conversation/use-merged-histories.ts'
+import type { History } from '../conversation/use-histories.ts'
 import { useEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
 import { useVisitorWords } from '../visitor/words.ts'
@@ -30,7 +30,7 @@ export function MergedBanner({ target }: { target: string }) {
 }
 
 /** The messages and notes of the other conversation. */
-export function MergedHistory({ history: { session, isTarget } }: { history: History }) {
+export function MergedHistory({ history: { session, kind } }: { history: History }) {
   const t = useVisitorWords()
   const { desk } = useScreen()
   const conversation = desk.conversation(session)
@@ -38,7 +38,7 @@ export function MergedHistory({ history: { session, isTarget } }: { history: His
   const emails = useEmails(desk.api, state)
   const summary = useSummaries([session])?.[0]
   useEffect(() => void conversation.refresh(), [conversation])
-  const title = t(isTarget ? 'merged.continued' : 'merged.from', { number: numberOf(summary, t) })
+  const title = t(kind === 'target' ? 'merged.continued' : 'merged.from', { number: numberOf(summary, t) })
   const name = visitorName(conversation.row, session, t)
   return (
     <li class="merged-history">

@@ -50,7 +50,12 @@ export function Profile({ view, isOnline, corner, tags, actions, customer, onCha
   return (
     <section>
       <div class="identity">
-        <Avatar name={knownName ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={isOnline} />
+        <Avatar
+          name={knownName ?? session.slice(0, 2)}
+          id={detail('email') ?? view.visitor}
+          size={40}
+          isOnline={isOnline}
+        />
         <div class="identity-text">
           <ContactField {...field} field="name" value={detail('name')}>
             <h2 class="truncate" dir="auto">

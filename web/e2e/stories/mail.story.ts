@@ -51,7 +51,7 @@ const undoButton = () => agent.getByRole('button', { name: 'Undo' })
 async function openThread(subject: string, text: string) {
   await rows().filter({ hasText: subject }).click(SLOW)
   await card(text).waitFor()
-  await agent.locator('.envelope').waitFor(SLOW)
+  await agent.locator('.envelope').waitFor({ state: 'attached', ...SLOW })
 }
 
 async function reply(text: string) {
@@ -128,7 +128,7 @@ test('a bounce brings a resolved conversation back', async () => {
   send('typo', { From: 'Lee <lee@example.org>', Subject: 'Spare pegs' }, 'Can I buy pegs?')
   await openThread('Spare pegs', 'Can I buy pegs?')
   await reply('Yes, in packs of ten.')
-  await agent.getByRole('button', { name: 'Resolve' }).click()
+  await agent.getByRole('button', { name: 'Resolve', exact: true }).click()
   await rows().filter({ hasText: 'Spare pegs' }).filter({ hasText: 'Not delivered' }).click(SLOW)
   await agent.getByText('A message to lee@example.org was not delivered').first().waitFor()
   await agent.locator('.message').filter({ hasText: 'packs of ten' }).getByText('Not delivered.').waitFor()

@@ -39,6 +39,7 @@ export const composerEn = {
   'personal_reply.save_failed': "Couldn't save this change. If you have many replies, delete some and try again.",
 
   'conversation_header.due': 'Due in {time}',
+  'conversation_header.deadline': 'Reply due {time}',
   'conversation_header.overdue': 'Overdue by {time}',
   'conversation_header.first_response': 'SLA: first response by {time}',
   'conversation_header.next_response': 'SLA: next response by {time}',

@@ -38,6 +38,7 @@ export const composerZhCN: Record<keyof typeof composerEn, Word> = {
   'personal_reply.save_failed': '保存失败。如果快捷回复过多，请删除一些后重试',
 
   'conversation_header.due': '剩余 {time}',
+  'conversation_header.deadline': '{time} 前回复',
   'conversation_header.overdue': '已超时：{time}',
   'conversation_header.first_response': 'SLA：首次响应时限 {time}',
   'conversation_header.next_response': 'SLA：后续响应时限 {time}',

@@ -1,0 +1,67 @@
+import { down, reply as replyIcon } from '../../ui/action-icons.ts'
+import { eyeOff, replyAll } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
+import { type Audience, type Envelope, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import { useChannelWords } from './words.ts'
+
+interface EnvelopeBarProps {
+  envelope: Envelope
+  /** The recipients of Reply all. */
+  everyone: Audience
+  omitsCustomer: boolean
+  isOpen: boolean
+  onToggle(): void
+  onChoose(recipients: Partial<Audience>): void
+}
+
+/** The recipients in brief. Each field shows its first address, and counts the others. */
+export function EnvelopeBar({ envelope, everyone, omitsCustomer, isOpen, onToggle, onChoose }: EnvelopeBarProps) {
+  const t = useChannelWords()
+  const isAll = envelope.cc.length > 0
+  const mode = (
+    <>
+      <Icon path={isAll ? replyAll : replyIcon} size={14} flips />
+      <span class="envelope-mode-name">{t(isAll ? 'email.reply_all' : 'composer.reply')}</span>
+    </>
+  )
+  const fields = RECIPIENT_FIELDS.filter(field => field === 'to' || envelope[field].length > 0)
+  const summary = fields.map(field => `${t(`email.${field}`)} ${envelope[field].join(', ')}`).join(' · ')
+  return (
+    <div class="envelope-bar">
+      {envelope.to.length > 0 && (isAll || everyone.cc.length > 0) ? (
+        <MenuRoot label={t('email.reply_mode')} buttonClass="envelope-mode" button={mode}>
+          {() => (
+            <>
+              <MenuItem icon={replyIcon} onPick={() => onChoose({ cc: [] })}>
+                <span class="truncate">{t('email.reply_to_author', { address: envelope.to.join(', ') })}</span>
+              </MenuItem>
+              <MenuItem icon={replyAll} onPick={() => onChoose(everyone)}>
+                {t('email.reply_all')}
+              </MenuItem>
+            </>
+          )}
+        </MenuRoot>
+      ) : (
+        <span class="envelope-mode">{mode}</span>
+      )}
+      <button type="button" class="envelope-summary" title={summary} aria-expanded={isOpen} onClick={onToggle}>
+        <span class="envelope-recipients">
+          {fields.map(field => (
+            <span key={field} class="envelope-field">
+              <span class="muted">{t(`email.${field}`)}</span> <bdi class="truncate">{envelope[field][0]}</bdi>{' '}
+              {envelope[field].length > 1 && <span class="tag">+{envelope[field].length - 1}</span>}
+            </span>
+          ))}
+        </span>
+        {omitsCustomer && (
+          <span class="tag info">
+            <Icon path={eyeOff} size={14} />
+            <span class="envelope-mode-name">{t('email.without_customer')}</span>
+          </span>
+        )}
+        <Icon path={down} size={14} />
+      </button>
+    </div>
+  )
+}

@@ -1,0 +1,199 @@
+import { useRef, useState } from 'preact/hooks'
+import { clip, more, reply, warn } from '../../ui/action-icons.ts'
+import { Avatar } from '../../ui/avatar.tsx'
+import { bolt, eyeOff, globe, pass, replyAll } from '../../ui/console-icons.ts'
+import { FileView } from '../../ui/file-view.tsx'
+import { Icon } from '../../ui/icon.tsx'
+import { Markdown } from '../../ui/markdown.tsx'
+import { plainTextOf } from '../../ui/markdown-parser.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { shortName } from '../../ui/names.ts'
+import { RichText } from '../../ui/rich-text.tsx'
+import { sanitizeName } from '../../ui/text.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import { DeliveryState, ForwardDialog, Translation } from '../conversation/lazy-parts.ts'
+import { authorName, MessageFooter, type MessageProps } from '../conversation/message.tsx'
+import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
+import { formatFutureTime } from '../format-time.ts'
+import { useScreen } from '../use-screen.ts'
+import { EmailAddresses } from './addresses.tsx'
+import { EmailHtml, TrimmedContent } from './card.tsx'
+import type { EmailPage } from './emails.ts'
+import { splitSignature, startsOpen, wasOn } from './layout.ts'
+import { useCardWords } from './words.ts'
+
+const PREVIEW_CHARS_MAX = 200
+
+/** `item` is the email's last message. */
+interface EmailCardProps extends MessageProps {
+  /** A long email, or one with many files, has several messages. */
+  parts: readonly MessageItem[]
+  items: readonly TimelineItem[]
+  thread: EmailPage['thread'] | undefined
+  /** In a side conversation, the customer is on no email. */
+  isSide: boolean
+}
+
+/** One email. Older ones are one line until they are clicked. */
+export function EmailCard(props: EmailCardProps) {
+  const { item, parts, email, thread, conversation, isHighlighted } = props
+  const t = useCardWords()
+  const [chosen, setChosen] = useState<boolean | null>(null)
+  const [isTranslated, setTranslated] = useState(false)
+  // A card never closes by itself, because the agent may be reading it.
+  const hasOpened = useRef(false)
+  hasOpened.current ||= isHighlighted || startsOpen(parts, props.items)
+  const isOpen = !item.isRecalled && (chosen ?? hasOpened.current)
+  const name = authorName(props, t)
+  const time = formatFutureTime(item.at, t)
+  const isIncoming = item.from === 'visitor'
+  const canTranslate = useScreen().desk.assist.availability.isOn && isIncoming
+  const address = isIncoming ? email?.author : undefined
+  const text = parts.flatMap(part => part.text || []).join('\n')
+  return (
+    <li
+      id={props.isMerged ? undefined : `said-${parts[0]?.seq}`}
+      class={`message is-email ${isOpen ? '' : 'is-collapsed'} ${isHighlighted ? 'highlighted' : ''}`}
+      aria-current={isHighlighted || undefined}
+    >
+      {isIncoming && email?.verification === 'failed' && (
+        <p class="email-band is-forged">
+          <Icon path={warn} size={14} />
+          <span>
+            <b>{t('email_card.maybe_forged', { address: email.from?.address ?? email.author })}</b>{' '}
+            {t('email_card.check_failed')}
+          </span>
+        </p>
+      )}
+      {email && thread && !props.isSide && !wasOn(email, thread.to) && (
+        <p class="email-band">
+          <Icon path={eyeOff} size={14} />
+          <b>{t('email_card.without_customer', { name: shortName(props.visitor) })}</b>
+        </p>
+      )}
+      <div class="email-head">
+        <button
+          type="button"
+          class="email-toggle"
+          aria-expanded={isOpen}
+          disabled={item.isRecalled}
+          onClick={() => setChosen(!isOpen)}
+        >
+          {item.agent ? (
+            <AgentAvatar agent={item.agent} size={20} />
+          ) : (
+            <Avatar name={name} id={address ?? name} size={20} />
+          )}
+          <b class="truncate" dir="auto">
+            {name}
+          </b>{' '}
+          <span class="email-preview truncate" dir="auto">
+            {isOpen
+              ? address !== name && address
+              : item.isRecalled
+                ? t('chat.recalled')
+                : plainTextOf(parts[0] ?? item).slice(0, PREVIEW_CHARS_MAX)}
+          </span>{' '}
+          {!isOpen && parts.some(({ files }) => files.length > 0) && <Icon path={clip} size={14} />}
+          <time>{time}</time>
+        </button>
+        {isOpen && props.canWrite && text && (canTranslate || item.agent) && (
+          <MenuButton label={t('message.actions')} icon={more} class="message-menu">
+            {() =>
+              canTranslate ? (
+                <MenuItem icon={globe} onPick={() => setTranslated(true)}>
+                  {t('assist.translate_message')}
+                </MenuItem>
+              ) : (
+                <MenuItem icon={bolt} onPick={() => props.onCanned(text)}>
+                  {t('personal_reply.save_as')}
+                </MenuItem>
+              )
+            }
+          </MenuButton>
+        )}
+      </div>
+      {isOpen && email && <EmailAddresses email={email} />}
+      {isOpen && (
+        <div class="email-body">
+          {email && thread && !email.subject.includes(thread.subject) && (
+            <b dir="auto">{sanitizeName(email.subject)}</b>
+          )}
+          {parts.map(part => (
+            <EmailPart key={part.key} item={part} />
+          ))}
+          {isTranslated && (
+            <Translation session={conversation.session} text={text} onClose={() => setTranslated(false)} />
+          )}
+          {(item.bot || item.seq === null) && <MessageFooter {...props} name={name} at={time} />}
+          {item.outbound && <DeliveryState item={item} conversation={conversation} link={props.link} author="" />}
+        </div>
+      )}
+      {isOpen && (
+        <div class="email-actions">
+          {parts.map(({ key, trimmed }) => trimmed && <TrimmedContent key={key} text={trimmed} />)}
+          {email?.html_url && <EmailHtml path={email.html_url} subject={email.subject} />}
+          {props.canWrite && item.seq !== null && <EmailActions {...props} />}
+        </div>
+      )}
+    </li>
+  )
+}
+
+/** Files follow the text, so that the logo of a signature is not the first thing to read. */
+function EmailPart({ item }: { item: MessageItem }) {
+  const { body, signature } = item.from === 'visitor' ? splitSignature(item.text) : { body: item.text, signature: '' }
+  return (
+    <>
+      {body && (item.bot || item.agent ? <Markdown text={body} isTyped={!item.bot} /> : <RichText text={body} />)}
+      {signature && (
+        <div class="email-signature">
+          <RichText text={signature} />
+        </div>
+      )}
+      {item.choices.length > 0 && (
+        <p class="choices" dir="auto">
+          {item.choices.map(choice => (
+            <span key={choice}>{choice}</span>
+          ))}
+        </p>
+      )}
+      {item.files.length > 0 && (
+        <div class="attachments">
+          {item.files.map(file => (
+            <FileView key={file.id} file={file} />
+          ))}
+        </div>
+      )}
+    </>
+  )
+}
+
+function EmailActions({ item, parts, email, thread, conversation }: EmailCardProps) {
+  const t = useCardWords()
+  const screen = useScreen()
+  const [isForwarding, setForwarding] = useState(false)
+  const hasCc = Boolean(email?.reply?.cc.length)
+  const action = (icon: string, label: string, onClick: () => void) => (
+    <button type="button" class="btn ghost small" onClick={onClick}>
+      <Icon path={icon} size={14} flips />
+      {label}
+    </button>
+  )
+  return (
+    <div class="email-replies">
+      {action(reply, t('composer.reply'), () => screen.composer?.quote(item, hasCc))}
+      {hasCc && action(replyAll, t('email_card.reply_all'), () => screen.composer?.quote(item))}
+      {/* A node without a signature cannot send composed emails. */}
+      {typeof thread?.signature === 'string' && action(pass, t('email_card.forward'), () => setForwarding(true))}
+      {isForwarding && (
+        <ForwardDialog
+          conversation={conversation}
+          subject={email?.subject ?? thread?.subject ?? ''}
+          initial={parts.map(({ key }) => key)}
+          onClose={() => setForwarding(false)}
+        />
+      )}
+    </div>
+  )
+}

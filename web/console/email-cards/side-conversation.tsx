@@ -1,0 +1,66 @@
+import { useEffect, useState } from 'preact/hooks'
+import { down } from '../../ui/action-icons.ts'
+import { pass } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { shortName, visitorName } from '../../ui/names.ts'
+import { useStore } from '../../ui/store.ts'
+import { LogRows } from '../conversation/log.tsx'
+import { useScreen } from '../use-screen.ts'
+import { emailOf, useEmails } from './emails.ts'
+import { useCardWords } from './words.ts'
+
+interface SideConversationProps {
+  session: string
+  customer: string
+  /** The last event of the original ticket, which gets one when its side conversation receives an email. */
+  head: number | undefined
+}
+
+/** A forward and its answers, inside the original ticket. It shows the newest email until it is expanded. */
+export function SideConversation({ session, customer, head }: SideConversationProps) {
+  const t = useCardWords()
+  const screen = useScreen()
+  const conversation = screen.desk.conversation(session)
+  const state = useStore(conversation)
+  const emails = useEmails(screen.desk.api, state)
+  const [isOpen, setOpen] = useState(false)
+  useEffect(() => void conversation.refresh(), [conversation, head])
+  if (!state.view) return null
+  const messages = state.items.filter(item => item.kind === 'message' && !item.isRecalled)
+  const startOf = ({ seq }: { seq: number | null }) => emailOf(emails, seq)?.of ?? seq
+  const starts = [...new Set(messages.map(startOf))]
+  const items = isOpen
+    ? state.items.filter(({ kind }) => kind !== 'activity')
+    : messages.filter(item => startOf(item) === starts.at(-1))
+  const title = t('email_card.side', { address: state.view.link?.address ?? '', name: shortName(customer) })
+  return (
+    <li class="side-conversation">
+      <div class="email-band">
+        <Icon path={pass} size={14} flips />
+        <span class="spacer">{title}</span>
+        {starts.length > 1 && (
+          <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {t('email_card.count', { n: starts.length })}
+            <Icon path={down} size={14} />
+          </button>
+        )}
+        <button type="button" onClick={() => screen.select(session)}>
+          <b>{t('email_card.open_side')}</b>
+        </button>
+      </div>
+      <ol aria-label={title}>
+        <LogRows
+          conversation={conversation}
+          state={{ ...state, items }}
+          name={visitorName(conversation.row, session, t)}
+          emails={emails}
+          isMerged
+          isSide
+          onCanned={ignore}
+        />
+      </ol>
+    </li>
+  )
+}
+
+const ignore = () => {}

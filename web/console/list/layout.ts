@@ -1,0 +1,51 @@
+// Places a list's rows: its entries, the titles of its groups, and the undo row.
+import type { DisplayedEntry } from './keep-order.ts'
+
+export type Group = 'chats' | 'tickets' | 'resolved'
+
+export type RowItem =
+  | { kind: 'entry'; entry: DisplayedEntry; isResolved: boolean }
+  | { kind: 'title'; group: Group }
+  | { kind: 'undo' | 'skeleton' }
+
+interface RowSource {
+  entries: readonly DisplayedEntry[]
+  /** The number of entries, including those that are not loaded yet. */
+  total: number
+  resolved: readonly DisplayedEntry[]
+  /** The undo row replaces the entry that had this index. */
+  undo: { at: number; isTicket: boolean } | null
+  /** The index of the first ticket, or -1 if chats and tickets have no titles. */
+  ticketsFrom: number
+}
+
+/** Computes rows on demand by index, because a list can have 10,000. */
+export function rowsOf({ entries, total, resolved, undo, ticketsFrom }: RowSource) {
+  const inserted: { before: number; row: RowItem }[] = []
+  const addTitle = (before: number, group: Group) => inserted.push({ before, row: { kind: 'title', group } })
+  if (ticketsFrom > 0 || (ticketsFrom === 0 && undo?.isTicket === false)) addTitle(0, 'chats')
+  if (undo && !undo.isTicket) inserted.push({ before: undo.at, row: { kind: 'undo' } })
+  if (ticketsFrom >= 0) addTitle(ticketsFrom, 'tickets')
+  if (undo?.isTicket) inserted.push({ before: undo.at, row: { kind: 'undo' } })
+  if (resolved.length > 0) addTitle(total, 'resolved')
+  const extras = inserted.sort((a, b) => a.before - b.before).map((each, at) => ({ ...each, at: each.before + at }))
+  return {
+    undoIndex: extras.find(({ row }) => row.kind === 'undo')?.at ?? -1,
+    count: total + resolved.length + extras.length,
+    at(at: number): RowItem {
+      const extra = extras.find(each => each.at === at)
+      if (extra) return extra.row
+      const index = at - extras.filter(each => each.at < at).length
+      const isResolved = index >= total
+      const entry = isResolved ? resolved[index - total] : entries[index]
+      return entry ? { kind: 'entry', entry, isResolved } : { kind: 'skeleton' }
+    },
+    find(session: string | null): number {
+      const openIndex = entries.findIndex(entry => entry.session === session)
+      const resolvedIndex = resolved.findIndex(entry => entry.session === session)
+      if (openIndex < 0 && resolvedIndex < 0) return -1
+      const index = openIndex >= 0 ? openIndex : total + resolvedIndex
+      return index + extras.filter(({ before }) => before <= index).length
+    },
+  }
+}

@@ -1,0 +1,103 @@
+// The screens of an email ticket.
+import type { DeskView } from '../../api/types.ts'
+import type { Ticket } from '../desk/tickets.ts'
+import type { Screen } from '../screen.ts'
+import { type FakeSite, minutes } from '../testing/fake-site.ts'
+import type { State } from './states.ts'
+
+const person = (name: string, address: string) => ({ name, address })
+type Person = ReturnType<typeof person>
+const CARE = person('Customer care', 'care@example.com')
+const DEE = person('Dee Park', 'dee@example.org')
+const PAT = person('Pat Quill', 'pat@example.net')
+const SAM = person('Sam Reed', 'orders@depot.example')
+
+/** Adds a ticket, and returns a function that adds an email to it. */
+function addTicket(site: FakeSite, session: string, customer: Person, subject: string, more: Partial<Ticket> = {}) {
+  const link = { account: 'care', address: customer.address, queued: [], text_unit: 'chars' }
+  const attributes = { visitor: {}, conversation: { subject, $priority: more.priority ?? 'normal' } }
+  site.add(session, { name: customer.name, email: customer.address }, { channel: 'email', link, attributes })
+  const marks = { priority: 'normal', spam: false, unread: false, waiting: false } as const
+  site.tickets.push({
+    session,
+    conversation: 1,
+    number: 1042 + site.tickets.length,
+    subject,
+    ...marks,
+    ...more,
+  } as Ticket)
+  const emails: object[] = []
+  const thread = { subject, to: customer.address, cc: [], signature: 'Fern', quoting: true }
+  site.fixed.set(`conversations/${session}/emails`, { emails, thread, next: null, customer_since: 0 })
+  return (from: Person, text: string, ago: number, cc: Person[] = [], verification = 'passed') => {
+    const isOurs = from === CARE
+    const { seq } = isOurs ? site.agent(session, text, minutes(ago)) : site.visitor(session, text, minutes(ago))
+    if (isOurs) site.append(session, { kind: 'hidden', delivery: { of: seq, state: 'sent' } })
+    const reply = { to: [(isOurs ? customer : from).address], cc: cc.map(({ address }) => address), offered: [] }
+    const addresses = { author: from.address, from, to: [isOurs ? customer : CARE], cc, bcc: [], reply_to: [] }
+    emails.push({ of: seq, last: seq, subject, verification, reply, ...addresses })
+    if (seq === 1 && !more.side) site.assign(session, 'a1', minutes(ago))
+  }
+}
+
+function tickets(site: FakeSite) {
+  site.desk = { ...site.desk, rules: { ticket_ownership: true } } as DeskView
+  site.fixed.set('channel-names', { names: { care: CARE.name } })
+  site.add('chat', { name: 'Wren Fennimore' })
+  site.visitor('chat', 'Do you ship to Norway?', minutes(1))
+  site.assign('chat', 'a1', minutes(1))
+  const invoice = addTicket(site, 'invoice', DEE, 'Invoice 4471 charges us for two tents', {
+    priority: 'high',
+    linked: ['depot'],
+  })
+  invoice(DEE, 'We ordered one Ridge 2, but the invoice lists two.', 3000)
+  invoice(CARE, 'Sorry about that, Dee. I am checking with our depot.', 2900)
+  invoice(PAT, "I do Dee's accounts. Does my partner discount still apply?", 70)
+  invoice(DEE, 'Any news? Pat needs the corrected invoice by Thursday.\n\nThanks,\nDee Park, Purchasing', 20, [PAT])
+  const depot = addTicket(site, 'depot', SAM, 'Fwd: Invoice 4471', { side: true, linked: ['invoice'] })
+  depot(CARE, 'How many tents did you ship for this order?', 2800)
+  depot(SAM, 'Confirmed: only one tent left the depot.', 100)
+  const eve = person('Eve Lund', 'eve@example.net')
+  addTicket(site, 'forged', eve, 'New bank details for our refund')(eve, 'We have changed banks.', 15, [], 'failed')
+}
+
+/** The parts of a ticket load on demand. */
+async function open(screen: Screen, session: string, selector: string) {
+  screen.select(session)
+  while (!document.querySelector(selector) || !document.querySelector('.envelope'))
+    await new Promise(resolve => setTimeout(resolve, 20))
+}
+
+export const ticketStates: Record<string, State> = {
+  ticket: {
+    site: tickets,
+    async act(screen) {
+      await open(screen, 'invoice', '.side-conversation .is-email')
+      const draft =
+        'Hi Dee, you are right: we shipped one tent. I have canceled the second charge, and Pat has the invoice.'
+      screen.desk.drafts.setText('invoice', 'reply', draft)
+    },
+  },
+  'ticket-recipients': {
+    site: tickets,
+    async act(screen) {
+      await open(screen, 'invoice', '.side-conversation .is-email')
+      screen.desk.drafts.setEnvelope('invoice', { to: [PAT.address], cc: [SAM.address] })
+      screen.write()
+      document.querySelector<HTMLElement>('.envelope-summary')?.click()
+    },
+  },
+  'ticket-warnings': {
+    site(site) {
+      tickets(site)
+      site.people = site.people.map(each => ({ ...each, role: 'admin' }))
+      const error = { at_ms: Date.now(), detail: 'the IMAP server rejected the password' }
+      const billing = { name: 'billing', display_name: 'Billing', platform: 'email', on: true, error }
+      site.fixed.set('channel-accounts', { accounts: [billing] })
+    },
+    async act(screen, site) {
+      await open(screen, 'forged', '.is-forged')
+      site.push({ typing: { session: 'forged', from: { kind: 'agent', id: 'Alder' }, on: true } })
+    },
+  },
+}
