@@ -3,11 +3,15 @@ import { EditableList } from '../components/editable-list.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { RowSwitch } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
-import type { Desk } from '../people/people-data.ts'
+import { stepWarnings } from '../replies/step-warnings.ts'
 import { describeAction } from '../replies/steps.tsx'
+import { conditionWarnings } from '../routing/condition-warnings.ts'
+import { useConditionWords } from '../routing/words.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
-import { examples, pathOf, type Rule } from './rule.ts'
+import { draftOf, examples, pathOf, type Rule } from './rule.ts'
+import { type RuleContext, useRuleContext } from './rule-context.ts'
 import { RuleSheet } from './rule-sheet.tsx'
+import { ruleWarnings } from './rule-warnings.ts'
 import { useRuleWords } from './words.ts'
 
 type Rules = { automations: readonly Rule[] }
@@ -15,7 +19,7 @@ type Rules = { automations: readonly Rule[] }
 export function Automations() {
   const t = useRuleWords()
   const site = useSite()
-  const desk = useResource<Desk>('desk').value
+  const context = useRuleContext()
   const rules = useResource<Rules>('automations').value?.automations
   const [example, setExample] = useState<Rule | null>(null)
   const { act, problem } = useAction()
@@ -34,7 +38,7 @@ export function Automations() {
         nameOf={({ name }) => name}
         searchTextOf={({ when, actions }) => JSON.stringify([when, actions])}
         pathOf={pathOf}
-        renderRow={rule => <Summary rule={rule} desk={desk} />}
+        renderRow={rule => <Summary rule={rule} context={context} isSaved />}
         actions={rule => (
           <RowSwitch
             label={t('automation.enable_named', { name: rule.name })}
@@ -43,7 +47,7 @@ export function Automations() {
           />
         )}
         edit={(rule, onClose, others) => (
-          <RuleSheet rule={rule} isNew={!rule} others={others} desk={desk} onClose={onClose} />
+          <RuleSheet rule={rule} isNew={!rule} others={others} context={context} onClose={onClose} />
         )}
       />
       <ErrorMessage problem={problem} />
@@ -54,7 +58,7 @@ export function Automations() {
             {unused.map(rule => (
               <li key={rule.name}>
                 <div>
-                  <Summary rule={rule} desk={desk} />
+                  <Summary rule={rule} context={context} />
                 </div>
                 <span class="actions">
                   <button
@@ -71,7 +75,9 @@ export function Automations() {
           </ul>
         </section>
       )}
-      {example && <RuleSheet rule={example} isNew others={rules ?? []} desk={desk} onClose={() => setExample(null)} />}
+      {example && (
+        <RuleSheet rule={example} isNew others={rules ?? []} context={context} onClose={() => setExample(null)} />
+      )}
     </>
   )
 }
@@ -87,13 +93,21 @@ function formatPeriod(seconds: number, locale: string): string {
   return new Intl.NumberFormat(locale, { style: 'unit', unit, unitDisplay: 'long' }).format(seconds / size)
 }
 
-function Summary({ rule, desk }: { rule: Rule; desk: Desk | null }) {
+function Summary({ rule, context, isSaved }: { rule: Rule; context: RuleContext; isSaved?: boolean }) {
   const t = useRuleWords()
+  const tCondition = useConditionWords()
+  const draft = draftOf(rule)
+  const warnings = [
+    ...conditionWarnings(draft.rows, context.facts, tCondition),
+    ...draft.steps.map(step => stepWarnings(step, context, tCondition)),
+    ruleWarnings(draft, context, t),
+  ].flat()
   const period = rule.after_s ? ` (${formatPeriod(rule.after_s, t.locale)})` : ''
-  const actions = rule.actions.map(action => describeAction(action, t, desk))
+  const actions = rule.actions.map(action => describeAction(action, tCondition, context.targets))
   return (
     <>
-      <b dir="auto">{rule.name}</b>
+      <b dir="auto">{rule.name}</b>{' '}
+      {isSaved && warnings.length > 0 && <span class="tag warn">{tCondition('condition.has_warnings')}</span>}
       <span class="truncate" dir="auto">
         {[t(`automation.${rule.trigger}`) + period, ...actions].join(' · ')}
       </span>

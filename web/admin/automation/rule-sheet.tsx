@@ -1,50 +1,29 @@
 import { useState } from 'preact/hooks'
-import { ACCOUNTS_PATH, type Accounts, mailboxesWithoutAutoReplies, titleOf } from '../channels/platforms.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import { Warning } from '../components/warning.tsx'
-import type { Desk } from '../people/people-data.ts'
-import { KINDS, StepsEditor } from '../replies/steps.tsx'
-import { ConditionsEditor, type OwnFacts } from '../routing/conditions.tsx'
-import { useResource, useSite } from '../site/use-site.ts'
+import { Warnings } from '../components/warning.tsx'
+import { KINDS } from '../replies/step.ts'
+import { StepsEditor } from '../replies/steps.tsx'
+import { ConditionsEditor } from '../routing/conditions.tsx'
+import { useSite } from '../site/use-site.ts'
 import { DurationField } from '../sla/duration-field.tsx'
 import '../sla/sla.css'
 import { Preview } from './preview.tsx'
-import { bodyOf, type Draft, draftOf, isSilence, isTimed, mayAnswerFirst, pathOf, type Rule, TRIGGERS } from './rule.ts'
-import { type RuleTranslator, useRuleWords } from './words.ts'
-
-const STATES = ['queued', 'open', 'waiting_for_customer', 'snoozed', 'bot', 'closed', 'spam'] as const
-const PRIORITIES = ['normal', 'high', 'urgent'] as const
-
-function ownFacts(t: RuleTranslator, desk: Desk | null): OwnFacts {
-  const values = {
-    text: null,
-    subject: null,
-    state: STATES.map(state => [state, t(`automation.state_${state}`)] as const),
-    team: desk?.teams.map(({ team, name }) => [team, name] as const),
-    label: null,
-    priority: PRIORITIES.map(priority => [priority, t(`macro.priority_${priority}`)] as const),
-    mailbox: null,
-    rating: null,
-  }
-  return new Map(
-    (Object.keys(values) as (keyof typeof values)[]).map(fact => {
-      const known = values[fact]
-      return [fact, { name: t(`automation.fact_${fact}`), ...(known && { values: known }) }]
-    }),
-  )
-}
+import { bodyOf, type Draft, draftOf, isSilence, isTimed, pathOf, type Rule, TRIGGERS } from './rule.ts'
+import type { RuleContext } from './rule-context.ts'
+import { ruleWarnings } from './rule-warnings.ts'
+import { useRuleWords } from './words.ts'
 
 interface Props {
   /** The rule to edit, or the example to start from. */
   rule: Rule | null
   isNew: boolean
   others: readonly Rule[]
-  desk: Desk | null
+  context: RuleContext
   onClose: () => void
 }
 
-export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
+export function RuleSheet({ rule, isNew, others, context, onClose }: Props) {
   const t = useRuleWords()
   const site = useSite()
   const [initial] = useState(() => draftOf(rule))
@@ -89,17 +68,17 @@ export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
       <ConditionsEditor
         rows={draft.rows}
         hint={t('automation.conditions_hint')}
-        ownFacts={ownFacts(t, desk)}
+        facts={context.facts}
         onChange={rows => change({ rows })}
       />
       <StepsEditor
         kinds={KINDS}
         steps={draft.steps}
-        desk={desk}
+        context={context}
         hint={t('automation.steps_hint')}
         onChange={steps => change({ steps })}
       />
-      {mayAnswerFirst(draft) && <MailboxWarning />}
+      <Warnings texts={ruleWarnings(draft, context, t)} />
       {isTimed(draft.trigger) && (
         <Switch
           label={t('automation.include_existing')}
@@ -121,12 +100,4 @@ export function RuleSheet({ rule, isNew, others, desk, onClose }: Props) {
       <Preview draft={draft} isNew={isNew} />
     </Sheet>
   )
-}
-
-function MailboxWarning() {
-  const t = useRuleWords()
-  const accounts = useResource<Accounts>(ACCOUNTS_PATH).value?.accounts ?? []
-  const names = mailboxesWithoutAutoReplies(accounts).map(titleOf)
-  if (names.length === 0) return null
-  return <Warning>{t('automation.cannot_reply', { mailboxes: new Intl.ListFormat(t.locale).format(names) })}</Warning>
 }

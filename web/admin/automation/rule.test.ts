@@ -24,7 +24,10 @@ it('keeps actions without a value, and drops the period when the trigger has non
 
 it('limits the silence examples to conversations that wait for the customer', () => {
   const when = [{ fact: 'state', is: ['waiting_for_customer'] }]
-  expect(examples(key => key).filter(({ trigger }) => trigger === 'visitor_silent')).toMatchObject([{ when }, { when }])
+  expect(examples(key => key).filter(({ trigger }) => trigger === 'visitor_silent')).toMatchObject([
+    { when },
+    { when: [...when, { fact: 'channel', is: ['email'] }] },
+  ])
 })
 
 it('warns about mailboxes only for a reply that may precede every answer', () => {

@@ -1,11 +1,11 @@
 // Converts automation rules between the API and the form, and defines the examples.
 import type { SiteSchema } from '../../api/schemas.ts'
-import { actionOf, type Step, stepOf } from '../replies/steps.tsx'
+import { actionOf, type Step, stepOf } from '../replies/step.ts'
 import { type ConditionRow, conditionOf, rowOf } from '../routing/rules.ts'
 import type { RuleTranslator } from './words.ts'
 
 export type Rule = SiteSchema<'AutomationView'>
-type Trigger = Rule['trigger']
+export type Trigger = Rule['trigger']
 
 export const TRIGGERS: readonly Trigger[] = [
   'visitor_opened',
@@ -19,6 +19,7 @@ export const TRIGGERS: readonly Trigger[] = [
   'resolved',
   'rated',
 ]
+export const STATES = ['queued', 'open', 'waiting_for_customer', 'snoozed', 'bot', 'closed', 'spam'] as const
 const DAY = 86_400
 
 export const isSilence = (trigger: Trigger) => trigger === 'visitor_silent' || trigger === 'agent_silent'

@@ -11,3 +11,14 @@ export function Warning({ children }: { children: ComponentChildren }) {
     </p>
   )
 }
+
+/** The warnings of a field that is being edited. Screen readers announce new ones. */
+export function Warnings({ texts }: { texts: readonly string[] }) {
+  return (
+    <div class="warnings" aria-live="polite">
+      {texts.map((text, index) => (
+        <Warning key={index}>{text}</Warning>
+      ))}
+    </div>
+  )
+}

@@ -3,14 +3,17 @@ import type { MacroView } from '../../api/types.ts'
 import { EditableList } from '../components/editable-list.tsx'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
-import type { Desk } from '../people/people-data.ts'
-import { useResource, useSite } from '../site/use-site.ts'
+import { useConditionWords } from '../routing/words.ts'
+import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { actionOf, describeAction, MACRO_KINDS, type Step, StepsEditor, stepOf } from './steps.tsx'
+import { actionOf, MACRO_KINDS, type Step, stepOf } from './step.ts'
+import { type StepContext, stepWarnings } from './step-warnings.ts'
+import { describeAction, StepsEditor } from './steps.tsx'
+import { useTransferTargets } from './transfer-targets.ts'
 
 export function Macros() {
-  const t = useWords()
-  const desk = useResource<Desk>('desk').value
+  const t = useConditionWords()
+  const context = { targets: useTransferTargets(), hasAgent: true }
   return (
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
       title="tab.macros"
@@ -24,13 +27,16 @@ export function Macros() {
       pathOf={({ name }) => `macros/${encodeURIComponent(name)}`}
       renderRow={({ name, actions }) => (
         <>
-          <b dir="auto">{name}</b>
+          <b dir="auto">{name}</b>{' '}
+          {actions.some(action => stepWarnings(stepOf(action), context, t).length > 0) && (
+            <span class="tag warn">{t('condition.has_warnings')}</span>
+          )}
           <span class="truncate" dir="auto">
-            {actions.map(action => describeAction(action, t, desk)).join(' · ')}
+            {actions.map(action => describeAction(action, t, context.targets)).join(' · ')}
           </span>
         </>
       )}
-      edit={(row, onClose, others) => <MacroSheet macro={row} others={others} desk={desk} onClose={onClose} />}
+      edit={(row, onClose, others) => <MacroSheet macro={row} others={others} context={context} onClose={onClose} />}
     />
   )
 }
@@ -38,11 +44,11 @@ export function Macros() {
 interface SheetProps {
   macro: MacroView | null
   others: readonly MacroView[]
-  desk: Desk | null
+  context: StepContext
   onClose: () => void
 }
 
-function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
+function MacroSheet({ macro, others, context, onClose }: SheetProps) {
   const t = useWords()
   const site = useSite()
   const [name, setName] = useState(macro?.name ?? '')
@@ -69,7 +75,13 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
         value={name}
         onText={setName}
       />
-      <StepsEditor kinds={MACRO_KINDS} steps={steps} desk={desk} hint={t('macro.last_step_hint')} onChange={setSteps} />
+      <StepsEditor
+        kinds={MACRO_KINDS}
+        steps={steps}
+        context={context}
+        hint={t('macro.last_step_hint')}
+        onChange={setSteps}
+      />
     </Sheet>
   )
 }

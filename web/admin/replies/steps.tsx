@@ -1,70 +1,48 @@
 // The editor and the summary for the actions of macros and automation rules.
-import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { SelectField } from '../components/form.tsx'
-import { removeAt } from '../list.ts'
-import type { Desk } from '../people/people-data.ts'
+import { Warnings } from '../components/warning.tsx'
+import { insertAt, removeAt } from '../list.ts'
+import { type ConditionTranslator, useConditionWords } from '../routing/words.ts'
 import { useResource } from '../site/use-site.ts'
-import { type AdminTranslator, useWords } from '../words.ts'
+import { type Action, isAgent, isFinal, isFlag, type Kind, PRIORITIES, type Step, stepOf } from './step.ts'
+import { StepText } from './step-text.tsx'
+import { type StepContext, stepWarnings } from './step-warnings.ts'
+import { type TransferTargets, targetsFor } from './transfer-targets.ts'
 
-export const MACRO_KINDS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
-export const KINDS = [...MACRO_KINDS, 'priority', 'waiting', 'spam'] as const
-const PRIORITIES = ['normal', 'high', 'urgent'] as const
-type Kind = (typeof KINDS)[number]
-export type Action = Readonly<Partial<Record<Kind, unknown>>>
-
-export interface Step {
-  kind: Kind
-  /** The number of hours for `snooze`, and the ID of a team or an agent for `transfer`. */
-  text: string
-}
-
-const HOUR = 3600
-/** Only the API creates transfers to an agent, such as `a17`. The form must keep them. */
-const isAgent = (id: string) => id.startsWith('a')
-const isFlag = (kind: Kind) => kind === 'waiting' || kind === 'spam'
-const kindOf = (action: Action) => KINDS.find(kind => kind in action) ?? 'say'
-
-export function stepOf(action: Action): Step {
-  const kind = kindOf(action)
-  const value = action[kind]
-  if (kind === 'snooze') return { kind, text: String(Number(value) / HOUR) }
-  if (kind === 'transfer') {
-    const { agent, team } = value as SiteSchema<'To'>
-    return { kind, text: agent ?? team ?? '' }
-  }
-  return { kind, text: isFlag(kind) ? '' : String(value) }
-}
-
-export function actionOf({ kind, text }: Step): Action {
-  if (kind === 'snooze') return { snooze: Math.round(Number(text) * HOUR) }
-  if (kind === 'transfer' && isAgent(text)) return { transfer: { agent: text } }
-  if (kind === 'transfer') return { transfer: text ? { team: text } : {} }
-  return { [kind]: isFlag(kind) || text }
-}
-
-export const describeAction = (action: Action, t: AdminTranslator, desk: Desk | null) => {
+export function describeAction(action: Action, t: ConditionTranslator, targets: TransferTargets): string {
   const { kind, text } = stepOf(action)
   const priority = kind === 'priority' && PRIORITIES.find(each => each === text)
   if (priority) return `${t('macro.priority')}: ${t(`macro.priority_${priority}`)}`
-  const shown = kind === 'transfer' ? (desk?.teams.find(({ team }) => team === text)?.name ?? text) : text
+  const shown = kind === 'transfer' && text ? targetName(targets, text, t) : text
   return `${t(`macro.${kind}`)}${shown && `: ${shown}`}`
+}
+
+function targetName(targets: TransferTargets, id: string, t: ConditionTranslator): string {
+  const names = targetsFor(targets, id)
+  return names ? (names.get(id) ?? t(isAgent(id) ? 'step.removed_agent' : 'step.removed_team')) : ''
 }
 
 interface EditorProps {
   kinds: readonly Kind[]
   steps: readonly Step[]
-  desk: Desk | null
+  context: StepContext
   hint: string
   onChange: (steps: readonly Step[]) => void
 }
 
-export function StepsEditor({ kinds, steps, desk, hint, onChange }: EditorProps) {
-  const t = useWords()
+export function StepsEditor({ kinds, steps, context, hint, onChange }: EditorProps) {
+  const t = useConditionWords()
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   const change = (index: number, part: Partial<Step>) =>
     onChange(steps.map((step, each) => (each === index ? { ...step, ...part } : step)))
+  const add = () => {
+    const last = steps.at(-1)
+    const index = last && isFinal(last.kind) ? steps.length - 1 : steps.length
+    onChange(insertAt(steps, index, { kind: 'say', text: '' }))
+  }
   return (
     <>
       <datalist id="labels">
@@ -79,40 +57,25 @@ export function StepsEditor({ kinds, steps, desk, hint, onChange }: EditorProps)
             <SelectField
               isLabelHidden
               label={t('macro.step')}
+              error={isFinal(step.kind) && index < steps.length - 1 ? t('step.must_be_last') : undefined}
               value={step.kind}
               options={kinds.map(kind => [kind, t(`macro.${kind}`)] as const)}
               onPick={kind => change(index, { kind, text: kind === 'priority' ? 'high' : '' })}
             />
-            {step.kind === 'transfer' ? (
-              <SelectField
-                isLabelHidden
-                label={t('routing.team')}
-                value={step.text}
-                options={[
-                  ['', t('macro.any_agent')],
-                  ...(isAgent(step.text) ? [[step.text, step.text] as const] : []),
-                  ...(desk?.teams ?? []).map(({ team, name: title }) => [team, title] as const),
-                ]}
-                onPick={text => change(index, { text })}
-              />
-            ) : (
-              <StepText step={step} onText={text => change(index, { text })} />
-            )}
+            <StepValue step={step} targets={context.targets} onText={text => change(index, { text })} />
             <button
               type="button"
               class="icon-button"
               aria-label={t('action.remove_named', { name: t(`macro.${step.kind}`) })}
+              disabled={steps.length === 1}
               onClick={() => onChange(removeAt(steps, index))}
             >
               <Icon path={trash} size={16} />
             </button>
+            <Warnings texts={stepWarnings(step, context, t)} />
           </div>
         ))}
-        <button
-          type="button"
-          class="btn ghost small align-start"
-          onClick={() => onChange([...steps, { kind: 'say', text: '' }])}
-        >
+        <button type="button" class="btn ghost small align-start" onClick={add}>
           <Icon path={plus} size={14} />
           {t('macro.add_step')}
         </button>
@@ -122,9 +85,16 @@ export function StepsEditor({ kinds, steps, desk, hint, onChange }: EditorProps)
   )
 }
 
-function StepText({ step, onText }: { step: Step; onText: (text: string) => void }) {
-  const t = useWords()
+interface ValueProps {
+  step: Step
+  targets: TransferTargets
+  onText: (text: string) => void
+}
+
+function StepValue({ step, targets, onText }: ValueProps) {
+  const t = useConditionWords()
   if (isFlag(step.kind)) return <span />
+  if (step.kind === 'transfer') return <TransferTarget step={step} targets={targets} onText={onText} />
   if (step.kind === 'priority')
     return (
       <SelectField
@@ -136,9 +106,8 @@ function StepText({ step, onText }: { step: Step; onText: (text: string) => void
       />
     )
   const label = step.kind === 'snooze' ? t('macro.hours') : t(`macro.${step.kind}`)
+  if (step.kind === 'say' || step.kind === 'note') return <StepText label={label} text={step.text} onText={onText} />
   const shared = { class: 'input', dir: 'auto' as const, 'aria-label': label, value: step.text }
-  if (step.kind === 'say' || step.kind === 'note')
-    return <textarea {...shared} rows={2} required onInput={event => onText(event.currentTarget.value)} />
   if (step.kind === 'snooze')
     return (
       <input
@@ -161,5 +130,34 @@ function StepText({ step, onText }: { step: Step; onText: (text: string) => void
       placeholder={isLabel ? t('action.label') : t('macro.reason')}
       onInput={event => onText(event.currentTarget.value)}
     />
+  )
+}
+
+function TransferTarget({ step: { text }, targets, onText }: ValueProps) {
+  const t = useConditionWords()
+  const group = (label: string, names: TransferTargets['teams'] = new Map()) =>
+    names.size > 0 && (
+      <optgroup label={label}>
+        {[...names].map(([id, name]) => (
+          <option key={id} value={id}>
+            {name}
+          </option>
+        ))}
+      </optgroup>
+    )
+  return (
+    <div class="inline-field">
+      <select
+        class="input"
+        aria-label={t('routing.team')}
+        value={text}
+        onChange={event => onText(event.currentTarget.value)}
+      >
+        <option value="">{t('macro.any_agent')}</option>
+        {text && !targetsFor(targets, text)?.has(text) && <option value={text}>{targetName(targets, text, t)}</option>}
+        {group(t('tab.teams'), targets.teams)}
+        {group(t('tab.people'), targets.agents)}
+      </select>
+    </div>
   )
 }

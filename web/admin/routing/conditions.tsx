@@ -6,70 +6,61 @@ import { plus, trash } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { SelectField } from '../components/form.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
-import { removeAt } from '../list.ts'
-import { parseList } from '../people/people-data.ts'
+import { Warnings } from '../components/warning.tsx'
+import { removeAt, replaceAt } from '../list.ts'
 import { useWords } from '../words.ts'
-import { useFactName, useFacts } from './fact-names.ts'
+import { ConditionValues } from './condition-values.tsx'
+import { conditionWarnings } from './condition-warnings.ts'
+import { type Fact, type Facts, factName, useVisitorFacts, valueName } from './facts.ts'
 import './routing.css'
-import { type Condition, type ConditionRow, NEW_CONDITION, operatorOf } from './rules.ts'
+import { type Condition, type ConditionRow, NEW_CONDITION, operatorOf, rowOf } from './rules.ts'
+import { useConditionWords } from './words.ts'
 
 /** Selects a field that is not in the list, such as one that the site's pages set. */
 const OTHER = ''
-
-/** The display name of each field and, if it has a fixed set of values, their display names. */
-export type OwnFacts = ReadonlyMap<string, { name: string; values?: readonly (readonly [string, string])[] }>
+const OPERATORS = ['is', 'starts_with', 'contains'] as const
 
 interface EditorProps {
   rows: readonly ConditionRow[]
   hint: string
-  /** Fields to offer before those of the visitor. The first is the default. */
-  ownFacts?: OwnFacts
+  /** The fields to offer. A new condition has the first. Default: those of the visitor. */
+  facts?: Facts
   onChange: (rows: readonly ConditionRow[]) => void
 }
 
-export function ConditionsEditor({ rows, hint, ownFacts = new Map(), onChange }: EditorProps) {
-  const t = useWords()
-  const names = Array.from(ownFacts, ([fact, { name }]) => [fact, name] as const)
-  const facts = new Map([...names, ...useFacts()])
-  const visitorFactName = useFactName()
-  const factName = (fact: string) => facts.get(fact) ?? visitorFactName(fact)
-  const valuesOf = (fact: string) => ownFacts.get(fact)?.values
-  const pickFact = (index: number, fact: string) => {
-    if (valuesOf(fact)) change(index, { fact, operator: 'is', text: valuesOf(fact)?.[0]?.[0] ?? '' })
-    else change(index, valuesOf(rows[index]?.fact ?? '') ? { fact, text: '' } : { fact })
-  }
-  const newRow = { ...NEW_CONDITION, fact: names[0]?.[0] ?? NEW_CONDITION.fact }
-  const change = (index: number, part: Partial<ConditionRow>) =>
-    onChange(rows.map((row, each) => (each === index ? { ...row, ...part } : row)))
+export function ConditionsEditor({ rows, hint, facts: givenFacts, onChange }: EditorProps) {
+  const t = useConditionWords()
+  const visitorFacts = useVisitorFacts()
+  const facts = givenFacts ?? visitorFacts
+  const [firstFact = NEW_CONDITION.fact] = facts.keys()
+  const warnings = conditionWarnings(rows, facts, t)
   return (
     <fieldset class="conditions">
       <legend class="label">{t('routing.conditions')}</legend>
-      {rows.map((row, index) => (
-        <div key={index}>
-          <FactField fact={row.fact} facts={facts} onChange={fact => pickFact(index, fact)} />
-          <SelectField
-            isLabelHidden
-            label={t('routing.operator')}
-            value={row.operator}
-            options={[
-              ['is', t('routing.operator_is')],
-              ['starts_with', t('routing.operator_starts_with')],
-              ['contains', t('routing.operator_contains')],
-            ]}
-            onPick={operator => change(index, { operator })}
-          />
-          <ValueField row={row} values={valuesOf(row.fact)} onText={text => change(index, { text })} />
-          <button
-            type="button"
-            class="icon-button"
-            aria-label={t('action.remove_named', { name: factName(row.fact) || t('routing.field') })}
-            onClick={() => onChange(removeAt(rows, index))}
-          >
-            <Icon path={trash} size={16} />
-          </button>
-        </div>
-      ))}
-      <button type="button" class="btn ghost small align-start" onClick={() => onChange([...rows, newRow])}>
+      {rows.map((row, index) => {
+        const change = (next: ConditionRow) => onChange(replaceAt(rows, index, next))
+        return (
+          <div key={index}>
+            <FactField fact={row.fact} facts={facts} onChange={fact => change(withFact(row, fact, facts))} />
+            <OperatorField row={row} fact={facts.get(row.fact)} onChange={change} />
+            <ConditionValues row={row} fact={facts.get(row.fact)} onChange={values => change({ ...row, values })} />
+            <button
+              type="button"
+              class="icon-button"
+              aria-label={t('action.remove_named', { name: factName(facts, row.fact) || t('routing.field') })}
+              onClick={() => onChange(removeAt(rows, index))}
+            >
+              <Icon path={trash} size={16} />
+            </button>
+            <Warnings texts={warnings[index] ?? []} />
+          </div>
+        )
+      })}
+      <button
+        type="button"
+        class="btn ghost small align-start"
+        onClick={() => onChange([...rows, { ...NEW_CONDITION, fact: firstFact }])}
+      >
         <Icon path={plus} size={14} />
         {t('routing.add_condition')}
       </button>
@@ -78,37 +69,39 @@ export function ConditionsEditor({ rows, hint, ownFacts = new Map(), onChange }:
   )
 }
 
-interface ValueFieldProps {
-  row: ConditionRow
-  values: readonly (readonly [string, string])[] | undefined
-  onText: (text: string) => void
+/** Keeps typed text, but not a value that was picked from another field's list. */
+function withFact(row: ConditionRow, fact: string, facts: Facts): ConditionRow {
+  const [first] = facts.get(fact)?.values?.keys() ?? []
+  if (first !== undefined) return { fact, operator: 'is', values: [first] }
+  return facts.get(row.fact)?.values ? { ...NEW_CONDITION, fact } : { ...row, fact }
 }
 
-function ValueField({ row, values, onText }: ValueFieldProps) {
-  const t = useWords()
-  if (values && row.operator === 'is') {
-    // A rule can list several values, which the form must keep.
-    const names = new Map(values)
-    const current = parseList(row.text).map(value => names.get(value) ?? value)
-    const options = [...names.set(row.text, current.join(` ${t('common.or')} `))]
-    return <SelectField isLabelHidden label={t('routing.value')} value={row.text} options={options} onPick={onText} />
-  }
+interface OperatorFieldProps {
+  row: ConditionRow
+  fact: Fact | undefined
+  onChange: (row: ConditionRow) => void
+}
+
+function OperatorField({ row, fact, onChange }: OperatorFieldProps) {
+  const t = useConditionWords()
+  // The other operators would compare a listed value's hidden ID.
+  const offered = OPERATORS.filter(operator => !fact?.values || operator === 'is' || operator === row.operator)
+  const nameOf = (operator: ConditionRow['operator']) =>
+    operator === 'is' && row.values.length > 1 ? t('condition.any_of') : t(`routing.operator_${operator}`)
   return (
-    <input
-      class="input"
-      required
-      dir="auto"
-      aria-label={t('routing.value')}
-      placeholder={t('routing.value')}
-      value={row.text}
-      onInput={event => onText(event.currentTarget.value)}
+    <SelectField
+      isLabelHidden
+      label={t('routing.operator')}
+      value={row.operator}
+      options={offered.map(operator => [operator, nameOf(operator)] as const)}
+      onPick={operator => onChange({ ...row, operator })}
     />
   )
 }
 
 interface FactFieldProps {
   fact: string
-  facts: ReadonlyMap<string, string>
+  facts: Facts
   onChange: (fact: string) => void
 }
 
@@ -117,13 +110,14 @@ function FactField({ fact, facts, onChange }: FactFieldProps) {
   // The text field must not disappear when the text typed so far happens to match a listed field.
   const [typed, setTyped] = useState<string | null>(null)
   const isOther = fact === typed || !facts.has(fact)
+  const offered = [...facts].filter(([name, { values }]) => values?.size !== 0 || name === fact)
   return (
     <div class="fact">
       <SelectField
         isLabelHidden
         label={t('routing.field')}
         value={isOther ? OTHER : fact}
-        options={[...facts, [OTHER, t('fact.other')]]}
+        options={[...offered.map(([key, { name }]) => [key, name] as const), [OTHER, t('fact.other')]]}
         onPick={next => {
           setTyped(null)
           onChange(next)
@@ -151,17 +145,17 @@ const SENTENCES = { is: 'routing.is', starts_with: 'routing.starts_with', contai
 
 export function Conditions({ when }: { when: readonly Condition[] }) {
   const t = useWords()
-  const factName = useFactName()
+  const facts = useVisitorFacts()
   return when.map((condition, index) => {
-    const value = condition.is?.join(` ${t('common.or')} `) ?? condition.starts_with ?? condition.contains
+    const names = rowOf(condition).values.map(value => valueName(facts.get(condition.fact), value) ?? value)
     return (
       <Fragment key={JSON.stringify(condition)}>
         {index > 0 && ` ${t('common.and')} `}
         <Sentence
           textKey={SENTENCES[operatorOf(condition)]}
           values={{
-            fact: <SentenceValue>{factName(condition.fact)}</SentenceValue>,
-            value: <SentenceValue>{value}</SentenceValue>,
+            fact: <SentenceValue>{factName(facts, condition.fact)}</SentenceValue>,
+            value: <SentenceValue>{names.join(` ${t('common.or')} `)}</SentenceValue>,
           }}
         />
       </Fragment>

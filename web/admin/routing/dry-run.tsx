@@ -8,7 +8,7 @@ import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { type TeamSettings, useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { useFactName } from './fact-names.ts'
+import { factName, useVisitorFacts } from './facts.ts'
 import type { Route } from './rules.ts'
 
 type DryRun = SiteResponse<'DryRunView'>
@@ -24,7 +24,7 @@ interface Props {
 export function DryRunSection({ routes, teams }: Props) {
   const t = useWords()
   const site = useSite()
-  const factName = useFactName()
+  const known = useVisitorFacts()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [lastRun, setLastRun] = useState<{ result: DryRun; routes: readonly Route[] } | null>(null)
   const { act, problem, state } = useAction()
@@ -58,7 +58,7 @@ export function DryRunSection({ routes, teams }: Props) {
           fact === CHANNEL ? (
             <SelectField
               key={fact}
-              label={factName(fact)}
+              label={factName(known, fact)}
               value={values[fact] ?? 'web'}
               options={CHANNELS.map(name => [name, t(`channel.${name}`)] as const)}
               onPick={value => set(fact, value)}
@@ -66,7 +66,7 @@ export function DryRunSection({ routes, teams }: Props) {
           ) : (
             <TextField
               key={fact}
-              label={factName(fact)}
+              label={factName(known, fact)}
               value={values[fact] ?? ''}
               onText={value => set(fact, value)}
             />

@@ -67,7 +67,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
 function EmailWarning() {
   const t = useWords()
   const mail = useResource<SiteResponse<'MailView'>>('mail').value
-  if (!mail || (mail.can_send && mail.on && mail.missed_after_s > 0)) return null
+  if (!mail || ((mail.can_send || mail.mailbox) && mail.on && mail.missed_after_s > 0)) return null
   return (
     <Warning>
       {t('hours.no_email')} <a href="#mail">{t('hours.set_up_email')}</a>

@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks'
 import { SelectField, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { Warning } from '../components/warning.tsx'
 import { parseList, type TeamSettings } from '../people/people-data.ts'
-import { useWords } from '../words.ts'
 import { ConditionsEditor } from './conditions.tsx'
 import { type ConditionRow, conditionOf, type Route, rowOf } from './rules.ts'
+import { useConditionWords } from './words.ts'
 
 interface Props {
   route: Route
@@ -15,7 +16,7 @@ interface Props {
 }
 
 export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
-  const t = useWords()
+  const t = useConditionWords()
   const [initial] = useState(() => ({
     rows: (route.when ?? []).map(rowOf),
     team: route.team ?? '',
@@ -26,6 +27,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
   const [team, setTeam] = useState(initial.team)
   const [skills, setSkills] = useState(initial.skills)
   const [priority, setPriority] = useState(initial.priority)
+  const isTeamGone = team !== '' && !teams.some(each => each.team === team)
   const isChanged =
     rows !== initial.rows || team !== initial.team || skills !== initial.skills || priority !== initial.priority
   return (
@@ -42,9 +44,14 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
       <SelectField
         label={t('routing.team')}
         value={team}
-        options={[['', t('routing.default')], ...teams.map(each => [each.team, each.name] as const)]}
+        options={[
+          ['', t('routing.default')],
+          ...teams.map(each => [each.team, each.name] as const),
+          ...(isTeamGone ? [[team, t('step.removed_team')] as const] : []),
+        ]}
         onPick={setTeam}
       />
+      {isTeamGone && <Warning>{t('step.team_is_gone')}</Warning>}
       <div class="two-columns">
         <TextField label={t('teammate.skills')} hint={t('routing.skills_hint')} value={skills} onText={setSkills} />
         <TextField

@@ -9,8 +9,11 @@ import { arrowDown, arrowUp, grip } from '../icons.ts'
 import { insertAt, removeAt } from '../list.ts'
 import type { TeamSettings } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
+import { conditionWarnings } from './condition-warnings.ts'
 import { Conditions } from './conditions.tsx'
-import type { Route } from './rules.ts'
+import { useVisitorFacts } from './facts.ts'
+import { type Route, rowOf } from './rules.ts'
+import { useConditionWords } from './words.ts'
 
 interface Props {
   routes: readonly Route[]
@@ -21,7 +24,8 @@ interface Props {
 
 /** The ordered rules. The first match wins. To reorder them, drag a handle or press Alt and an arrow key. */
 export function RouteList({ routes, teams, onOpen, onChange }: Props) {
-  const t = useWords()
+  const t = useConditionWords()
+  const facts = useVisitorFacts()
   const list = useRef<HTMLOListElement>(null)
   const [dragged, setDragged] = useState<number | null>(null)
   const move = (from: number, to: number) => {
@@ -32,6 +36,8 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
     list.current?.querySelectorAll<HTMLElement>('.drag-handle')[to]?.focus()
   }
   const fallbackTeams = teams.filter(({ shares }) => shares)
+  const hasWarnings = ({ when = [], team }: Route) =>
+    (team && !teams.some(each => each.team === team)) || conditionWarnings(when.map(rowOf), facts, t).flat().length > 0
   return (
     <ol class="rules" ref={list}>
       {routes.map((route, index) => (
@@ -64,6 +70,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
             <RouteSentence route={route} teams={teams} />
           </p>
           <span class="actions">
+            {hasWarnings(route) && <span class="tag warn">{t('condition.has_warnings')}</span>}
             {(route.priority ?? 0) > 0 && <span class="tag ok">{t('routing.high_priority')}</span>}
             <MenuButton
               icon={more}
@@ -122,9 +129,9 @@ function Joined({ items }: { items: readonly string[] }) {
 }
 
 function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSettings[] }) {
-  const t = useWords()
+  const t = useConditionWords()
   const { when = [], skills = [] } = route
-  const team = teams.find(each => each.team === route.team)?.name ?? route.team
+  const team = route.team && (teams.find(each => each.team === route.team)?.name ?? t('step.removed_team'))
   const then = team ? (
     <Sentence textKey="routing.to_team" values={{ team: <SentenceValue>{team}</SentenceValue> }} />
   ) : (

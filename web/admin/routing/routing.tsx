@@ -30,22 +30,25 @@ type TicketLimits = SiteSchema<'TicketLimits'>
 /** The routing rules and business hours. Changes are saved immediately, except for the ticket limits. */
 export function Routing() {
   const resource = useResource<Rules>(PATH)
+  const desk = useResource<Desk>('desk')
   return (
     <AsyncContent path={PATH} resource={resource}>
-      {rules => <Editor rules={rules} etag={resource.etag} />}
+      {rules => (
+        <AsyncContent path="desk" resource={desk}>
+          {({ teams }) => <Editor rules={rules} teams={teams} etag={resource.etag} />}
+        </AsyncContent>
+      )}
     </AsyncContent>
   )
 }
 
-function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
+function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; etag: string | null }) {
   const t = useWords()
   const site = useSite()
-  const desk = useResource<Desk>('desk').value
   const [opened, open] = useState<{ route: Route; index: number } | null>(null)
   const { act, problem, state, clear } = useAction()
   const write = (part: Partial<Rules>) => site.write('PUT', PATH, part, { etag, changes: ['rules', 'desk'] })
   const change = (part: Partial<Rules>) => void act(() => write(part))
-  const teams = desk?.teams ?? []
   const loadLatest = () => {
     clear()
     void site.load(PATH)

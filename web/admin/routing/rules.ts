@@ -1,6 +1,5 @@
 // API types and helpers for routing rules and business hours.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
-import { parseList } from '../people/people-data.ts'
 
 export type Condition = SiteSchema<'ConditionView'>
 
@@ -27,20 +26,23 @@ export const operatorOf = (condition: Condition): ConditionOperator =>
 export interface ConditionRow {
   fact: string
   operator: ConditionOperator
-  text: string
+  /** Only the operator `is` uses more than the first. */
+  values: readonly string[]
 }
 
-export const NEW_CONDITION: ConditionRow = { fact: 'page', operator: 'contains', text: '' }
+export const NEW_CONDITION: ConditionRow = { fact: 'page', operator: 'contains', values: [''] }
+
+export const valuesOf = ({ operator, values }: ConditionRow) => (operator === 'is' ? values : values.slice(0, 1))
 
 export const rowOf = (condition: Condition): ConditionRow => ({
   fact: condition.fact,
   operator: operatorOf(condition),
-  text: condition.is?.join(', ') ?? condition.starts_with ?? condition.contains ?? '',
+  values: condition.is?.length ? condition.is : [condition.starts_with ?? condition.contains ?? ''],
 })
 
-export const conditionOf = ({ fact, operator, text }: ConditionRow): Condition => ({
+export const conditionOf = ({ fact, operator, values }: ConditionRow): Condition => ({
   fact: fact.trim(),
-  [operator]: operator === 'is' ? parseList(text) : text,
+  [operator]: operator === 'is' ? [...new Set(values)] : values[0],
 })
 
 /** The localized name of a weekday. January 4, 2021 was a Monday. */

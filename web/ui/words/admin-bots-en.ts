@@ -22,7 +22,7 @@ export const adminBotsEn = {
   'bots.team_default': 'Follow routing rules',
   'bots.plugins_hint':
     'Up to {n} plug-ins can answer before the knowledge base. They run in the order in which you select them.',
-  'bots.conditions_hint': 'Without conditions, the bot answers all visitors. Separate multiple values with commas.',
+  'bots.conditions_hint': 'Without conditions, the bot answers all visitors.',
   'bots.enabled': 'Enabled',
   'bots.enabled_hint': 'Disabling a bot hands off its open conversations to agents.',
   'bots.dialog': 'Menu and feedback',

@@ -20,7 +20,7 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'bots.team': '转人工时分配给',
   'bots.team_default': '按分配规则',
   'bots.plugins_hint': '最多可选 {n} 个插件，按勾选顺序在知识库之前回答',
-  'bots.conditions_hint': '不设条件则接待所有访客，多个值用逗号分隔',
+  'bots.conditions_hint': '不设条件则接待所有访客',
   'bots.enabled': '启用',
   'bots.enabled_hint': '停用后，它正在接待的对话将转人工',
   'bots.dialog': '菜单与反馈',

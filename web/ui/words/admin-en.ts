@@ -18,6 +18,7 @@ export const adminEn = {
   'create_site.name_hint':
     'One word, such as shop. It identifies your site in the install code. The demo shop works only with the name demo.',
   'create_site.username_hint': "You'll use this to sign in. Visitors don't see it.",
+  'create_site.display_name_hint': 'Customers see this name in chats and email signatures.',
   'create_site.invalid_name': 'Use up to 64 letters, numbers, and - _ . @, with no spaces.',
   'create_site.submit': 'Create site',
 
@@ -205,9 +206,12 @@ export const adminEn = {
   'setup.account': 'Your account',
   'setup.site': 'Your site',
   'setup.install': 'Installation',
+  'setup.mailbox': 'Email',
   'setup.people': 'Teammates',
   'setup.site_hint': 'Enter the name and greeting that visitors see. You can change them at any time.',
   'setup.install_hint': 'Add the widget to your website, or try the chat right away.',
+  'setup.mailbox_hint': 'Connect the mailbox that customers write to, and answer their emails in the console.',
+  'setup.connect_mailbox': 'Connect a mailbox',
   'setup.people_hint': 'Invite the people who will answer visitors with you.',
   'setup.next': 'Next: {step}',
   'setup.open_console': 'Open console',
@@ -323,7 +327,8 @@ export const adminEn = {
   'routing.requeue_time': 'Timeout for disconnected agents',
   'routing.off': 'Off',
   'routing.conditions': 'Match all of these conditions',
-  'routing.conditions_hint': 'Conditions match page data and visitor attributes. Separate multiple values with commas.',
+  'routing.conditions_hint':
+    'Conditions match page data and visitor attributes. To route by mailbox or subject, add a rule with a Transfer step on the Rules page.',
   'routing.field': 'Field',
   'fact.page': 'Page URL',
   'fact.language': 'Language',

@@ -81,4 +81,16 @@ export const adminMailboxEn = {
   'mailbox.state.signed_in': 'Signed in, but no email was tested',
   'mailbox.state.not_tested': 'Not tested',
   'mailbox.state.failed': 'Failed',
+  'offer.title': 'Recommended settings',
+  'offer.count': {
+    one: 'A recommended setting for email and messaging is still off.',
+    other: '{n} recommended settings for email and messaging are still off.',
+  },
+  'offer.review': 'Review settings',
+  'offer.decline': 'No thanks',
+  'offer.description': 'New sites and mailboxes start with these settings. You can turn each one off again later.',
+  'offer.for_mailboxes': '{hint} Applies to {names}.',
+  'offer.missed_replies': 'Email missed chat replies',
+  'offer.missed_replies_hint':
+    'This turns on email notifications. Visitors who leave their address get the replies that they have not read.',
 } satisfies Record<string, Word>

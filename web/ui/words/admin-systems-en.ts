@@ -156,6 +156,8 @@ export const adminSystemsEn = {
   'erase.visitor': 'Customer',
   'erase.visitor_hint': 'Search by name, email address, or attribute.',
   'erase.export': 'Export',
+  'erase.with_notes': 'Include private notes in exports',
+  'erase.with_notes_hint': 'Customers never see these notes, which include those of bots and rules.',
   'erase.submit': 'Erase',
   'erase.confirm': 'Erase all data for {name}?',
 
@@ -237,7 +239,8 @@ export const adminSystemsEn = {
   'reports.breached': '{n} of {all} breached',
   'reports.breaches': 'SLA breaches',
   'reports.left': 'Left while waiting',
-  'reports.visitors': { one: '{n} visitor', other: '{n} visitors' },
+  'reports.of_chats': { one: '{left} of {n} live chat', other: '{left} of {n} live chats' },
+  'reports.peak': 'Most at once',
   'reports.show_conversations': 'Show conversations: {name}',
   'reports.list': 'Each row shows when a conversation was counted, and the latest message with that customer.',
   'reports.list_breached': 'Each row shows when a missed reply was due, and the latest message with that customer.',

@@ -143,6 +143,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'erase.visitor': '客户',
   'erase.visitor_hint': '按称呼、邮箱或属性搜索',
   'erase.export': '导出',
+  'erase.with_notes': '导出时包含内部备注',
+  'erase.with_notes_hint': '客户看不到这些备注，其中也包括机器人和规则添加的备注',
   'erase.submit': '删除',
   'erase.confirm': '确定删除“{name}”的全部数据吗？',
 
@@ -223,7 +225,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.breached': '{all} 次中超时 {n} 次',
   'reports.breaches': '超时次数',
   'reports.left': '排队时离开',
-  'reports.visitors': '共 {n} 位访客',
+  'reports.of_chats': '{n} 个在线对话中有 {left} 个',
+  'reports.peak': '最高同时接待数',
   'reports.show_conversations': '查看对话：{name}',
   'reports.list': '每行显示对话计入报表的时间，以及与该客户的最新消息。',
   'reports.list_breached': '每行显示超时回复的到期时间，以及与该客户的最新消息。',

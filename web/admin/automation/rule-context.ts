@@ -1,0 +1,59 @@
+// Loads what the rule form offers, and what it checks a rule against.
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import { ACCOUNTS_PATH, type Account, type Accounts, titleOf } from '../channels/platforms.ts'
+import { PRIORITIES } from '../replies/step.ts'
+import type { StepContext } from '../replies/step-warnings.ts'
+import { useTransferTargets } from '../replies/transfer-targets.ts'
+import { type Fact, type Facts, useVisitorFacts } from '../routing/facts.ts'
+import { ADMINS } from '../sections.ts'
+import { useResource, useSite } from '../site/use-site.ts'
+import { STATES } from './rule.ts'
+import { useRuleWords } from './words.ts'
+
+const RATINGS = ['1', '2', '3', '4', '5']
+
+export interface RuleContext extends StepContext {
+  facts: Facts
+  /** Empty for supervisors, who cannot read them. */
+  accounts: readonly Account[]
+  sla: SiteSchema<'SlaSettings'> | null
+}
+
+export function useRuleContext(): RuleContext {
+  const t = useRuleWords()
+  const isAdmin = ADMINS.includes(useSite().role)
+  const targets = useTransferTargets()
+  const accounts = useResource<Accounts>(isAdmin ? ACCOUNTS_PATH : null).value?.accounts
+  const publicNames = usePublicAccountNames(!isAdmin)
+  const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels
+  const own = {
+    text: {},
+    subject: {},
+    mailbox: {
+      values: accounts ? new Map(accounts.map(account => [account.name, accountName(account)])) : publicNames,
+      isPartial: !isAdmin,
+    },
+    state: { values: new Map(STATES.map(state => [state, t(`automation.state_${state}`)])) },
+    team: { values: targets.teams },
+    label: { suggestions: labels?.map(({ label }) => label) },
+    priority: { values: new Map(PRIORITIES.map(priority => [priority, t(`macro.priority_${priority}`)])) },
+    rating: { values: new Map(RATINGS.map(rating => [rating, rating])) },
+  }
+  const facts = new Map<string, Fact>()
+  for (const name of Object.keys(own) as (keyof typeof own)[])
+    facts.set(name, { ...own[name], name: t(`automation.fact_${name}`), ignoresCase: true })
+  for (const [name, fact] of useVisitorFacts()) if (!facts.has(name)) facts.set(name, fact)
+  const sla = useResource<SiteSchema<'SlaSettings'>>('sla').value
+  return { facts, targets, hasAgent: false, accounts: accounts ?? [], sla }
+}
+
+const accountName = (account: Account) =>
+  account.fields.address ? `${titleOf(account)} (${account.fields.address})` : titleOf(account)
+
+/** The accounts that every agent can list: mailboxes, and those with a display name. */
+function usePublicAccountNames(isNeeded: boolean): Fact['values'] {
+  const mailboxes = useResource<SiteResponse<'Mailboxes'>>(isNeeded ? 'mailboxes' : null).value?.mailboxes
+  const names = useResource<SiteResponse<'ChannelDisplayNames'>>(isNeeded ? 'channel-names' : null).value?.names
+  if (!mailboxes || !names) return undefined
+  return new Map([...mailboxes.map(({ name, address }) => [name, address] as const), ...Object.entries(names)])
+}

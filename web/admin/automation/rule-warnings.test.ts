@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest'
+import { savedAccount } from '../testing/fake-channels.ts'
+import { draftOf, examples, type Rule } from './rule.ts'
+import type { RuleContext } from './rule-context.ts'
+import { ruleWarnings } from './rule-warnings.ts'
+import type { RuleTranslator } from './words.ts'
+
+const t = Object.assign((key: string) => key.replace('automation.', ''), { locale: 'en' }) as RuleTranslator
+const context: RuleContext = {
+  facts: new Map(),
+  targets: { teams: undefined, agents: undefined },
+  hasAgent: false,
+  accounts: [savedAccount('help', { platform: 'email' })],
+  sla: {},
+}
+const actions = [{ say: 'Thanks' }]
+
+it.each<[Partial<Rule>, string[]]>([
+  [{ trigger: 'sla_breached' }, ['no_sla']],
+  [{ trigger: 'labeled', when: [{ fact: 'text', contains: 'refund' }] }, ['no_text']],
+  [{ trigger: 'visitor_silent', when: [{ fact: 'state', is: ['closed'] }] }, ['no_state']],
+  [{ trigger: 'visitor_silent', when: [{ fact: 'state', is: ['closed', 'open'] }] }, []],
+  [{ trigger: 'resolved', when: [{ fact: 'state', is: ['open'] }] }, ['no_state']],
+  [{ trigger: 'resolved', actions: [{ snooze: 3600 }] }, ['already_resolved']],
+  [{ actions }, ['cannot_reply']],
+  [{ actions, when: [{ fact: 'channel', is: ['web'] }] }, []],
+  [{ actions, when: [{ fact: 'mailbox', is: ['sales'] }] }, []],
+])('checks the rule %j', (part, warnings) => {
+  const draft = draftOf({ name: 'rule', trigger: 'visitor_opened', actions: [{ label: 'new' }], ...part })
+  expect(ruleWarnings(draft, context, t)).toEqual(warnings)
+})
+
+it('has no warning for the examples at a site with an SLA for one channel', () => {
+  const sla = { channels: [{ channel: 'email', first_response_seconds: 3600 }] } as const
+  expect(examples(t).flatMap(rule => ruleWarnings(draftOf(rule), { ...context, sla }, t))).toEqual([])
+})

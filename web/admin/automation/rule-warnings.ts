@@ -1,0 +1,39 @@
+// Finds rules whose trigger, conditions and steps cannot work together, or not with the site's settings.
+import { mailboxesWithoutAutoReplies, titleOf } from '../channels/platforms.ts'
+import { isFinal } from '../replies/step.ts'
+import { accepts } from '../routing/condition-warnings.ts'
+import { type Draft, isTimed, mayAnswerFirst, STATES, type Trigger } from './rule.ts'
+import type { RuleContext } from './rule-context.ts'
+import type { RuleTranslator } from './words.ts'
+
+const WITHOUT_TEXT: readonly Trigger[] = ['agent_opened', 'labeled', 'resolved']
+
+export function ruleWarnings(draft: Draft, context: RuleContext, t: RuleTranslator): string[] {
+  const { trigger, rows, steps } = draft
+  const allows = (fact: string, value: string) =>
+    rows.every(row => row.fact !== fact || accepts(row, value, context.facts.get(fact)))
+  const warnings: string[] = []
+  if (trigger === 'sla_breached' && context.sla && !hasTarget(context.sla)) warnings.push(t('automation.no_sla'))
+  if (WITHOUT_TEXT.includes(trigger) && rows.some(({ fact }) => fact === 'text')) warnings.push(t('automation.no_text'))
+  const states = STATES.filter(state => allows('state', state))
+  if (states.length > 0 && !states.some(state => canHaveState(trigger, state))) warnings.push(t('automation.no_state'))
+  const needsOpen = steps.find(({ kind }) => isFinal(kind) && kind !== 'spam')
+  if (trigger === 'resolved' && needsOpen)
+    warnings.push(t('automation.already_resolved', { step: t(`macro.${needsOpen.kind}`) }))
+  const silent = mailboxesWithoutAutoReplies(context.accounts).filter(({ name }) => allows('mailbox', name))
+  if (mayAnswerFirst(draft) && allows('channel', 'email') && silent.length > 0)
+    warnings.push(
+      t('automation.cannot_reply', { mailboxes: new Intl.ListFormat(t.locale).format(silent.map(titleOf)) }),
+    )
+  return warnings
+}
+
+const hasTarget = (sla: NonNullable<RuleContext['sla']>) =>
+  [sla, ...(sla.teams ?? []), ...(sla.channels ?? [])].some(
+    targets => targets.first_response_seconds || targets.next_response_seconds,
+  )
+
+function canHaveState(trigger: Trigger, state: string): boolean {
+  const isClosed = state === 'closed' || state === 'spam'
+  return trigger === 'resolved' ? isClosed : !(isTimed(trigger) && isClosed)
+}
