@@ -87,9 +87,10 @@ test('an invited teammate sets a password and reaches the console', async () => 
   await teammatePage.getByRole('heading', { name: "You don't have access to admin settings" }).waitFor()
   await teammatePage.context().close()
   await expect.poll(() => get('agents/a2/profile')).toMatchObject({ name: 'Clover Reed' })
+  const [{ team }] = (await get('desk')).teams
   await expect
     .poll(async () => (await get('desk')).seats)
-    .toContainEqual(expect.objectContaining({ agent: 'a2', teams: ['t1'], capacity: 6 }))
+    .toContainEqual(expect.objectContaining({ agent: 'a2', teams: [team], capacity: 6 }))
 })
 
 test('rules can be reordered, and a concurrent change is not overwritten', async () => {

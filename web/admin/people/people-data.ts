@@ -26,6 +26,17 @@ export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
 
 export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) => ({ capacity, teams, skills, channels })
 
+const TEAM_IDS_SINCE_MS = Date.UTC(2026, 0, 1)
+
+/**
+ * Numbers a new team by the time in seconds. With the number of a removed team, it would inherit that team's rules,
+ * chat links and reports.
+ */
+export function newTeamId(teams: readonly Pick<TeamSettings, 'team'>[], now_ms: number): string {
+  const highest = Math.max(0, ...teams.map(({ team }) => Number(team.slice(1))))
+  return `t${Math.max(highest + 1, Math.floor((now_ms - TEAM_IDS_SINCE_MS) / 1000))}`
+}
+
 /** Returns all teammates, with the names that other teammates see. */
 export function useNames() {
   const agents = useResource<SiteResponse<'Agents'>>('agents').value?.agents ?? []

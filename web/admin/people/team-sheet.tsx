@@ -4,7 +4,7 @@ import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type Desk, seatBody, seatOf, type TeamSettings } from './people-data.ts'
+import { type Desk, newTeamId, seatBody, seatOf, type TeamSettings } from './people-data.ts'
 
 interface Props {
   /** For a new team, the `team` ID is empty. */
@@ -24,7 +24,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   const [members, setMembers] = useState<readonly string[]>(initial)
   const change = (part: Partial<TeamSettings>) => setDraft({ ...draft, ...part })
   const save = async () => {
-    const id = team.team || nextTeamId(desk)
+    const id = team.team || newTeamId(desk.teams, Date.now())
     const { name, accept_s, helps, shares } = draft
     const changes = ['desk']
     await site.write('PUT', `teams/${id}`, { name: name.trim(), accept_s, helps, shares }, { changes: [] })
@@ -92,6 +92,3 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
     </Sheet>
   )
 }
-
-/** Team IDs are numbered, so a new team gets the highest number plus one. */
-const nextTeamId = ({ teams }: Desk) => `t${Math.max(0, ...teams.map(({ team }) => Number(team.slice(1)))) + 1}`

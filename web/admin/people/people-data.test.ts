@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest'
+import { newTeamId } from './people-data.ts'
+
+const now_ms = Date.UTC(2027, 0, 2)
+
+it("never gives a new team a removed team's ID", () => {
+  const removed = newTeamId([{ team: 't1' }], now_ms)
+  expect(newTeamId([{ team: 't1' }], now_ms + 1000)).not.toBe(removed)
+})
+
+it('numbers a new team above the others, even with a wrong clock', () => {
+  expect(newTeamId([{ team: 't7' }, { team: 't2' }], 0)).toBe('t8')
+})
