@@ -12,7 +12,6 @@ import {
   type Query,
   type Report,
   type ReportMetrics,
-  ratio,
   reportPath,
   satisfaction,
 } from './report.ts'
@@ -126,10 +125,7 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: Admi
     ['reports.resolution', row => formatDuration(row.resolution.p50, t), 'resolution'],
     hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'breached'],
     dimension === 'team' && ['reports.left', row => formatNumber(row.left), 'left'],
-    dimension === 'agent' && [
-      'teammate.concurrent',
-      ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),
-    ],
+    dimension === 'agent' && ['reports.peak', row => formatNumber(row.presence?.load_max ?? null)],
     ['reports.satisfaction', row => formatPercent(satisfaction(row), t), 'rated'],
   ]
   return columns.filter(column => column !== false)

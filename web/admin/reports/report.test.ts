@@ -3,7 +3,7 @@ import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { AdminTranslator } from '../words.ts'
 import { periodOf, rangeOf } from './period.ts'
-import { axisTicks, formatDuration } from './report.ts'
+import { axisTicks, countChats, formatDuration } from './report.ts'
 
 const t = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
 
@@ -15,6 +15,12 @@ it('durations are shown with their units', () => {
     '1 h 2 min',
     '2 days',
   ])
+})
+
+it('counts only live chats as conversations whose visitor can leave', () => {
+  const opened = { web: 17, app: 3, email: 46, whatsapp: 2 } as const
+  const rows = (['web', 'app', 'email', 'whatsapp'] as const).map(channel => ({ channel, opened: opened[channel] }))
+  expect(countChats(rows)).toBe(20)
 })
 
 const zone = 'Pacific/Kiritimati'

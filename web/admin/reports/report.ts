@@ -1,5 +1,6 @@
 // The API types for a site's metrics, and functions that format them.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
+import { isPlatform } from '../../ui/channels.ts'
 import type { AdminTranslator } from '../words.ts'
 
 export type DurationStats = SiteResponse<'TimesView', 'count' | 'p50' | 'p90'>
@@ -31,7 +32,7 @@ export type ReportMetrics = Override<
     abandonment: DurationStats
     resolution: DurationStats
     csat: SiteResponse<'CsatView', 'ratings' | 'satisfied'>
-    presence: SiteResponse<'PresenceView', 'online' | 'busy' | 'load'> | null
+    presence: SiteResponse<'PresenceView', 'load_max'> | null
   }
 >
 
@@ -44,6 +45,10 @@ export const reportPath = (query: Query, route = 'summary') =>
 
 /** The share of good ratings, from 0 to 1. */
 export const satisfaction = ({ csat }: ReportMetrics) => (csat.satisfied === null ? null : csat.satisfied / 100)
+
+/** Counts the new live chats in a report by channel. Only their visitors can leave while waiting. */
+export const countChats = (rows: readonly Pick<ReportMetrics, 'channel' | 'opened'>[]) =>
+  rows.reduce((sum, { channel, opened }) => (channel && !isPlatform(channel) ? sum + opened : sum), 0)
 
 /** Formats a duration as `38 s`, `2 min 10 s`, `1 h 2 min` or `2 days`. */
 export function formatDuration(ms: number | null, t: AdminTranslator): string {

@@ -23,7 +23,7 @@ import {
   periodOf,
   rangeOf,
 } from './period.ts'
-import { type Report, reportPath } from './report.ts'
+import { countChats, type Report, reportPath } from './report.ts'
 import './reports.css'
 import { SummaryCards } from './summary-cards.tsx'
 import { type Interval, Trends } from './trends.tsx'
@@ -124,6 +124,7 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
   const total = useResource<Report>(reportPath(query)).value?.rows[0]
   const previousTotal = useResource<Report>(reportPath({ ...query, ...previous })).value?.rows[0]
   const hasBreakdown = !dimension && days <= DAYS_MAX_BY_DIMENSION
+  const byChannel = useResource<Report>(hasBreakdown ? reportPath({ ...query, group_by: 'channel' }) : null).value
   return (
     <>
       <ExportMenu query={query} groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}>
@@ -143,6 +144,7 @@ function Results({ period, zone, dimension, filter }: ResultsProps) {
         <SummaryCards
           total={total}
           previousTotal={previousTotal}
+          chats={byChannel && countChats(byChannel.rows)}
           count={countMetricOf(dimension)}
           query={query}
           onOpen={openFigure}

@@ -7,6 +7,8 @@ interface Props {
   total: ReportMetrics
   /** The metrics of the previous period. */
   previousTotal: ReportMetrics | undefined
+  /** The number of new live chats, or null if the period or the filter has no such figure. */
+  chats: number | null
   count: 'opened' | 'closed'
   query: Query
   onOpen: (figure: Figure) => void
@@ -22,7 +24,7 @@ interface Card {
 }
 
 /** The key metrics for the whole period. Metrics that are unavailable for the selected filter are omitted. */
-export function SummaryCards({ total, previousTotal, count, query, onOpen }: Props) {
+export function SummaryCards({ total, previousTotal, chats, count, query, onOpen }: Props) {
   const t = useWords()
   const numbers = new Intl.NumberFormat(t.locale)
   const change = previousTotal && previousTotal[count] > 0 ? total[count] / previousTotal[count] - 1 : null
@@ -68,8 +70,8 @@ export function SummaryCards({ total, previousTotal, count, query, onOpen }: Pro
       name: t('reports.left'),
       metric: 'left',
       count: left,
-      value: formatPercent(ratio(left, Math.max(total.opened, left)), t),
-      detail: t('reports.visitors', { n: left }),
+      value: chats === null ? numbers.format(left) : formatPercent(ratio(left, Math.max(chats, left)), t),
+      detail: chats === null ? '' : t('reports.of_chats', { left, n: Math.max(chats, left) }),
     },
     count === 'opened' && {
       name: t('reports.abandoned'),

@@ -14,7 +14,7 @@ const row = (from: number, opened: number, wait: number, more = {}) => ({
   resolution: times(opened, wait * 14),
   abandonment: times(Math.round(opened / 48), 220_000),
   csat: { ratings: Math.round(opened / 3), satisfied: 93 - (opened % 5) },
-  presence: { online: 100, busy: 20, load: 120 * (1 + (opened % 30) / 10) },
+  presence: { load_max: 2 + (opened % 5) },
   sla: {
     first_response: { met: opened, breached: Math.round(opened / 19) },
     next_response: { met: opened * 3, breached: Math.round(opened / 11) },
