@@ -21,6 +21,9 @@ it('every page has keywords in English and Chinese', () => {
 it.each([
   ['channels', ['add a mailbox', '添加邮箱', 'WhatsApp', 'WeChat', 'Telegram', 'IMAP', 'mailb', 'ｉｍａｐ']],
   ['sign-in', ['require a second factor', '要求两步验证', '双重认证', 'SSO', '2FA', '开启2fa', 'password']],
+  ['channels', ['inboxes']],
+  ['canned', ['saved replies']],
+  ['routing', ['office hours', 'timezone', 'round robin', '营业时间']],
   ['automations', ['create a rule', '创建规则']],
   ['visitors', ['erase a customer', '删除客户', 'GDPR']],
   ['people', ['reset password', '重置密码']],

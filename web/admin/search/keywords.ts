@@ -1,8 +1,8 @@
 /** Other words for each section, by section ID, separated by commas. The search uses both languages at once. */
 export const keywordsBySection: Readonly<Record<string, { en: string; zh: string }>> = {
   channels: {
-    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, signature',
-    zh: '邮箱, 邮件, 收信, 微信, 公众号, 企业微信, 飞书, 渠道, 邮件签名',
+    en: 'mailbox, email, IMAP, SMTP, Gmail, Outlook, Microsoft 365, WhatsApp, WeChat, WeCom, Feishu, Lark, Telegram, channel, signature, inboxes, shared inbox, quoting, acknowledgment',
+    zh: '邮箱, 邮件, 收信, 微信, 公众号, 企业微信, 飞书, 渠道, 邮件签名, 共享收件箱, 引用, 收件确认',
   },
   appearance: {
     en: 'widget, theme, brand, color, logo, greeting, pre-chat form, help center, live chat',
@@ -17,8 +17,8 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
   },
   teams: { en: 'team, group, department', zh: '团队, 分组, 部门, 技能组' },
   routing: {
-    en: 'routing rule, rule, assign, queue, business hours, opening hours, working hours, holiday, time zone',
-    zh: '分配规则, 规则, 路由, 排队, 工作时间, 节假日, 时区',
+    en: 'routing rule, rule, assign, queue, business hours, opening hours, working hours, office hours, holiday, time zone, timezone, round robin, round-robin, load balancing, ticket ownership',
+    zh: '分配规则, 规则, 路由, 排队, 工作时间, 节假日, 时区, 营业时间, 轮流分配, 轮询, 工单归属',
   },
   sla: { en: 'service level, response time, overdue, target', zh: '服务水平, 响应时间, 超时, 时限' },
   triggers: { en: 'trigger, proactive message, popup, campaign', zh: '触发器, 主动消息, 主动邀请, 弹窗' },
@@ -51,7 +51,10 @@ export const keywordsBySection: Readonly<Record<string, { en: string; zh: string
     en: 'LLM, AI, OpenAI, ChatGPT, DeepSeek, Dify, Coze, translation',
     zh: '大模型, 人工智能, 扣子, 翻译',
   },
-  canned: { en: 'saved reply, quick reply, template, shortcut', zh: '常用语, 话术, 模板, 快捷回复' },
+  canned: {
+    en: 'saved reply, saved replies, quick reply, quick replies, canned response, template, shortcut',
+    zh: '常用语, 话术, 模板, 快捷回复',
+  },
   import: { en: 'import, migrate, Chatwoot, move, history', zh: '导入, 迁移, 搬家, 历史记录' },
   labels: { en: 'label, tag, category', zh: '标签, 分类' },
   attributes: { en: 'attribute, custom field, property', zh: '属性, 自定义字段' },
