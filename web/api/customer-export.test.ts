@@ -15,3 +15,17 @@ it('combines the events and the email headers of all pages', async () => {
     emails: [{ of: 1 }, { of: 3 }],
   })
 })
+
+it('can leave out private notes and their edits', async () => {
+  const kept = [
+    { session: 's2', seq: 1, kind: 'message' },
+    { session: 's2', seq: 2, kind: 'edit', of: 1 },
+  ]
+  const notes = [
+    { session: 's1', seq: 1, kind: 'note' },
+    { session: 's1', seq: 2, kind: 'edit', of: 1 },
+    { session: 's1', seq: 3, kind: 'encrypted', encrypted: { note: true } },
+  ]
+  const get = async <T>() => ({ events: [...notes, ...kept], next: null }) as T
+  expect(JSON.parse(await fetchCustomerExport({ get }, 's1', { hasNotes: false })).events).toEqual(kept)
+})

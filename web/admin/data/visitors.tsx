@@ -9,7 +9,7 @@ import { timeFormats } from '../../ui/times.ts'
 import { erasureEn } from '../../ui/words/erasure-en.ts'
 import { erasureZhCN } from '../../ui/words/erasure-zh-CN.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
-import { TextField } from '../components/form.tsx'
+import { Switch, TextField } from '../components/form.tsx'
 import { EmptyState, SectionTitle } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
@@ -29,6 +29,7 @@ export function Visitors() {
   const [found, setFound] = useState<SearchResult | null>(null)
   const { act, problem } = useAction()
   const [hasErased, setHasErased] = useState(false)
+  const [hasNotes, setHasNotes] = useState(false)
   const search = async () => {
     setHasErased(false)
     setFound(await findCustomers(site.api, query))
@@ -51,7 +52,11 @@ export function Visitors() {
   }
   const save = ({ session }: Customer) =>
     act(async () =>
-      saveFile(`customer-${session}.json`, await fetchCustomerExport(site.api, session), 'application/json'),
+      saveFile(
+        `customer-${session}.json`,
+        await fetchCustomerExport(site.api, session, { hasNotes }),
+        'application/json',
+      ),
     )
   return (
     <>
@@ -75,6 +80,14 @@ export function Visitors() {
       <ErrorMessage problem={problem} />
       {found?.partial && <Warning>{t('reports.partial')}</Warning>}
       {found?.customers.length === 0 && <EmptyState title={t('empty.no_results')} />}
+      {found && found.customers.length > 0 && (
+        <Switch
+          label={t('erase.with_notes')}
+          hint={t('erase.with_notes_hint')}
+          isOn={hasNotes}
+          onSwitch={setHasNotes}
+        />
+      )}
       <ul class="rows">
         {found?.customers.map(customer => (
           <li key={customer.session}>
