@@ -1,8 +1,9 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { down } from '../ui/action-icons.ts'
 import { logout, menu, theme } from '../ui/console-icons.ts'
 import { Icon } from '../ui/icon.tsx'
 import { close, desk } from '../ui/icons.ts'
+import { lazy } from '../ui/lazy.tsx'
 import { MenuItem, MenuRoot } from '../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
@@ -14,6 +15,12 @@ import { SearchButton, SettingSearch } from './setting-search.tsx'
 import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
 import { useWords } from './words.ts'
+
+const OfferBanner = lazy(() => import('./offers/offer-banner.tsx').then(file => file.OfferBanner))
+/** The admins' start page, and the pages that have the offered settings. */
+const SECTIONS_WITH_OFFERS = ['appearance', 'channels', 'routing']
+/** A role with more pages than this gets collapsed groups, so that every group is visible without scrolling. */
+const EXPANDED_SECTIONS_MAX = 12
 
 /** The navigation and the open section. */
 export function Layout() {
@@ -50,6 +57,7 @@ export function Layout() {
       <Navigation sectionId={sectionId} onPick={() => setMenuOpen(false)} onSearch={() => setSearchOpen(true)} />
       <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
+        {SECTIONS_WITH_OFFERS.includes(sectionId) && <OfferBanner />}
         <section.View key={section.id} failed={<LoadFailure />} />
       </main>
       <SettingSearch isOpen={isSearchOpen} setOpen={setSearchOpen} />
@@ -76,8 +84,12 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
   const t = useWords()
   const site = useSite()
   const nav = useRef<HTMLElement>(null)
-  useEffect(() => {
-    nav.current?.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest' })
+  const groups = groupsFor(site.role)
+  const isShort = groups.flatMap(group => group.sections).length <= EXPANDED_SECTIONS_MAX
+  useLayoutEffect(() => {
+    const link = nav.current?.querySelector('[aria-current]')
+    link?.closest('details')?.setAttribute('open', '')
+    link?.scrollIntoView({ block: 'nearest' })
   }, [sectionId])
   return (
     <nav ref={nav} class="sidebar" aria-label={t('admin.title')}>
@@ -112,12 +124,14 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
         <Icon path={external} size={16} />
         <span>{t('admin.open_console')}</span>
       </a>
-      {groupsFor(site.role).map(group => (
-        <div key={group.name} class="nav-group">
-          <h2>
-            <Icon path={group.icon} size={16} />
-            {t(group.name)}
-          </h2>
+      {groups.map(group => (
+        <details key={group.name} class="nav-group" open={isShort}>
+          <summary>
+            <h2>
+              <Icon path={group.icon} size={16} />
+              {t(group.name)}
+            </h2>
+          </summary>
           {group.sections.map(({ id, name }) => (
             <a
               key={id}
@@ -126,10 +140,10 @@ function Navigation({ sectionId, onPick, onSearch }: { sectionId: string; onPick
               aria-current={id === sectionId ? 'page' : undefined}
               onClick={onPick}
             >
-              <span data-name={t(name)}>{t(name)}</span>
+              <span>{t(name)}</span>
             </a>
           ))}
-        </div>
+        </details>
       ))}
     </nav>
   )

@@ -70,6 +70,10 @@ export async function openPage(context: BrowserContext): Promise<{ page: Page; e
   return { page, errors }
 }
 
-/** Opens an admin page from the navigation. */
-export const openAdminPage = (page: Page, name: string) =>
-  page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link', { name, exact: true }).click()
+/** Opens an admin page from the navigation, and first its group if that is collapsed. */
+export async function openAdminPage(page: Page, name: string): Promise<void> {
+  const link = page.getByRole('link', { name, exact: true, includeHidden: true })
+  const group = page.locator('.nav-group', { has: link })
+  if ((await group.getAttribute('open')) === null) await group.locator('summary').click()
+  await group.locator(link).click()
+}

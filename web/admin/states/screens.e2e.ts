@@ -1,5 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
+import { openAdminPage } from '../../e2e/browser.ts'
 import { axeViolations, findOverflowInBothDirections, Screens, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
@@ -52,9 +53,17 @@ it('the navigation keeps its width when its longest entry is selected', async ()
   await screens.show(page, { state: 'people', locale: 'en-GB' })
   const navigation = page.getByRole('navigation', { name: 'Admin settings' })
   const before = await navigation.boundingBox()
-  await navigation.getByRole('link', { name: 'Export or erase a customer', exact: true }).click()
+  await openAdminPage(page, 'Export or erase a customer')
   await navigation.locator('[href="#visitors"][aria-current]').waitFor()
   expect(await navigation.boundingBox()).toEqual(before)
+})
+
+it('the navigation shows every group without scrolling, and expands the current one', async () => {
+  const { page } = await screens.window({ viewport: { width: 1366, height: 650 } })
+  await screens.show(page, { state: 'audit', locale: 'en-GB' })
+  const navigation = page.getByRole('navigation', { name: 'Admin settings' })
+  expect(await navigation.locator('[aria-current]').isVisible()).toBe(true)
+  expect(await navigation.evaluate(element => element.scrollHeight - element.clientHeight)).toBe(0)
 })
 
 it('every page has a screen', () => {

@@ -1,4 +1,5 @@
 // Every screen of the admin pages.
+import { savedAccount } from '../testing/fake-channels.ts'
 import { chooseFile, fill, pause, press, type State, translate } from './actions.ts'
 import { botStates } from './bot-states.ts'
 
@@ -18,6 +19,18 @@ export const states: Record<string, State> = {
   channels: { section: 'channels' },
   'channel-new': { section: 'channels', act: () => press('channels.new') },
   channel: { section: 'channels', act: () => press('action.edit_named', { name: 'shop' }) },
+  offers: {
+    section: 'channels',
+    prepare(api) {
+      const fields = { address: 'help@pinemoss.example', smtp_server: 'smtp.pinemoss.example' }
+      api.resources['channel-accounts'] = { accounts: [savedAccount('help', { platform: 'email', fields })] }
+      api.resources.mail = { ...api.resources.mail, can_send: false }
+    },
+    async act() {
+      while (!document.querySelector('.offer-banner')) await pause(20)
+      document.querySelector<HTMLElement>('.offer-banner .primary')?.click()
+    },
+  },
   encryption: { section: 'encryption' },
   plugins: { section: 'plugins' },
   plugin: { section: 'plugins', act: () => press('action.edit_named', { name: 'refunds' }) },
@@ -77,6 +90,18 @@ export const states: Record<string, State> = {
   reply: { section: 'canned', act: () => press('action.edit_named', { name: '/postage' }) },
   automations: { section: 'automations' },
   automation: { section: 'automations', act: () => press('action.edit_named', { name: 'Tidy up' }) },
+  'automation-warnings': {
+    section: 'automations',
+    prepare(api) {
+      const when = [
+        { fact: 'mailbox', is: ['support', 'Customer care'] },
+        { fact: 'text', contains: 'invoice, cancel' },
+      ]
+      const actions = [{ say: 'Hi {{visitor.name}}, this is #{{number}}.' }, { transfer: { team: 't9' } }]
+      api.resources.automations = { automations: [{ name: 'Billing', trigger: 'visitor_opened', when, actions }] }
+    },
+    act: () => press('action.edit_named', { name: 'Billing' }),
+  },
   macros: { section: 'macros' },
   macro: { section: 'macros', act: () => press('action.edit_named', { name: 'To the workshop' }) },
   labels: { section: 'labels' },

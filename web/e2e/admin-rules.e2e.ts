@@ -1,0 +1,107 @@
+// Tests the rule form's pickers and warnings, and the settings that an existing site is offered.
+import { readFileSync } from 'node:fs'
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openAdminPage } from './browser.ts'
+import { saveDialog, TestSite } from './test-site.ts'
+
+const site = new TestSite()
+let admin: Page
+
+beforeAll(async () => {
+  await site.start(1)
+  const fields = { address: 'help@shop.example', smtp_server: 'smtp.shop.example', password: 'secret' }
+  await site.api('PUT', 'channel-accounts/care', { platform: 'email', display_name: 'Customer care', fields })
+  admin = await site.logIn('/desk/admin/#channels')
+})
+afterAll(() => site.stop())
+
+const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
+const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true }).last()
+
+test('an existing site turns on the settings that it chooses, and is not asked again', async () => {
+  await admin.getByText('4 recommended settings').waitFor()
+  await click('Review settings')
+  await admin.getByRole('switch', { name: 'Quote the answered email' }).click()
+  await saveDialog(admin)
+  await admin.getByRole('region', { name: 'Recommended settings' }).waitFor({ state: 'detached' })
+  expect(await site.api('GET', 'rules')).toMatchObject({ ticket_ownership: true })
+  expect(await site.api('GET', 'mail')).toMatchObject({ on: true, mailbox: 'care', base_url: site.base })
+  const { accounts } = await site.api<{ accounts: { fields: object }[] }>('GET', 'channel-accounts')
+  expect(accounts).toMatchObject([
+    { display_name: 'Customer care', secrets: ['password'], fields: { acknowledgment: 'on' } },
+  ])
+  expect(accounts[0]?.fields).not.toHaveProperty('quoting')
+  expect(await admin.evaluate(() => localStorage.getItem('everdesk.declined-settings.demo'))).toBe('quoting')
+})
+
+test('a supervisor picks a mailbox, several channels, a variable and a teammate', async () => {
+  await site.cluster.agent('sorrel', 'supervisor')
+  const owner = admin
+  admin = await site.logIn('/desk/admin/#automations', 'sorrel')
+  await click('New rule')
+  await field('Name').fill('Billing')
+  await click('Add condition')
+  await field('Value').fill('invoice, cancel')
+  await admin.getByText('matches only the whole text').waitFor()
+  await field('Value').fill('invoice ')
+  await click('Add condition')
+  await field('Field').selectOption('Mailbox or channel account')
+  await field('Value').selectOption('Customer care')
+  await click('Add condition')
+  await field('Field').selectOption('Channel')
+  await field('Value').selectOption('Email')
+  await click('Or another value')
+  await field('Value 2').selectOption('WeChat')
+  await field('Step').selectOption('Reply')
+  await field('Reply').fill('Ticket #')
+  await click('Insert variable')
+  await admin.getByRole('menuitem', { name: 'Ticket number' }).click()
+  await click('Add step')
+  await field('Step').selectOption('Transfer')
+  await field('Assign to').selectOption('fern')
+  await saveDialog(admin)
+  const when = [
+    { fact: 'text', contains: 'invoice' },
+    { fact: 'mailbox', is: ['care'] },
+    { fact: 'channel', is: ['email', 'wechat'] },
+  ]
+  const actions = [{ say: 'Ticket #{{ticket.number}}' }, { transfer: { agent: 'a1' } }]
+  expect(await site.api('GET', 'automations')).toMatchObject({ automations: [{ when, actions }] })
+  await admin.context().close()
+  admin = owner
+})
+
+test("a removed team's rule has a warning, and does not pass to the next new team", async () => {
+  await site.api('PUT', 'teams/t1', { name: 'Refunds' })
+  await site.api('PUT', 'automations/Refunds', { trigger: 'labeled', actions: [{ transfer: { team: 't1' } }] })
+  await site.api('DELETE', 'teams/t1')
+  await openAdminPage(admin, 'Teams')
+  await click('New team')
+  await field('Name').fill('Sales')
+  await saveDialog(admin)
+  await openAdminPage(admin, 'Rules')
+  await admin.getByRole('listitem').filter({ hasText: 'Removed team' }).getByText('Has warnings').waitFor()
+})
+
+test("a customer's export has private notes only on request", async () => {
+  const { session } = await site.customer('Rosa')
+  await site.api('POST', `conversations/${session}/events`, { note: { text: 'Pays late' } })
+  await openAdminPage(admin, 'Export or erase a customer')
+  await admin.getByLabel('Customer', { exact: true }).fill('Rosa')
+  await expect
+    .poll(async () => {
+      await admin.getByLabel('Customer', { exact: true }).press('Enter')
+      return admin.getByRole('button', { name: 'Export' }).count()
+    })
+    .toBe(1)
+  const exported = async () => {
+    const [file] = await Promise.all([admin.waitForEvent('download'), click('Export')])
+    return readFileSync(await file.path(), 'utf8')
+  }
+  const withoutNotes = await exported()
+  expect(withoutNotes).toContain('Hello')
+  expect(withoutNotes).not.toContain('Pays late')
+  await admin.getByRole('switch', { name: 'Include private notes' }).click()
+  expect(await exported()).toContain('Pays late')
+})
