@@ -29,6 +29,12 @@ export function SetupPage({ nodes, link, onLogin }: Props) {
           hint: t('create_site.name_hint'),
           value: 'demo',
         },
+        {
+          name: 'displayName',
+          label: t('profile.display_name'),
+          autocomplete: 'name',
+          hint: t('create_site.display_name_hint'),
+        },
         { name: 'name', label: t('sign_in.name'), autocomplete: 'username', hint: t('create_site.username_hint') },
         {
           name: 'password',
@@ -38,8 +44,8 @@ export function SetupPage({ nodes, link, onLogin }: Props) {
         },
       ]}
       submitLabel={t('create_site.submit')}
-      onSubmit={({ site = '', name = '', password = '' }) =>
-        createFirstSite(nodes, { link, site, name, password }).then(onLogin)
+      onSubmit={({ site = '', displayName = '', name = '', password = '' }) =>
+        createFirstSite(nodes, { link, site, name, password }, displayName.trim()).then(onLogin)
       }
       explain={async error => {
         const weakness = await passwordProblem(error)

@@ -1,5 +1,6 @@
 // Stores the account that is signed in on this device, and sends the sign-in requests.
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
+import { CAPACITY_DEFAULT } from './people.ts'
 
 export interface Account {
   site: string
@@ -57,6 +58,7 @@ export async function login(nodes: readonly string[], site: string, name: string
 export async function createFirstSite(
   nodes: readonly string[],
   setup: { link: string; site: string; name: string; password: string },
+  displayName: string,
 ): Promise<Account> {
   const response = await requestAnyNode(nodes, 'setup', {
     method: 'POST',
@@ -64,12 +66,21 @@ export async function createFirstSite(
     body: JSON.stringify(setup),
   })
   const account = await saveLogin(nodes, (await response.json()).token)
-  // The setup link is used up, so a refusal must not fail the setup. The routing settings have the switch.
-  await requestAnyNode(nodes, 'rules', {
-    method: 'PUT',
-    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${account.token}` },
-    body: JSON.stringify({ ticket_ownership: true }),
-  }).catch(() => {})
+  const defaults = {
+    rules: { ticket_ownership: true },
+    [`seats/${account.agent}`]: { capacity: CAPACITY_DEFAULT },
+    'me/profile': { name: displayName },
+  }
+  // The setup link is used up, so a refusal must not fail the setup. The admin pages have these settings.
+  await Promise.allSettled(
+    Object.entries(defaults).map(([path, body]) =>
+      requestAnyNode(nodes, path, {
+        method: 'PUT',
+        headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${account.token}` },
+        body: JSON.stringify(body),
+      }),
+    ),
+  )
   return account
 }
 

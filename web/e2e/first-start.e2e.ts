@@ -40,6 +40,7 @@ test('a new user answers a visitor within two minutes', async () => {
   const { page, errors } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await page.goto(link)
   await page.getByLabel('Site name').fill('tents')
+  await page.getByLabel('Display name').fill('Fern Lee')
   await page.getByLabel('Username').fill('Fern Lee')
   await page.getByLabel('Password').fill(PASSWORD)
   await page.getByRole('button', { name: 'Create site' }).click()
@@ -53,7 +54,6 @@ test('a new user answers a visitor within two minutes', async () => {
   await page.getByLabel('Name', { exact: true }).fill('Tents and more')
   await page.getByRole('link', { name: 'Next: Installation' }).click()
   await page.getByRole('heading', { name: 'Install the chat widget' }).waitFor()
-  await page.getByRole('link', { name: 'Next: Teammates' }).waitFor()
   const snippet = await until('the snippet is shown', 10_000, async () =>
     (await page.locator('pre, textarea').allTextContents()).find(text => text.includes('widget.js')),
   )
@@ -62,6 +62,14 @@ test('a new user answers a visitor within two minutes', async () => {
   const { page: tents } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await tents.goto(shop.origin)
   await page.getByText('Widget installed').waitFor()
+  await page.getByRole('link', { name: 'Next: Email' }).click()
+  await page.getByRole('button', { name: 'Connect a mailbox' }).click()
+  await page.getByRole('dialog').getByLabel('Name', { exact: true }).fill('Support')
+  await page.getByRole('dialog').getByLabel('Email address').fill('help@tents.example')
+  for (const name of ['Save', 'Done']) await page.getByRole('dialog').getByRole('button', { name }).click()
+  await page.getByRole('listitem').getByText('Support', { exact: true }).waitFor()
+  await page.getByRole('link', { name: 'Next: Teammates' }).click()
+  await page.getByRole('row', { name: 'Fern Lee' }).getByRole('cell', { name: '6', exact: true }).waitFor()
   await tents.getByRole('button', { name: 'Open chat' }).click()
   const chat = tents.frameLocator('iframe')
   await chat.getByText('Tents and more').first().waitFor()
@@ -81,6 +89,7 @@ test('a new user answers a visitor within two minutes', async () => {
   // The setup link works only once.
   const { page: second } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await second.goto(link)
+  await second.getByLabel('Display name').fill('Alder')
   await second.getByLabel('Username').fill('alder')
   await second.getByLabel('Password').fill(PASSWORD)
   await second.getByRole('button', { name: 'Create site' }).click()

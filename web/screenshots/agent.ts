@@ -4,7 +4,6 @@ import { until } from '../e2e/cluster.ts'
 import { composer, type Studio, select, send } from './studio.ts'
 
 export async function workAsAgent(studio: Studio, owner: Page, agent: Page): Promise<void> {
-  await setDisplayName(studio, owner, studio.shop.owner.name)
   await setDisplayName(studio, agent, studio.shop.agent.name)
   // The console loads the names of teammates when it opens.
   for (const page of [owner, agent]) await page.reload()

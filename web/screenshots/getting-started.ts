@@ -87,6 +87,7 @@ async function install(studio: Studio, admin: Page, snippet: string): Promise<vo
 
 async function fillInSetup(studio: Studio): Promise<Page> {
   const page = await studio.open(await studio.secret('setup-link'))
+  await studio.field(page, 'profile.display_name').fill(studio.shop.owner.name)
   await studio.field(page, 'sign_in.name').fill(studio.shop.owner.username)
   await studio.field(page, 'sign_in.password').fill(PASSWORD)
   return page

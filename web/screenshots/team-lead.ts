@@ -1,5 +1,6 @@
 // The steps of docs/guides/team-lead.md.
 import type { Page } from 'playwright-core'
+import { openAdminPage } from '../e2e/browser.ts'
 import { PASSWORD } from '../e2e/cluster.ts'
 import { composer, type Studio, select } from './studio.ts'
 
@@ -18,12 +19,12 @@ export async function setUpTeam(studio: Studio, owner: Page): Promise<Page> {
 
 async function createTeams(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'tab.teams', 'link')
+  await openAdminPage(admin, studio.t('tab.teams'))
   const { support, wholesale } = studio.shop.teams
   for (const team of [support, wholesale]) {
     await studio.click(admin, 'team.new')
     await studio.field(dialog, 'common.name').fill(team)
-    if (team === wholesale) await dialog.getByLabel(studio.shop.owner.username).check()
+    if (team === wholesale) await dialog.getByLabel(studio.shop.owner.name).check()
     await dialog.getByLabel(studio.t('team.receives_unrouted')).setChecked(team === support)
     await submit(studio, admin)
   }
@@ -31,7 +32,7 @@ async function createTeams(studio: Studio, admin: Page): Promise<void> {
 
 async function invite(studio: Studio, admin: Page): Promise<Page> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'tab.people', 'link')
+  await openAdminPage(admin, studio.t('tab.people'))
   await studio.click(admin, 'teammate.invite')
   await studio.field(dialog, 'teammate.username').fill(studio.shop.agent.username)
   await studio.field(dialog, 'profile.display_name').fill(studio.shop.agent.name)
@@ -47,14 +48,14 @@ async function invite(studio: Studio, admin: Page): Promise<Page> {
 }
 
 async function setCapacity(studio: Studio, admin: Page): Promise<void> {
-  await studio.field(admin, 'action.edit_named', { name: studio.shop.owner.username }).click()
+  await studio.field(admin, 'action.edit_named', { name: studio.shop.owner.name }).click()
   await studio.field(admin.getByRole('dialog'), 'teammate.capacity').fill('4')
   await submit(studio, admin)
 }
 
 async function addRule(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'nav.routing', 'link')
+  await openAdminPage(admin, studio.t('nav.routing'))
   await studio.click(admin, 'routing.new_rule')
   await studio.field(dialog, 'routing.field').selectOption('email')
   await studio.field(dialog, 'routing.operator').selectOption('contains')
@@ -69,14 +70,14 @@ async function addRule(studio: Studio, admin: Page): Promise<void> {
 
 async function addReplies(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
-  await studio.click(admin, 'tab.canned', 'link')
+  await openAdminPage(admin, studio.t('tab.canned'))
   for (const [shortcut, text] of studio.shop.canned) {
     await studio.click(admin, 'canned.new')
     await studio.field(dialog, 'canned.shortcut').fill(shortcut)
     await studio.field(dialog, 'canned.text').fill(text)
     await submit(studio, admin)
   }
-  await studio.click(admin, 'tab.macros', 'link')
+  await openAdminPage(admin, studio.t('tab.macros'))
   await studio.click(admin, 'macro.new')
   await studio.field(dialog, 'common.name').fill(studio.shop.macro.name)
   await dialog.getByRole('textbox', { name: studio.t('macro.say') }).fill(studio.shop.macro.reply)
@@ -86,7 +87,7 @@ async function addReplies(studio: Studio, admin: Page): Promise<void> {
 }
 
 async function publishAppearance(studio: Studio, admin: Page): Promise<void> {
-  await studio.click(admin, 'nav.appearance', 'link')
+  await openAdminPage(admin, studio.t('nav.appearance'))
   await studio.field(admin, 'appearance.name').fill('Pinemoss')
   await studio.field(admin, 'appearance.greeting').fill(studio.shop.greeting)
   for (const [index, topic] of studio.shop.topics.entries()) {
@@ -121,7 +122,7 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
 }
 
 export async function setBusinessHours(studio: Studio, admin: Page): Promise<void> {
-  await studio.click(admin, 'nav.routing', 'link')
+  await openAdminPage(admin, studio.t('nav.routing'))
   await studio.click(admin, 'hours.set')
   await studio.field(admin, 'hours.time_zone').fill(studio.shop.timeZone)
   await studio.click(admin, 'hours.add_date')

@@ -7,7 +7,7 @@ import './login.css'
 export interface LoginField {
   name: string
   label: string
-  autocomplete: 'organization' | 'username' | 'current-password' | 'new-password' | 'one-time-code'
+  autocomplete: 'organization' | 'name' | 'username' | 'current-password' | 'new-password' | 'one-time-code'
   hint?: ComponentChildren
   value?: string
   hasFocus?: boolean

@@ -1,4 +1,6 @@
 import { PLATFORMS, type Platform } from '../../ui/channels.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { PLATFORM_ICONS } from './platform-icons.ts'
 import { useChannelWords } from './words.ts'
 
 /** A button for each platform that can be connected. */
@@ -9,6 +11,7 @@ export function PlatformTiles({ onPick }: { onPick: (platform: Platform) => void
       {PLATFORMS.map(platform => (
         <li key={platform}>
           <button type="button" class="btn" onClick={() => onPick(platform)}>
+            <Icon path={PLATFORM_ICONS[platform]} />
             <b>{t(`channel.${platform}`)}</b> <span class="muted">{t(`platform_about.${platform}`)}</span>
           </button>
         </li>

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { CAPACITY_DEFAULT } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -13,7 +14,7 @@ interface Props {
   onLink: (link: string, name: string) => void
   onSent: (address: string) => void
 }
-const DEFAULT_SEAT: SeatDraft = { role: 'agent', capacity: '6', teams: [], skills: '' }
+const DEFAULT_SEAT: SeatDraft = { role: 'agent', capacity: String(CAPACITY_DEFAULT), teams: [], skills: '' }
 
 /** Adds a teammate, who then chooses a password through a link. */
 export function Invite({ onClose, onLink, onSent }: Props) {
