@@ -9,7 +9,7 @@ it('combines the events and the email headers of all pages', async () => {
     'customers/s1/export?after=0-2': { ...sessions, events: [{ seq: 3 }], emails: [{ of: 3 }], next: null },
   }
   const get = async <T>(path: string) => pages[path] as T
-  expect(JSON.parse(await fetchCustomerExport({ get }, 's1'))).toEqual({
+  expect(JSON.parse(await fetchCustomerExport({ get }, 's1', { hasNotes: true }))).toEqual({
     ...sessions,
     events: [{ seq: 1 }, { seq: 2 }, { seq: 3 }],
     emails: [{ of: 1 }, { of: 3 }],

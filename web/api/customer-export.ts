@@ -8,7 +8,7 @@ type ExportedEvent = Partial<SessionEvent>
 export async function fetchCustomerExport(
   api: Pick<SiteApi, 'get'>,
   session: string,
-  { hasNotes } = { hasNotes: true },
+  { hasNotes }: { hasNotes: boolean },
 ): Promise<string> {
   const events: ExportedEvent[] = []
   const emails: object[] = []

@@ -1,8 +1,10 @@
 // Tests the agent's actions against an in-memory site.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { DeskView } from '../api/types.ts'
 import { memoryStore } from '../protocol/store.ts'
 import { Desk } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
+import type { Ticket } from './desk/tickets.ts'
 import { Screen } from './screen.ts'
 import { FakeSite } from './testing/fake-site.ts'
 import { useShortcuts } from './use-shortcuts.ts'
@@ -188,4 +190,44 @@ test.each([true, false])("setting out of office to %s keeps the agent's status",
   void screen.desk.setOutOfOffice(out_of_office)
   await vi.advanceTimersByTimeAsync(100)
   expect(site.requests).toContainEqual({ path: 'me/seat', body: { state: 'busy', out_of_office } })
+})
+
+test.each([
+  ['email', 'open', true, false, true],
+  ['wechat', 'snoozed', true, false, true],
+  ['web', 'open', true, true, true],
+  ['web', 'open', true, false, false],
+  ['email', 'closed', true, false, false],
+  ['email', 'open', false, false, false],
+] as const)(
+  "an agent takes over a teammate's %s that is %s, with ownership %s and the visitor gone %s: %s",
+  async (channel, state, ticket_ownership, visitor_left, can) => {
+    const { desk } = screen
+    const rules = { ticket_ownership }
+    site.add('s1', {}, { channel, state, agent: state === 'open' ? 'a2' : null, last_agent: 'a2' })
+    await show('s1')
+    const me = { ...desk.state.me, role: 'agent' } as const
+    vi.spyOn(desk, 'state', 'get').mockReturnValue({ ...desk.state, me, site: { ...site.desk, rules } as DeskView })
+    vi.spyOn(desk.tickets, 'get').mockReturnValue({ visitor_left } as Ticket)
+    screen.takeOver()
+    await vi.advanceTimersByTimeAsync(100)
+    const transfers = site.requests.filter(({ path }) => path === 'conversations/s1/transfer')
+    expect(transfers.map(({ body }) => body)).toEqual(can ? [{ agent: 'a1' }] : [])
+  },
+)
+
+test.each([
+  ['Resolve', () => screen.resolve(), ['kim', 'noa']],
+  ['Wait for customer', () => screen.waitForCustomer(), ['kim', 'noa']],
+  ['Send and resolve', () => screen.resolveAfterReply('s1', { to: ['dee'], cc: ['kim'] }), ['noa']],
+])('%s asks once before it ends the wait of other people', async (_, act, addresses) => {
+  await showFirstOfThree()
+  vi.spyOn(screen.desk.tickets, 'get').mockReturnValue({ awaiting: ['kim', 'noa'] } as unknown as Ticket)
+  const changes = () => site.requests.filter(({ path }) => /s1\/(close|ticket)$/.test(path))
+  act()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([screen.state.dialog, screen.unconfirmed?.addresses, changes()]).toEqual(['awaiting', addresses, []])
+  screen.unconfirmed?.run()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([screen.state.dialog, changes().length]).toEqual([null, 1])
 })

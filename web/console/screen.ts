@@ -2,14 +2,16 @@
 
 import type { SiteResponse, SiteSchema } from '../api/schemas.ts'
 import type { Offer } from '../protocol/agent-frames.ts'
+import type { EmailEnvelope } from '../protocol/frames.ts'
 import { Observable } from '../protocol/observable.ts'
 import { type BulkAction, BulkRunner } from './bulk/runner.ts'
 import { Selection } from './bulk/selection.ts'
 import type { AssistTask } from './conversation/assist-tasks.ts'
 import type { Desk, Recipient } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
+import { hasRecipient } from './desk/envelope.ts'
 import { type Lists, seqOf } from './desk/lists.ts'
-import { hasOwnership, isClaimable } from './desk/ownership.ts'
+import { hasOwnership, isClaimable, isTicket } from './desk/ownership.ts'
 import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
 import { canChange, isSupervisor } from './permissions.ts'
@@ -28,6 +30,7 @@ export type Dialog =
   | 'outOfOffice'
   | 'changeCustomer'
   | 'merge'
+  | 'awaiting'
   | BulkDialog
 export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
@@ -105,6 +108,8 @@ export class Screen extends Observable<ScreenState> {
   readonly selection: Selection
   readonly bulk: BulkRunner
   composer: ComposerHandle | null = null
+  /** The action that the `awaiting` dialog confirms, and the people whose wait it would end. */
+  unconfirmed: { outcome: Undo['outcome']; addresses: readonly string[]; run(): void } | null = null
   /** The composer that is about to appear should take the focus. */
   wantsFocus = false
   #state: ScreenState = {
@@ -290,6 +295,8 @@ export class Screen extends Observable<ScreenState> {
     const { agent, role } = this.desk.state.me
     if (!view || role === 'viewer') return false
     const isMine = view.state === 'open' && view.agent === agent
+    const ticket = this.desk.tickets.get(view.session)
+    const owner = view.state === 'snoozed' ? view.last_agent : view.agent
     if ((action === 'reply' || action === 'resolve') && isClaimable(this.desk.state.site, view)) return true
     switch (action) {
       case 'write':
@@ -302,6 +309,8 @@ export class Screen extends Observable<ScreenState> {
       case 'take':
         return view.state === 'waiting'
       case 'takeOver':
+        if (hasOwnership(this.desk.state.site) && (isTicket(view) || ticket?.visitor_left) && owner && owner !== agent)
+          return true
         return view.state === 'bot' || (isSupervisor(role) && view.state === 'open' && !isMine)
       case 'reopen':
         return (
@@ -317,13 +326,10 @@ export class Screen extends Observable<ScreenState> {
       case 'start':
         return view.state === 'closed' && !this.can('invite')
       case 'changeCustomer':
-      case 'merge': {
-        const ticket = this.desk.tickets.get(view.session)
+      case 'merge':
         if (!ticket || ticket.side || ticket.merge_target) return false
-        const owner = view.state === 'snoozed' ? view.last_agent : view.agent
         if (owner !== null && owner !== agent && !isSupervisor(role)) return false
         return action === 'merge' ? !ticket.spam : view.channel === 'email' && Boolean(view.link)
-      }
       case 'note':
         return true
     }
@@ -346,14 +352,15 @@ export class Screen extends Observable<ScreenState> {
   }
 
   /** Resolves a conversation once its queued reply is stored. If the reply is rejected, the conversation stays open. */
-  resolveAfterReply(session: string): void {
+  resolveAfterReply(session: string, email?: EmailEnvelope): void {
+    const isAccepted = this.desk.conversation(session).whenAccepted()
     const resolve = async () => {
-      if (!(await this.desk.conversation(session).whenAccepted())) throw new Error('the reply was rejected')
+      if (!(await isAccepted)) throw new Error('the reply was rejected')
       await this.desk.resolve(session)
     }
     // The agent can open another conversation while a queued ticket is being claimed.
-    if (session === this.#state.activeSession) this.#actAndAdvance('resolve', 'resolved', resolve)
-    else resolve().catch(() => {})
+    if (session === this.#state.activeSession) this.#actAndAdvance('resolve', 'resolved', resolve, email)
+    else if (!this.#awaiting(session, email).length) resolve().catch(() => {})
   }
 
   snooze(until: number): void {
@@ -395,15 +402,30 @@ export class Screen extends Observable<ScreenState> {
     else this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
-  /** Starts the action, and opens the next conversation without waiting for the result. */
+  /** Those besides the customer who wait for an answer, and do not get this email. */
+  #awaiting(session: string, email: EmailEnvelope | undefined) {
+    return this.desk.tickets.get(session)?.awaiting?.filter(address => !hasRecipient(email, address)) ?? []
+  }
+
+  /**
+   * Starts the action, and opens the next conversation without waiting for the result. It asks first if the action ends
+   * the wait of someone who is not in `answered`.
+   */
   #actAndAdvance(
     kind: 'reply' | 'resolve' | 'snooze' | 'transfer',
     undo: Undo['outcome'] | null,
     action: (session: string, conversation: number) => Promise<void>,
+    answered?: EmailEnvelope,
   ) {
     const session = this.#state.activeSession
     const conversation = session && this.desk.conversation(session).state.view?.conversation
     if (!session || !conversation || !this.can(kind) || this.hasJustAdvanced('conversation')) return
+    const addresses = this.#awaiting(session, answered)
+    if (addresses.length && (undo === 'resolved' || undo === 'waiting')) {
+      const run = () => this.#actAndAdvance(kind, undo, action, { to: this.#awaiting(session, {}) })
+      this.unconfirmed = { outcome: undo, addresses, run }
+      return this.open('awaiting')
+    }
     const name = this.lists.row(session)?.name ?? null
     this.select(this.#nextAfter(session))
     if (this.#state.activeSession) this.#advancedAt.conversation = performance.now()

@@ -33,6 +33,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   outOfOffice: lazy(() => import('./dialogs/out-of-office.tsx').then(file => file.OutOfOffice)),
   changeCustomer: lazy(() => import('./tickets/change-customer.tsx').then(file => file.ChangeCustomer)),
   merge: lazy(() => import('./tickets/merge-dialog.tsx').then(file => file.MergeConversations)),
+  awaiting: lazy(() => import('./tickets/confirm-awaiting.tsx').then(file => file.ConfirmAwaiting)),
   bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
   bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
   bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),

@@ -105,3 +105,20 @@ test("a customer's export has private notes only on request", async () => {
   await admin.getByRole('switch', { name: 'Include private notes' }).click()
   expect(await exported()).toContain('Pays late')
 })
+
+test("the console's export has private notes only on request", async () => {
+  const { session } = await site.customer('Ruth')
+  await site.api('POST', `conversations/${session}/events`, { note: { text: 'Pays late' } })
+  const page = await site.logIn(`/desk/console/#customers/${session}`)
+  const exported = async (hasNotes: boolean) => {
+    await page.getByRole('button', { name: 'Export data' }).click()
+    const dialog = page.getByRole('dialog')
+    if (hasNotes) await dialog.getByLabel('Include private notes').check()
+    const download = page.waitForEvent('download')
+    await dialog.getByRole('button', { name: 'Export data' }).click()
+    await dialog.waitFor({ state: 'detached' })
+    return readFileSync(await (await download).path(), 'utf8')
+  }
+  expect(await exported(false)).not.toContain('Pays late')
+  expect(await exported(true)).toContain('Pays late')
+})

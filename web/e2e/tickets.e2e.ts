@@ -137,12 +137,21 @@ test('an agent gives a forwarded request to its customer, and merges it with the
   const { number, customer } = (await ticket(target)) ?? {}
   const agent = await site.logIn(`/desk/console/#all/${source}`)
   const panel = agent.getByRole('complementary')
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
+  const answerFirst = () =>
+    agent.locator('.is-email').first().getByRole('button', { name: 'Reply', exact: true }).click()
+  await answerFirst()
+  await replyField(agent).fill('We have your request.')
+  await poll(recipients).toEqual(['rowan@office.example'])
   await panel.getByRole('button', { name: 'Change customer' }).click()
   await agent.getByRole('dialog').getByRole('textbox').fill('finn@home.example')
   await agent.evaluate(axe)
   expect.soft(await axeViolations(agent)).toEqual([])
   await agent.keyboard.press('Enter')
   await poll(() => ticket(source)).toMatchObject({ customer })
+  await poll(recipients).toEqual(['finn@home.example'])
+  await answerFirst()
+  await poll(recipients).toEqual(['rowan@office.example'])
 
   await panel.getByRole('button', { name: 'Merge conversations' }).click()
   await agent.getByRole('radio', { name: /same customer/ }).check()
@@ -156,4 +165,46 @@ test('an agent gives a forwarded request to its customer, and merges it with the
   await agent.goto(`${site.base}console/#all/${source}`)
   await agent.getByRole('button', { name: `Open #${number}` }).waitFor()
   await agent.getByRole('log').getByText('Question direct').waitFor()
+})
+
+test("Resolve asks about a merged ticket's second customer", async () => {
+  const target = await receive('tent', 'gus@home.example')
+  const source = await receive('pegs', 'hal@home.example')
+  await poll(() => site.api('GET', `tickets?sessions=${target}`)).toMatchObject({
+    tickets: [{ number: expect.any(Number) }],
+  })
+  const { head } = await site.api<{ head: number }>('GET', `conversations/${source}`)
+  await site.api('POST', `conversations/${source}/ticket/merge`, { into: target, seen: head })
+  const agent = await site.logIn(`/desk/console/#all/${target}`)
+  const dialog = agent.getByRole('dialog')
+  await agent
+    .getByRole('list', { name: /^Merged from/ })
+    .getByText('Question pegs')
+    .waitFor()
+  await agent.getByRole('main').getByRole('button', { name: 'Resolve', exact: true }).click()
+  await dialog.getByText('Nobody has answered hal@home.example').waitFor()
+  await dialog.getByRole('button', { name: 'Resolve' }).click()
+  await poll(() => site.api('GET', `conversations/${target}`)).toMatchObject({ state: 'closed' })
+  await agent.context().close()
+})
+
+test('a reply that Change customer has stopped is edited and sent to the new customer', async () => {
+  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
+  const session = await receive('typo', 'ivy@hmoe.example')
+  await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({
+    state: expect.stringMatching(/open|waiting/),
+  })
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
+  await poll(recipients).toEqual(['ivy@hmoe.example'])
+  await replyField(agent).fill('It is 90.')
+  await replyField(agent).press('Control+Enter')
+  await agent.getByRole('button', { name: 'Undo' }).waitFor()
+  await site.api('POST', `conversations/${session}/ticket/customer`, { address: 'ivy@home.example' })
+  await agent.getByRole('button', { name: 'Resend to ivy@hmoe.example' }).waitFor()
+  await agent.getByRole('button', { name: 'Edit and resend' }).click()
+  await agent.getByRole('button', { name: 'Write to customer' }).click()
+  await poll(recipients).toEqual(['ivy@home.example'])
+  expect(await replyField(agent).inputValue()).toBe('It is 90.')
+  await agent.context().close()
 })

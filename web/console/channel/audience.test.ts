@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { Drafts } from '../desk/drafts.ts'
 import { type Audience, forAnswer } from '../desk/envelope.ts'
-import { hintsOf, noticeOf, quotationOf, replyOf } from './audience.ts'
+import { hintsOf, noticeOf, quotationOf, type Reply, replyOf, subjectOf } from './audience.ts'
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
@@ -15,9 +15,9 @@ const emails = [both, fitter].map((each, at) => ({
   reply: { ...each, offered: ['kim'] },
 }))
 
-function hints(shown: Audience, kept?: Audience, awaiting?: string[]) {
+function hints(shown: Audience, kept?: Audience, awaiting: string[] = []) {
   const reply = replyOf({ thread, emails }, 0)
-  return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept, awaiting)
+  return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept, { awaiting })
 }
 
 it('replies to the newest email, or to the chosen one', () => {
@@ -51,10 +51,10 @@ it("offers other recipients after a new email, but not after the agent's own cha
 })
 
 it('gives one notice about the recipients, with its fix', () => {
-  const notice = (quoted: number, audience: Audience, kept?: Audience, awaiting?: string[]) => {
+  const notice = (quoted: number, audience: Audience, kept?: Audience, awaiting: string[] = []) => {
     const reply = replyOf({ thread, emails }, quoted)
     const shown = { ...audience, bcc: [], subject: '', signature: true }
-    return reply && noticeOf(reply, shown, hintsOf(reply, shown, kept, awaiting))
+    return reply && noticeOf(reply, shown, hintsOf(reply, shown, kept, { awaiting }))
   }
   expect([notice(2, fitter), notice(1, both), notice(1, { ...both, cc: [] })]).toEqual([null, null, null])
   expect(notice(2, both, both, ['kim'])).toMatchObject({ kind: 'outdated', fix: fitter })
@@ -63,9 +63,23 @@ it('gives one notice about the recipients, with its fix', () => {
   expect(notice(1, { ...both, cc: ['kim'] })).toMatchObject({ kind: 'left_out', fix: { cc: ['kim', 'fitter'] } })
 })
 
-it('lets the answered email decide To and Cc, and keeps the other changes', () => {
-  const changes = { ...both, bcc: ['kim'], quote: true, reply_to: 1 }
-  expect([forAnswer(changes, false), forAnswer(changes, true)]).toEqual([{ bcc: ['kim'] }, { bcc: ['kim'], cc: [] }])
+it('lets the answered email decide every recipient and the subject', () => {
+  const changes = { ...both, bcc: ['kim'], subject: 'Trade price', signature: true, quote: true, reply_to: 1 }
+  expect([forAnswer(changes), forAnswer(changes, true)]).toEqual([undefined, { cc: [] }])
+  expect(forAnswer({ ...changes, signature: false })).toEqual({ signature: false })
+})
+
+it('never offers the first address of a side conversation again', () => {
+  const reply = replyOf({ thread, emails: [] }, 0) as Reply
+  const shown = { ...fitter, bcc: [], subject: '', signature: true }
+  const hints = hintsOf(reply, shown, reply.audience, { side: true })
+  expect([hints.omitsCustomer, noticeOf(reply, shown, hints)]).toEqual([false, null])
+})
+
+it("uses a merged thread's subject for its customer alone", () => {
+  const reply = replyOf({ thread, emails }, 0) as Reply
+  const subject = (to: string[]) => subjectOf(reply, { to, cc: [], bcc: [] }, [{ address: 'kim', subject: 'Pegs' }])
+  expect([['kim'], ['kim', 'dee'], ['fitter']].map(subject)).toEqual(['Pegs', 'Hi', 'Hi'])
 })
 
 it('quotes an email by default only if every recipient was on it', () => {
@@ -89,4 +103,19 @@ it("keeps a draft's recipients across a reload, until the draft is empty", async
   after.setText('s1', 'reply', '')
   expect(after.get('s1').audience).toBeUndefined()
   after.stop()
+})
+
+it('forgets the chosen recipients of an empty draft after leaving or a reload', async () => {
+  const store = memoryStore()
+  const sessions = ['empty', 'written']
+  const before = new Drafts(store, 'fern')
+  before.setText('written', 'reply', 'Your price is')
+  for (const session of sessions) before.setEnvelope(session, fitter)
+  const after = new Drafts(store, 'fern')
+  await after.load()
+  for (const session of sessions) before.resetIfEmpty(session)
+  for (const drafts of [before, after]) {
+    expect(sessions.map(session => drafts.get(session).envelope)).toEqual([undefined, fitter])
+    drafts.stop()
+  }
 })

@@ -1,6 +1,7 @@
 // Chooses the default recipients of a reply by email, and the alternatives that the composer offers.
 import { findLast } from '../../ui/list.ts'
 import { type Audience, type Envelope, hasRecipient, RECIPIENT_FIELDS } from '../desk/envelope.ts'
+import type { Ticket } from '../desk/tickets.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 
 export interface Reply {
@@ -23,13 +24,19 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
 
 export type Hints = ReturnType<typeof hintsOf>
 
-/** `kept` are the default recipients from when the draft was started. `awaiting` are others who wait for an answer. */
-export function hintsOf(reply: Reply, shown: Envelope, kept: Audience | undefined, awaiting: readonly string[] = []) {
+/** `kept` are the default recipients from when the draft was started. A side conversation has no customer. */
+export function hintsOf(
+  reply: Reply,
+  shown: Envelope,
+  kept: Audience | undefined,
+  { awaiting = [], side = false }: Partial<Ticket> = {},
+) {
   const isMissing = (address: string) => !hasRecipient(shown, address)
   const differs = (audience: Audience) => keyOf(audience) !== keyOf(reply.audience)
   return {
     isOutdated: kept !== undefined && differs(kept) && differs(shown),
-    omitsCustomer: reply.customer.to.some(isMissing),
+    isSide: side,
+    omitsCustomer: !side && reply.customer.to.some(isMissing),
     awaiting: awaiting.filter(isMissing),
     offered: reply.offered.filter(address => isMissing(address) && !awaiting.includes(address)),
   }
@@ -47,6 +54,8 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
   const expected = [...audience.to, ...audience.cc]
   const adding = (address: string) => ({ address, fix: { cc: [...shown.cc, address] } })
   if (hints.isOutdated) return { kind: 'outdated', address: expected.join(', '), fix: audience }
+  // Its first address may be mistyped, and must not be offered again.
+  if (hints.isSide) return null
   if (hints.awaiting[0]) return { kind: 'awaiting', ...adding(hints.awaiting[0]) }
   const added = customer.to.find(address => hasRecipient(shown, address) && !expected.includes(address))
   if (added) {
@@ -70,4 +79,14 @@ export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown
   return { of, author, isShared, isDefault: thread.quoting && isShared }
 }
 
-const keyOf = ({ to, cc }: Audience) => [...to, ...cc].sort().join()
+/** Like the node, gives the customer of a merged thread their own subject, and not that of the other customer. */
+export function subjectOf(
+  { subject, customer }: Reply,
+  shown: Omit<Envelope, 'subject' | 'signature'>,
+  sources: readonly { address: string; subject?: string | null | undefined }[],
+): string {
+  if (hasRecipient(shown, customer.to[0])) return subject
+  return sources.find(({ address }) => address === shown.to[0])?.subject ?? subject
+}
+
+export const keyOf = ({ to, cc }: Audience) => [...to, ...cc].sort().join()

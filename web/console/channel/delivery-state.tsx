@@ -3,8 +3,11 @@ import type { ChannelLink } from '../../api/types.ts'
 import { check, checks, clock } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import type { Conversation } from '../desk/conversation.ts'
+import { RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import type { Email } from '../email-cards/emails.ts'
 import { useDesk } from '../use-screen.ts'
+import { EditButton } from './edit-button.tsx'
 import { windowState } from './limits.ts'
 import { UndoButton } from './undo-button.tsx'
 import { useChannelWords } from './words.ts'
@@ -23,6 +26,10 @@ interface DeliveryStateProps {
   link: ChannelLink | null | undefined
   /** Who wrote the message and when. Empty if that is shown elsewhere. */
   author: string
+  /** The headers, if the message is an email. */
+  email?: Email | undefined
+  /** Whether a failed email can be copied into its conversation's draft. */
+  canEdit?: boolean
 }
 
 /** Shows the delivery state of a message that is sent through a messaging platform. */
@@ -52,12 +59,17 @@ export function DeliveryState(props: DeliveryStateProps) {
   )
 }
 
-function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateProps) {
+function Failure({ item, conversation, link, email, canEdit }: DeliveryStateProps) {
+  const { seq, outbound } = item
   const t = useChannelWords()
   const { me } = useDesk()
   const [isRefused, setRefused] = useState(false)
   const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
   const isOpen = link && ['open', 'ending'].includes(windowState(link, Date.now()))
+  const canResend = isOpen && seq !== null && me.role !== 'viewer'
+  const address = RECIPIENT_FIELDS.flatMap(field => email?.[field] ?? [])
+    .map(each => each.address)
+    .join(', ')
   return (
     <p class="meta has-error undelivered">
       <span title={outbound?.detail}>
@@ -65,11 +77,12 @@ function Failure({ item: { seq, outbound }, conversation, link }: DeliveryStateP
         {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
       </span>
       {isRefused && <span role="alert">{t('delivery.resend_failed')}</span>}
-      {isOpen && seq !== null && me.role !== 'viewer' && (
+      {canResend && (
         <button type="button" onClick={() => void conversation.resend(seq).catch(() => setRefused(true))}>
-          {t('delivery.resend')}
+          {address ? t('delivery.resend_to', { address }) : t('delivery.resend')}
         </button>
       )}
+      {canResend && canEdit && email && item.agent && <EditButton item={item} conversation={conversation} />}
     </p>
   )
 }

@@ -1,9 +1,11 @@
-// Turns messages into a draft: an email that is undone, or messages that are forwarded.
+// Turns messages into a draft: an email that is undone or has failed, or messages that are forwarded.
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { Desk } from '../desk/desk.ts'
+import { hasContent } from '../desk/drafts.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import { keyOf } from './audience.ts'
 
 /** An undo must not wait for large files, because the email leaves meanwhile. */
 const UNDO_FILES_MS = 3000
@@ -37,29 +39,45 @@ export async function download({ url, name, type }: FileInfo, signal: AbortSigna
 
 /** Takes back a waiting email, and puts it before the draft. It throws if the email has already left. */
 export async function undoEmail(desk: Desk, conversation: Conversation, item: MessageItem): Promise<void> {
-  const { session } = conversation
-  const { api, drafts } = desk
-  const { seq, text } = item
   // The undo deletes the files.
-  const signal = AbortSignal.timeout(UNDO_FILES_MS)
-  const [files, sent] = await Promise.all([
+  const copy = await copyEmail(desk, conversation, item, AbortSignal.timeout(UNDO_FILES_MS))
+  await desk.api.writeWithRetry('POST', `conversations/${conversation.session}/events`, { recall: { of: item.seq } })
+  addToDraft(desk, conversation, copy)
+  await conversation.refresh()
+}
+
+/** Puts an email that was not delivered before the draft. */
+export async function editEmail(desk: Desk, conversation: Conversation, item: MessageItem): Promise<void> {
+  addToDraft(desk, conversation, await copyEmail(desk, conversation, item, null))
+}
+
+async function copyEmail({ api }: Desk, { session }: Conversation, item: MessageItem, signal: AbortSignal | null) {
+  const [files, { emails, customer_since = 0 }] = await Promise.all([
     Promise.all(item.files.map(file => download(file, signal).catch(() => null))),
     api.get<ThreadEmails>(`conversations/${session}/emails`),
   ])
-  await api.writeWithRetry('POST', `conversations/${session}/events`, { recall: { of: seq } })
-  const email = sent.emails.find(({ of }) => of === seq)
-  const list = (all: Addresses) => all.map(({ address }) => address)
-  if (email)
+  const email = emails.find(({ of }) => of === item.seq)
+  return { item, files, email, isForEarlierCustomer: (item.seq ?? 0) < customer_since }
+}
+
+function addToDraft({ drafts }: Desk, conversation: Conversation, copy: Awaited<ReturnType<typeof copyEmail>>) {
+  const { session } = conversation
+  const { item, files, email } = copy
+  const draft = drafts.get(session)
+  if (email) {
+    const list = (all: Addresses) => all.map(({ address }) => address)
+    const recipients = { to: list(email.to), cc: list(email.cc), bcc: list(email.bcc) }
+    const started = { ...recipients, ...draft.audience, ...draft.envelope }
+    // Only the agent can say who may read texts that were written for different people.
+    const mustChoose = copy.isForEarlierCustomer || (hasContent(draft) && keyOf(started) !== keyOf(recipients))
     drafts.setEnvelope(session, {
-      to: list(email.to),
-      cc: list(email.cc),
-      bcc: list(email.bcc),
+      ...(mustChoose ? { to: [], cc: [], bcc: [] } : recipients),
       subject: email.subject,
       signature: email.has_signature,
     })
-  drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n\n'))
+  }
+  drafts.setText(session, 'reply', [item.text, draft.reply].filter(Boolean).join('\n\n'))
   // The composer reports the names that have no file.
-  drafts.setFileNames(session, 'reply', [...drafts.get(session).fileNames, ...item.files.map(({ name }) => name)])
+  drafts.setFileNames(session, 'reply', [...draft.fileNames, ...item.files.map(({ name }) => name)])
   for (const file of files) if (file) conversation.upload('reply', file)
-  await conversation.refresh()
 }

@@ -1,4 +1,4 @@
-import { useEffect, useId, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { findLast } from '../../ui/list.ts'
@@ -10,7 +10,7 @@ import { isReplyStarted } from '../desk/drafts.ts'
 import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
-import { hintsOf, noticeOf, quotationOf, replyOf } from './audience.ts'
+import { hintsOf, noticeOf, quotationOf, replyOf, subjectOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { EnvelopeBar } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
@@ -41,11 +41,25 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   const id = useId()
   // The ticket says who waits, and whether the customer can be changed.
   useStore(screen.desk.tickets)
+  const ticket = screen.desk.tickets.get(session)
+  const sources = (ticket?.merge_sources ?? []).flatMap(
+    source => screen.desk.conversation(source).state.view?.link ?? [],
+  )
   const loaded = useThreadEmails(conversation)
   const [isOpen, setOpen] = useState(false)
   const draft = drafts.get(session)
   const reply = loaded ? replyOf(loaded, composer.target?.item.seq ?? 0) : undefined
-  const defaults = reply && { ...(draft.audience ?? reply.audience), bcc: [], subject: reply.subject, signature: true }
+  const recipients = reply && { ...(draft.audience ?? reply.audience), bcc: [] }
+  const defaults = recipients && {
+    ...recipients,
+    subject: subjectOf(reply, { ...recipients, ...draft.envelope }, sources),
+    signature: true,
+  }
+  const incoming = findLast(conversation.state.items, item => item.kind === 'message' && item.from === 'visitor')
+  useChange(conversation.state.view?.link?.address, () => composer.selectTarget(null))
+  useChange(incoming?.seq, () => isOpen || composer.target || drafts.resetIfEmpty(session))
+  const lacksRecipient = draft.envelope?.to?.length === 0
+  useLayoutEffect(() => setOpen(wasOpen => wasOpen || lacksRecipient), [lacksRecipient])
   useLayoutEffect(() => {
     // Another tab shares the draft, but does not know which email the agent chose here.
     if (reply && !draft.audience && isReplyStarted(draft) && document.hasFocus())
@@ -55,7 +69,7 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   if (!loaded || !reply || !defaults) return null
   const envelope = { ...defaults, ...draft.envelope }
   const change = (part: EmailEnvelope) => drafts.setEnvelope(session, { ...drafts.get(session).envelope, ...part })
-  const hints = hintsOf(reply, envelope, draft.audience, screen.desk.tickets.get(session)?.awaiting)
+  const hints = hintsOf(reply, envelope, draft.audience, ticket)
   const choose = (recipients: EmailEnvelope) => {
     onType()
     change(recipients)
@@ -67,7 +81,6 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
       {label}
     </button>
   )
-  const incoming = findLast(conversation.state.items, item => item.kind === 'message' && item.from === 'visitor')
   const quotation = quotationOf(loaded, envelope.reply_to ?? composer.target?.item.seq ?? incoming?.seq ?? 0, envelope)
   const isQuoted = envelope.quote ?? quotation?.isDefault
   const problem = envelopeProblem(envelope) ?? (composer.uploads.some(({ failure }) => failure) ? 'failed_file' : null)
@@ -184,21 +197,31 @@ export function EmailFields({ conversation, composer, onType }: EmailFieldsProps
   )
 }
 
-/** Loads the emails of the whole log, and again after each event. */
+/** Calls `onChange` when the value changes, but not for its first one. */
+function useChange(value: unknown, onChange: () => void) {
+  const previous = useRef(value)
+  useLayoutEffect(() => {
+    if (previous.current !== value) onChange()
+    previous.current = value
+  }, [value])
+}
+
+/** Loads the emails of the whole log, and again after each event. Those of an earlier customer are never returned. */
 function useThreadEmails({ session, head, state }: Conversation): ThreadEmails | null {
   const first = state.items[0]?.seq ?? 1
+  const key = `${session} ${state.view?.link?.address}`
   const { api } = useScreen().desk
-  const [loaded, setLoaded] = useState<{ session: string; emails: ThreadEmails } | null>(null)
+  const [loaded, setLoaded] = useState<{ key: string; emails: ThreadEmails } | null>(null)
   useEffect(() => {
     let isCurrent = true
     const load = () => {
       if (!isCurrent) return
       loadEmails(api, session, first).then(
-        emails => isCurrent && setLoaded({ session, emails }),
+        emails => isCurrent && setLoaded({ key, emails }),
         error => {
           // An older node lacks the route, and sends plain messages to the thread.
           if (error instanceof ApiError && error.status === 404)
-            setLoaded(known => known ?? { session, emails: { emails: [], thread: null } })
+            setLoaded(known => known ?? { key, emails: { emails: [], thread: null } })
           setTimeout(load, RETRY_MS)
         },
       )
@@ -207,6 +230,6 @@ function useThreadEmails({ session, head, state }: Conversation): ThreadEmails |
     return () => {
       isCurrent = false
     }
-  }, [api, session, head, first])
-  return loaded?.session === session ? loaded.emails : null
+  }, [api, key, head, first])
+  return loaded?.key === key ? loaded.emails : null
 }

@@ -2,11 +2,11 @@ import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { FILES_MAX } from '../../protocol/actions.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
 import { splitAddresses } from './addresses.ts'
 import { download } from './email-drafts.ts'
+import { forwardable } from './forwardable.ts'
 import { useChannelWords } from './words.ts'
 
 interface ForwardProps {
@@ -21,13 +21,17 @@ interface ForwardProps {
 export function ForwardDialog({ conversation, subject, initial, onClose }: ForwardProps) {
   const t = useChannelWords()
   const screen = useScreen()
-  const { view, items } = conversation.state
-  const messages = items.filter((item): item is MessageItem => item.kind === 'message' && !item.isRecalled)
+  const { desk } = screen
+  const { view } = conversation.state
+  const sources = desk.tickets.get(conversation.session)?.merge_sources ?? []
+  const messages = forwardable(
+    conversation.state,
+    sources.map(source => desk.conversation(source).state),
+  )
   const [keys, setKeys] = useState(initial)
   const chosen = messages.filter(({ key }) => keys.includes(key))
   const files = chosen.flatMap(item => item.files)
   const forward = async (data: FormData) => {
-    const { desk } = screen
     const copies = await Promise.all(files.map(file => download(file)))
     const path = `mailboxes/${encodeURIComponent(view?.link?.account ?? '')}/sessions`
     const to = splitAddresses(String(data.get('to'))).join(', ')
@@ -38,6 +42,7 @@ export function ForwardDialog({ conversation, subject, initial, onClose }: Forwa
     )
     desk.drafts.setText(session, 'reply', texts.join('\n\n'))
     await desk.conversation(session).refresh()
+    desk.tickets.invalidate(session, conversation.session)
     screen.select(session)
     await screen.reclaim(session)
     for (const file of copies) desk.conversation(session).upload('reply', file)

@@ -100,7 +100,11 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     !(isEmail && uploads.some(upload => upload.failure)) &&
     (isNote || !state.unacceptedKey)
   const canSend = isComplete && (isNote || composer.isAddressed)
-  const canResolve = isEmail && screen.can('resolve') && !isBlocked && hasRecipient(composer.envelope, link?.address)
+  const canResolve =
+    isEmail &&
+    screen.can('resolve') &&
+    !isBlocked &&
+    (screen.desk.tickets.get(state.session)?.side || hasRecipient(composer.envelope, link?.address))
   useComposerFocus(composer, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, composer.field, wasFocused])

@@ -5,6 +5,7 @@ import type { ChannelLink, DeskView, MacroView } from '../../api/types.ts'
 import { memoryStore } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
+import type { MessageItem } from '../desk/timeline.ts'
 import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { useComposerState as composerOf } from './use-composer-state.ts'
@@ -164,4 +165,12 @@ test('a macro names the shown recipients, unless the node cannot send composed e
   void render().runMacro(macro)
   await settle()
   expect(bodiesOf('macros/thanks')).toEqual([{ ...recipients, cc: ['kim@a.example'] }, {}])
+})
+
+test('choosing an email replaces the recipients that an undo has restored', async () => {
+  await draftInQueue()
+  screen.desk.drafts.setAudience('s1', { to: ['dee@home.example'], cc: [] })
+  screen.desk.drafts.setEnvelope('s1', { to: ['dee@home.example'], cc: [], bcc: ['dee@work.example'] })
+  render().selectTarget({ kind: 'quote', item: { seq: 1 } as MessageItem })
+  expect([render().envelope, screen.desk.drafts.get('s1').audience]).toMatchObject([recipients, undefined])
 })

@@ -46,7 +46,13 @@ export function useComposerState(conversation: Conversation) {
   const mode: Mode = draft.isNote || (opensAsNote && claimedSession !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
   const canAttach = field === 'note' || (field === 'reply' && canAnswer)
-  useEffect(() => () => conversation.setTyping(false), [conversation])
+  useEffect(
+    () => () => {
+      conversation.setTyping(false)
+      drafts.resetIfEmpty(session)
+    },
+    [conversation],
+  )
 
   const setMode = (next: Mode) => {
     setTarget(null)
@@ -122,7 +128,7 @@ export function useComposerState(conversation: Conversation) {
     clear('reply')
     if (changes) drafts.setEnvelope(session, undefined)
     setTarget(previous => (previous === target ? null : previous))
-    if (thenResolve) screen.resolveAfterReply(session)
+    if (thenResolve) screen.resolveAfterReply(session, email)
   }
   /** Takes the queued ticket first, so that the draft stays if another agent was faster. */
   const claimAndSend = async (thenResolve: boolean) => {

@@ -13,8 +13,11 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
   const { desk } = useScreen()
   const { run, problem } = useAction()
   const [preview, setPreview] = useState<string | null>(null)
-  const save = async () =>
-    saveFile(`customer-${session}.json`, await fetchCustomerExport(desk.api, session), 'application/json')
+  const [isExporting, setExporting] = useState(false)
+  const save = async (data: FormData) => {
+    const text = await fetchCustomerExport(desk.api, session, { hasNotes: data.has('notes') })
+    saveFile(`customer-${session}.json`, text, 'application/json')
+  }
   const ask = async () => setPreview(await fetchErasureText(desk.api, session, t))
   const erase = async () => {
     await desk.api.write('DELETE', `customers/${session}`)
@@ -24,7 +27,7 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
     <section>
       <h3>{t('data.title')}</h3>
       <div class="profile-actions">
-        <button type="button" class="btn small" onClick={() => void run(save)}>
+        <button type="button" class="btn small" onClick={() => setExporting(true)}>
           {t('data.export')}
         </button>
         <button type="button" class="btn small danger" onClick={() => void run(ask)}>
@@ -32,6 +35,19 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
         </button>
       </div>
       <ProblemAlert problem={problem} />
+      {isExporting && (
+        <FormDialog
+          title={t('data.export')}
+          action={t('data.export')}
+          onSubmit={save}
+          onClose={() => setExporting(false)}
+        >
+          <label>
+            <input type="checkbox" name="notes" /> {t('data.with_notes')}
+          </label>
+          <p class="hint">{t('data.with_notes_hint')}</p>
+        </FormDialog>
+      )}
       {preview && (
         <FormDialog
           title={t('data.confirm', { name })}

@@ -31,7 +31,8 @@ const EMPTY: Draft = { reply: '', note: '', fileNames: [], noteFileNames: [], is
 const WRITE_AFTER_MS = 300
 export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
 
-export const isReplyStarted = ({ reply, fileNames, envelope }: Draft) => Boolean(reply || fileNames.length || envelope)
+export const hasContent = ({ reply, fileNames }: Draft) => Boolean(reply || fileNames.length)
+export const isReplyStarted = (draft: Draft) => hasContent(draft) || Boolean(draft.envelope)
 
 export class Drafts extends Observable {
   #store: Store
@@ -81,6 +82,12 @@ export class Drafts extends Observable {
     this.#flush()
   }
 
+  /** Forgets the recipients of an empty reply. Deleting the text does not, because the agent may be rewriting it. */
+  resetIfEmpty(session: string): void {
+    const draft = this.get(session)
+    if (draft.envelope && !hasContent(draft)) this.setEnvelope(session, undefined)
+  }
+
   setAudience(session: string, audience: Audience | undefined): void {
     this.#save(session, { audience })
     this.#tabs?.postMessage([session, 'audience', audience] satisfies Change)
@@ -97,7 +104,9 @@ export class Drafts extends Observable {
 
   async #read() {
     const rows = await this.#store.list<[string, Draft]>(['console draft', this.#account]).catch(() => [])
-    for (const [session, draft] of rows) if (!this.#drafts.has(session)) this.#apply(session, draft)
+    for (const [session, draft] of rows)
+      if (!this.#drafts.has(session))
+        this.#apply(session, hasContent(draft) ? draft : { ...draft, envelope: undefined })
   }
 
   #apply(session: string, change: Partial<Draft>) {

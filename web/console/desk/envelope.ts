@@ -18,17 +18,10 @@ export const envelopeOf = (
   changes: EmailEnvelope | undefined,
 ): EmailEnvelope | undefined => (defaults || changes ? { ...defaults, ...changes } : undefined)
 
-/** The agent's changes without their choice to quote, which applies to one email only. */
-export function withoutQuote({ quote: _, reply_to: __, ...others }: EmailEnvelope = {}): EmailEnvelope | undefined {
-  return Object.keys(others).length > 0 ? others : undefined
-}
-
-/** The agent's changes after they click Reply or Reply all on an email, which then decides To and Cc. */
-export function forAnswer(
-  { to: _, cc: __, ...others }: EmailEnvelope = {},
-  dropsCc: boolean,
-): EmailEnvelope | undefined {
-  return withoutQuote(dropsCc ? { ...others, cc: [] } : others)
+/** The changes that remain when another email or customer decides the recipients, the subject and the quotation. */
+export function forAnswer({ signature }: EmailEnvelope = {}, dropsCc = false): EmailEnvelope | undefined {
+  const kept = signature === false ? { signature } : undefined
+  return dropsCc ? { ...kept, cc: [] } : kept
 }
 
 /** Why the email cannot be sent, or null. The node fills in the fields that are absent. */

@@ -126,7 +126,16 @@ export function EmailCard(props: EmailCardProps) {
             <Translation session={conversation.session} text={text} onClose={() => setTranslated(false)} />
           )}
           {(item.bot || item.seq === null) && <MessageFooter {...props} name={name} at={time} />}
-          {item.outbound && <DeliveryState item={item} conversation={conversation} link={props.link} author="" />}
+          {item.outbound && (
+            <DeliveryState
+              item={item}
+              conversation={conversation}
+              link={props.link}
+              author=""
+              email={email}
+              canEdit={!props.isMerged || props.isSide}
+            />
+          )}
         </div>
       )}
       {isOpen && (

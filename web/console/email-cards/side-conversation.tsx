@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { down } from '../../ui/action-icons.ts'
 import { pass } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { findLast } from '../../ui/list.ts'
 import { shortName, visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { LogRows } from '../conversation/log.tsx'
@@ -32,7 +33,10 @@ export function SideConversation({ session, customer, head }: SideConversationPr
   const items = isOpen
     ? state.items.filter(({ kind }) => kind !== 'activity')
     : messages.filter(item => startOf(item) === starts.at(-1))
-  const title = t('email_card.side', { address: state.view.link?.address ?? '', name: shortName(customer) })
+  // The thread keeps its first address, even if that was mistyped and corrected.
+  const address =
+    findLast(emails?.emails ?? [], ({ reply }) => Boolean(reply))?.reply?.to[0] ?? state.view.link?.address
+  const title = t('email_card.side', { address: address ?? '', name: shortName(customer) })
   return (
     <li class="side-conversation">
       <div class="email-band">

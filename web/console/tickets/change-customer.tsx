@@ -3,7 +3,7 @@ import { Avatar } from '../../ui/avatar.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { useCustomers } from '../customers/use-customers.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import { withoutQuote } from '../desk/envelope.ts'
+import { forAnswer } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useLoaded } from '../use-loaded.ts'
 import { useScreen } from '../use-screen.ts'
@@ -32,16 +32,11 @@ export function ChangeCustomer() {
     if (!chosen) throw new InputError('change_customer.required')
     const { address, name } = chosen
     await desk.api.write('POST', `conversations/${session}/ticket/customer`, { address, ...(name && { name }) })
-    // The draft's text stays, but its recipients were chosen for the previous customer.
-    desk.drafts.setAudience(session, undefined)
-    desk.drafts.setEnvelope(session, {
-      ...withoutQuote(desk.drafts.get(session).envelope),
-      to: [address],
-      cc: [],
-      bcc: [],
-    })
     desk.tickets.invalidate(session)
+    // The composer must know of the change first, or it would keep the previous customer again.
     await conversation.refresh()
+    desk.drafts.setAudience(session, undefined)
+    desk.drafts.setEnvelope(session, forAnswer(desk.drafts.get(session).envelope))
   }
   return (
     <FormDialog

@@ -64,6 +64,8 @@ export const channelsEn = {
   'mailbox.fix': 'Fix mailbox',
   'delivery.failed': 'Not delivered.',
   'delivery.resend': 'Resend',
+  'delivery.resend_to': 'Resend to {address}',
+  'delivery.edit': 'Edit and resend',
   'delivery.resend_failed': "Couldn't resend this message.",
   'delivery.window_closed': 'The reply window had closed.',
   'delivery.quota_used': "The platform's message limit was reached.",

@@ -62,6 +62,8 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'mailbox.fix': '修复邮箱',
   'delivery.failed': '未送达。',
   'delivery.resend': '重新发送',
+  'delivery.resend_to': '重新发送给 {address}',
+  'delivery.edit': '编辑后重新发送',
   'delivery.resend_failed': '无法重新发送这条消息。',
   'delivery.window_closed': '已超过回复时限。',
   'delivery.quota_used': '已达到平台的回复条数上限。',

@@ -52,6 +52,8 @@ export const customersEn = {
   'reach.no_address': 'No channel reaches this customer. Add an email address to write to them.',
   'data.title': 'Personal data',
   'data.export': 'Export data',
+  'data.with_notes': 'Include private notes',
+  'data.with_notes_hint': 'Customers never see these notes, which include those of bots and rules.',
   'data.erase': 'Erase',
   'data.confirm': 'Erase all data for {name}?',
   'data.erasing': 'This customer is being erased.',

@@ -50,6 +50,8 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'reach.no_address': '没有渠道可以联系到该客户。添加邮箱后才能发送邮件。',
   'data.title': '个人数据',
   'data.export': '导出数据',
+  'data.with_notes': '包含内部备注',
+  'data.with_notes_hint': '客户看不到这些备注，其中也包括机器人和规则添加的备注。',
   'data.erase': '删除',
   'data.confirm': '确定删除“{name}”的全部数据吗？',
   'data.erasing': '正在删除该客户',

@@ -34,6 +34,8 @@ export const visitorEn = {
   'change_customer.current': 'The current customer is {address}.',
   'change_customer.effect':
     'Your next reply and automatic emails will go to {address}. Nothing is sent now, and replies that have not left yet are stopped.',
+  'awaiting.title': 'Someone is still waiting',
+  'awaiting.text': "Nobody has answered {addresses}. If you continue, this ticket won't remind you of that.",
   'merge_tickets.search': 'Ticket number or subject',
   'merge_tickets.required': 'Choose the conversation to merge this one into.',
   'merge_tickets.none': 'Enter the number of the conversation to merge this one into.',

@@ -33,6 +33,8 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'change_customer.typed': '使用此邮箱',
   'change_customer.current': '当前客户是 {address}。',
   'change_customer.effect': '你的下一条回复和自动邮件将发给 {address}。现在不会发送邮件，尚未发出的回复会被停止。',
+  'awaiting.title': '还有人在等待回复',
+  'awaiting.text': '还没有人回复 {addresses}。如果继续，该工单将不再提醒你回复。',
   'merge_tickets.search': '工单编号或主题',
   'merge_tickets.required': '请选择要合并到的对话。',
   'merge_tickets.none': '请输入要合并到的对话的编号。',
