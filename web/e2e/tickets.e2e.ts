@@ -91,6 +91,7 @@ test('the ticket screen keeps room for the thread, and sends to the recipients o
   await agent.getByRole('dialog').getByLabel('To', { exact: true }).fill('depot@trade.example')
   await agent.getByRole('button', { name: 'Write email' }).click()
   await poll(recipients).toEqual(['depot@trade.example'])
+  await main.getByRole('button', { name: 'Send and resolve' }).waitFor()
   await replyField(agent).press('Control+Enter')
   await main.getByRole('button', { name: 'Undo' }).waitFor()
   await main.getByRole('button', { name: 'Original conversation' }).click()

@@ -13,6 +13,7 @@ import { ChannelBadge } from '../channel/badge.tsx'
 import { TICKET_COMMANDS } from '../commands.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
+import { isTicket } from '../desk/ownership.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { ConversationAction } from '../screen.ts'
 import { ReviewTag, SideTag, TicketNumber, TicketTag } from '../ticket-tags.tsx'
@@ -50,10 +51,13 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
   const { actionError } = useStore(screen)
-  const isViewer = useDesk().me.role === 'viewer'
+  const { me, site } = useDesk()
+  const isViewer = me.role === 'viewer'
   const device = useStore(screen.desk.encryption)
   const isLocked = device.keyring.size === 0 && state.isEncrypted === true
-  const isKnown = state.view !== null || conversation.isMine
+  // The site's rules decide whether a queued ticket opens with the reply field.
+  const awaitsRules = !site && state.view?.state === 'waiting' && isTicket(state.view)
+  const isKnown = (state.view !== null || conversation.isMine) && !awaitsRules
   const row = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(row, session, t)
   const ticket = useTicket(row)
