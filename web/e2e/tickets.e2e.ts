@@ -50,7 +50,7 @@ test('an agent at capacity answers a queued email, and then only the person in C
 
   const session = await receive('queued', CUSTOMER, `Cc: ${FITTER}`)
   await agent.goto(`${site.base}console/#all/${session}`)
-  const recipients = () => agent.locator('.recipient bdi').allTextContents()
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
   await poll(recipients).toEqual([CUSTOMER, FITTER])
   await conversation(session).toMatchObject({ state: 'waiting' })
   await replyField(agent).fill('It is 90.')
@@ -60,12 +60,69 @@ test('an agent at capacity answers a queued email, and then only the person in C
 
   await receive('alone', FITTER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
   await poll(recipients).toEqual([FITTER])
+  await agent.getByText('the customer, was not on this email').waitFor()
+  await agent.getByRole('button', { name: 'Without customer' }).click()
   await agent.getByRole('button', { name: 'Write to customer' }).waitFor()
 
   await replyField(agent).fill('Your trade price is 60.')
   await receive('again', CUSTOMER, 'In-Reply-To: <queued@example.org>', 'References: <queued@example.org>')
   await agent.getByRole('button', { name: 'Use these recipients' }).waitFor()
   expect(await recipients()).toEqual([FITTER])
+})
+
+test('the ticket screen keeps room for the thread, and sends to the recipients of the chosen email', async () => {
+  await site.api('PUT', 'channel-accounts/help', {
+    platform: 'email',
+    fields: { address: MAILBOX, threading: 'threads' },
+  })
+  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
+  const session = await receive('screen', 'ada@home.example', `Cc: ${FITTER}`)
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const main = agent.getByRole('main')
+  const recipients = () => main.locator('.envelope-summary bdi').allTextContents()
+  const threadHeight = async () => (await main.getByRole('log').boundingBox())?.height
+  await main.getByRole('heading', { name: 'Price' }).waitFor()
+  await main.getByRole('button', { name: 'Priority Normal' }).click()
+  await main.getByRole('menuitem', { name: 'High' }).click()
+  await main.getByRole('button', { name: 'Priority High' }).waitFor()
+
+  const card = main.locator('.is-email').first()
+  await card.getByRole('button', { name: 'Forward' }).click()
+  await agent.getByRole('dialog').getByLabel('To', { exact: true }).fill('depot@trade.example')
+  await agent.getByRole('button', { name: 'Write email' }).click()
+  await poll(recipients).toEqual(['depot@trade.example'])
+  await main.getByRole('button', { name: 'Send and resolve' }).waitFor()
+  await replyField(agent).press('Control+Enter')
+  await main.getByRole('button', { name: 'Undo' }).waitFor()
+  await main.getByRole('button', { name: 'Original conversation' }).click()
+  await main
+    .getByRole('list', { name: /^Side conversation with depot@/ })
+    .getByText('Question screen')
+    .waitFor()
+
+  await card.getByRole('button', { name: 'Reply all' }).click()
+  await replyField(agent).fill('It is 90.\nIt ships today.')
+  await poll(recipients).toEqual(['ada@home.example', FITTER])
+  await poll(threadHeight).toBeGreaterThanOrEqual(500)
+  await agent.evaluate(axe)
+  expect.soft(await axeViolations(agent)).toEqual([])
+  await main.getByRole('button', { name: 'Note', exact: true }).click()
+  await poll(recipients).toEqual([])
+  await main.locator('.email-composer').getByRole('button', { name: 'Reply' }).click()
+  await card.getByRole('button', { name: 'Reply', exact: true }).click()
+  await poll(recipients).toEqual(['ada@home.example'])
+
+  // A phone of 780 px with a keyboard of 340 px.
+  await agent.setViewportSize({ width: 390, height: 440 })
+  await poll(threadHeight).toBeGreaterThanOrEqual(200)
+  await main.getByRole('button', { name: 'Send and resolve' }).click()
+  await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({ state: 'closed' })
+  const { emails } = await site.api<SiteResponse<'ConversationEmails'>>('GET', `conversations/${session}/emails`)
+  expect(emails.at(-1)).toMatchObject({ to: [{ address: 'ada@home.example' }], cc: [] })
+  await agent.setViewportSize({ width: 1366, height: 768 })
+  await agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Resolved' }).click()
+  await agent.locator(`#row-${session}`).waitFor()
+  await agent.context().close()
 })
 
 test('an agent gives a forwarded request to its customer, and merges it with their other email', async () => {
@@ -81,12 +138,21 @@ test('an agent gives a forwarded request to its customer, and merges it with the
   const { number, customer } = (await ticket(target)) ?? {}
   const agent = await site.logIn(`/desk/console/#all/${source}`)
   const panel = agent.getByRole('complementary')
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
+  const answerFirst = () =>
+    agent.locator('.is-email').first().getByRole('button', { name: 'Reply', exact: true }).click()
+  await answerFirst()
+  await replyField(agent).fill('We have your request.')
+  await poll(recipients).toEqual(['rowan@office.example'])
   await panel.getByRole('button', { name: 'Change customer' }).click()
   await agent.getByRole('dialog').getByRole('textbox').fill('finn@home.example')
   await agent.evaluate(axe)
   expect.soft(await axeViolations(agent)).toEqual([])
   await agent.keyboard.press('Enter')
   await poll(() => ticket(source)).toMatchObject({ customer })
+  await poll(recipients).toEqual(['finn@home.example'])
+  await answerFirst()
+  await poll(recipients).toEqual(['rowan@office.example'])
 
   await panel.getByRole('button', { name: 'Merge conversations' }).click()
   await agent.getByRole('radio', { name: /same customer/ }).check()
@@ -100,4 +166,46 @@ test('an agent gives a forwarded request to its customer, and merges it with the
   await agent.goto(`${site.base}console/#all/${source}`)
   await agent.getByRole('button', { name: `Open #${number}` }).waitFor()
   await agent.getByRole('log').getByText('Question direct').waitFor()
+})
+
+test("Resolve asks about a merged ticket's second customer", async () => {
+  const target = await receive('tent', 'gus@home.example')
+  const source = await receive('pegs', 'hal@home.example')
+  await poll(() => site.api('GET', `tickets?sessions=${target}`)).toMatchObject({
+    tickets: [{ number: expect.any(Number) }],
+  })
+  const { head } = await site.api<{ head: number }>('GET', `conversations/${source}`)
+  await site.api('POST', `conversations/${source}/ticket/merge`, { into: target, seen: head })
+  const agent = await site.logIn(`/desk/console/#all/${target}`)
+  const dialog = agent.getByRole('dialog')
+  await agent
+    .getByRole('list', { name: /^Merged from/ })
+    .getByText('Question pegs')
+    .waitFor()
+  await agent.getByRole('main').getByRole('button', { name: 'Resolve', exact: true }).click()
+  await dialog.getByText('Nobody has answered hal@home.example').waitFor()
+  await dialog.getByRole('button', { name: 'Resolve' }).click()
+  await poll(() => site.api('GET', `conversations/${target}`)).toMatchObject({ state: 'closed' })
+  await agent.context().close()
+})
+
+test('a reply that Change customer has stopped is edited and sent to the new customer', async () => {
+  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
+  const session = await receive('typo', 'ivy@hmoe.example')
+  await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({
+    state: expect.stringMatching(/open|waiting/),
+  })
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
+  await poll(recipients).toEqual(['ivy@hmoe.example'])
+  await replyField(agent).fill('It is 90.')
+  await replyField(agent).press('Control+Enter')
+  await agent.getByRole('button', { name: 'Undo' }).waitFor()
+  await site.api('POST', `conversations/${session}/ticket/customer`, { address: 'ivy@home.example' })
+  await agent.getByRole('button', { name: 'Resend to ivy@hmoe.example' }).waitFor()
+  await agent.getByRole('button', { name: 'Edit and resend' }).click()
+  await agent.getByRole('button', { name: 'Write to customer' }).click()
+  await poll(recipients).toEqual(['ivy@home.example'])
+  expect(await replyField(agent).inputValue()).toBe('It is 90.')
+  await agent.context().close()
 })

@@ -9,15 +9,19 @@ const ADDRESS = /^[\w!#$%&'*+/=?^`{|}~-]+(\.[\w!#$%&'*+/=?^`{|}~-]+)*@[a-z\d-]+(
 
 export const isAddress = (text: string) => ADDRESS.test(text)
 
+export const hasRecipient = (envelope: EmailEnvelope | undefined, address = '') =>
+  RECIPIENT_FIELDS.some(field => envelope?.[field]?.includes(address))
+
 /** The defaults with the agent's changes. Without either, the reply is a plain message to the thread. */
 export const envelopeOf = (
   defaults: Envelope | null | undefined,
   changes: EmailEnvelope | undefined,
 ): EmailEnvelope | undefined => (defaults || changes ? { ...defaults, ...changes } : undefined)
 
-/** The agent's changes without their choice to quote, which applies to one email only. */
-export function withoutQuote({ quote: _, reply_to: __, ...others }: EmailEnvelope = {}): EmailEnvelope | undefined {
-  return Object.keys(others).length > 0 ? others : undefined
+/** The changes that remain when another email or customer decides the recipients, the subject and the quotation. */
+export function forAnswer({ signature }: EmailEnvelope = {}, dropsCc = false): EmailEnvelope | undefined {
+  const kept = signature === false ? { signature } : undefined
+  return dropsCc ? { ...kept, cc: [] } : kept
 }
 
 /** Why the email cannot be sent, or null. The node fills in the fields that are absent. */
