@@ -1,1 +1,0 @@
-var e=[`wechat`,`wecom`,`feishu`,`telegram`,`whatsapp`,`email`,`api`],t=[`web`,`app`,...e];export{e as n,t};

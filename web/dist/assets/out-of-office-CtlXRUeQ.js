@@ -1,1 +1,0 @@
-import{Pt as e,bt as t,mn as n}from"./console-Br31hU4L.js";import{n as r}from"./form-dialog-D795vPmM.js";function i(){let i=e(),a=t();return n(r,{title:i(`seat.out_of_office`),action:i(`seat.out_of_office_start`),onSubmit:()=>a.desk.setOutOfOffice(!0),onClose:()=>a.open(null),children:n(`p`,{children:i(`seat.out_of_office_warning`)})})}export{i as OutOfOffice};

@@ -1,1 +1,0 @@
-import{ut as e}from"./admin-BjXvPRWB.js";function t(t,n){let r=({display_name:e,name:t})=>e||t,i=new Map;for(let e of t)i.set(r(e),(i.get(r(e))??0)+1);return t.map(({agent:t,name:r,display_name:a,picture:o,role:s,suspended:c})=>{let l=a||r;return{agent:t,login:r,role:s,suspended:c,name:i.get(l)===1||l===r?l:`${l} (${r})`,picture:e(n,o)}})}var n=1e4;export{t as n,n as t};

@@ -1,1 +1,0 @@
-import{bt as e,i as t,mn as n}from"./console-Br31hU4L.js";import{t as r}from"./picker-DUl89J6b.js";function i(t){let i=e(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return n(r,{...t,onPick:a,onClose:()=>i.open(null)})}function a(r){let i=e();return n(t,{...r,onClose:()=>i.open(null)})}export{i as n,a as t};

@@ -1,0 +1,1 @@
+import{at as e}from"./admin-Dc7Qmu_X.js";var t=()=>e();export{t};

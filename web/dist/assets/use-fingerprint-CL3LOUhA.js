@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-D60b7eya.css"])))=>i.map(i=>d[i]);
-import{G as e,K as t,_t as n,gt as r,nt as i}from"./admin-BjXvPRWB.js";function a(){let a=t(),o=e(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=r();return n(()=>{s&&i(()=>import(`./keys-o_Chypn4.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

@@ -1,1 +1,0 @@
-import{$ as e,H as t,et as n}from"./admin-BjXvPRWB.js";function r({children:r}){return n(`p`,{class:`warning`,children:[n(e,{path:t,size:16}),n(`span`,{children:r})]})}export{r as t};

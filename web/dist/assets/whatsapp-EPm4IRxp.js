@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-DerSHKsD.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Sn as e,bt as t,pn as n,sn as r,vt as i,xn as a}from"./console-Br31hU4L.js";var o=n(()=>r(()=>import(`./template-dialog-DgCANT9W.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:n}=t().desk,r=i().me.role===`viewer`,[o,s]=a([]);return e(()=>{r||n.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[n,r]),o}export{s as n,o as t};
