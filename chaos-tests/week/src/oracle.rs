@@ -309,7 +309,9 @@ impl Ticket {
         }
         self.has_news = false;
         self.unattended_ms = 0;
-        // The old version does not remember which wait an answer has ended.
+        // The old version does not remember rating requests, or which wait an answer has ended.
+        self.rating_requested = 0;
+        self.score = None;
         self.answers.values_mut().for_each(|answer| answer.questions.clear());
     }
 

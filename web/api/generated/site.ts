@@ -517,6 +517,7 @@ export interface components {
             readonly bot_token?: string | null;
             readonly public_url: string;
             readonly send_email?: boolean;
+            readonly test_sender?: boolean;
         };
         readonly CloseBody: {
             readonly reason?: string;
@@ -624,8 +625,8 @@ export interface components {
             readonly more: boolean;
             readonly others: readonly components["schemas"]["TimelineEntry"][];
             readonly partial: boolean;
-            readonly scope: "customer" | "session";
-            readonly sender: "verified" | "unverified" | "failed" | "anonymous";
+            readonly scope: components["schemas"]["CustomerScope"];
+            readonly sender: components["schemas"]["Trust"];
             readonly suggestion?: components["schemas"]["Customer"] | null;
         };
         readonly ConversationEmails: {
@@ -724,6 +725,7 @@ export interface components {
             readonly next?: string | null;
             readonly partial: boolean;
         };
+        readonly CustomerScope: "customer" | "session";
         readonly CustomerTimeline: {
             readonly next?: string | null;
             readonly sessions: readonly components["schemas"]["TimelineEntry"][];
@@ -821,7 +823,7 @@ export interface components {
             readonly session: string;
             readonly subject: string;
             readonly to: readonly components["schemas"]["EmailAddressView"][];
-            readonly verification: "passed" | "failed" | "unknown";
+            readonly verification: components["schemas"]["EmailVerification"];
             readonly verified: boolean;
         };
         readonly EmailRecipients: {
@@ -840,6 +842,7 @@ export interface components {
             readonly subject: string;
             readonly to: string;
         };
+        readonly EmailVerification: "passed" | "failed" | "unknown";
         readonly EmbeddingPage: {
             readonly at_ms: number;
             readonly url?: string | null;
@@ -1298,6 +1301,7 @@ export interface components {
             readonly form_after_s?: number | null;
             readonly forms_to?: string | null;
             readonly language?: components["schemas"]["Language"] | null;
+            readonly mailbox?: string | null;
             readonly missed_after_s?: number | null;
             readonly on?: boolean | null;
             readonly sender?: string | null;
@@ -1359,6 +1363,14 @@ export interface components {
         };
         readonly MergeBody: {
             readonly into: string;
+        };
+        readonly MergedTicket: {
+            readonly merged: boolean;
+            readonly ticket: components["schemas"]["TicketView"];
+        };
+        readonly MergeTicketBody: {
+            readonly into: string;
+            readonly seen?: number | null;
         };
         readonly MessagesView: {
             readonly agents: number;
@@ -1892,6 +1904,7 @@ export interface components {
             readonly attachments?: readonly string[];
             readonly bcc?: readonly string[];
             readonly cc?: readonly string[] | null;
+            readonly quote?: boolean | null;
             readonly reply_to?: number | null;
             readonly signature?: boolean | null;
             readonly subject?: string;
@@ -2167,6 +2180,10 @@ export interface components {
         readonly TicketBody: {
             readonly ticket: string;
         };
+        readonly TicketCustomerBody: {
+            readonly address: string;
+            readonly name?: string;
+        };
         readonly TicketLimits: {
             readonly absence_days: number;
             readonly capacity: number;
@@ -2252,6 +2269,7 @@ export interface components {
         } & {
             readonly name: string;
         };
+        readonly Trust: "verified" | "unverified" | "failed" | "anonymous";
         readonly TypingBody: {
             readonly on: boolean;
         };

@@ -5,10 +5,10 @@ use super::*;
 use crate::email::inbound_mail::{MAILBOX, add_mailbox};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn agent_changes_the_customer_of_a_thread_and_merges_another_into_it() -> anyhow::Result<()> {
+async fn supervisor_changes_the_customer_of_a_thread_and_merges_another_into_it() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
-    let (_, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
+    let (_, token) = add_account(&mail.cluster, SITE, "bob", "supervisor").await?;
     let receive = async |headers: &str| {
         let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\nIt is broken\r\n");
         anyhow::Ok(json_of(&deliver(&mail, &bearer, &raw).await?)?["session"].take())
@@ -40,7 +40,9 @@ async fn agent_changes_the_customer_of_a_thread_and_merges_another_into_it() -> 
 async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_their_subject() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
-    mail.call_ok("PUT", "/v1/rules", Some(json!({ "ticket_ownership": true }))).await?;
+    // Nobody has this skill, so every ticket stays in the queue.
+    mail.call_ok("PUT", "/v1/rules", Some(json!({ "ticket_ownership": true, "routes": [{ "skills": ["welding"] }] })))
+        .await?;
     let (_, amy) = add_account(&mail.cluster, SITE, "amy", "agent").await?;
     let (bob_id, bob) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
     let writer = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;

@@ -85,6 +85,8 @@ fn merging_two_customers_keeps_the_older_wait_and_adds_nobody_to_replies() {
         site.shards.pass(HOUR_MS);
         let (target, _) = site.email("eve@example.org", "", "Hello?");
         site.shards.settle();
+        site.set_presence(BOB, Presence::Working);
+        site.shards.settle();
         assert!(site.transfer(target, ANN, BOB));
         site.shards.settle();
         site.merge(source, ANN, target);

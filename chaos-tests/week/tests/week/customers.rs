@@ -16,6 +16,8 @@ pub const PARTNER: &str = "@partner.example";
 pub struct Reaction {
     at_ms: u64,
     pub id: usize,
+    /// The ticket that sent the message. It differs from `id` after a merge.
+    cited: usize,
     by: String,
     /// The message's other recipients.
     others: Vec<String>,
@@ -118,6 +120,7 @@ impl Week {
                 self.reactions.push(Reaction {
                     at_ms,
                     id,
+                    cited: id,
                     by: by.clone(),
                     others,
                     message_id: message_id.clone(),
@@ -132,9 +135,9 @@ impl Week {
         let mut due: Vec<Reaction> = self.reactions.extract_if(.., |one| one.at_ms <= elapsed_ms).collect();
         due.sort_by_key(|one| one.at_ms);
         for reaction in due {
-            let Reaction { id, is_rating, .. } = reaction;
+            let Reaction { id, cited, is_rating, .. } = reaction;
             let case = &self.cases[id];
-            if case.original.into_iter().chain([id]).any(|id| self.cases[id].has_expired) {
+            if case.original.into_iter().chain([id, cited]).any(|id| self.cases[id].has_expired) {
                 continue;
             }
             if is_rating && case.row.state == State::Closed {
