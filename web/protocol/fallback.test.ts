@@ -14,6 +14,8 @@ let online: number[]
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
+  // The backoff's jitter decides whether an outage ends between the transports of one attempt.
+  vi.spyOn(Math, 'random').mockImplementation(seededRandom(1))
   cluster = new FakeCluster(seededRandom(1))
   tried = []
   online = []
@@ -29,6 +31,7 @@ beforeEach(() => {
 afterEach(() => {
   vi.useRealTimers()
   vi.unstubAllGlobals()
+  vi.restoreAllMocks()
 })
 
 const works: Connect = (base, events) => cluster.connect(base, events)

@@ -84,7 +84,7 @@ impl Shard {
         if forget
             && let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
             && session.open.is_none()
-            && session.is_in_merge()
+            && session.link.ticket().is_some()
         {
             session.change().leave_merges(&mut self.work, true);
         }

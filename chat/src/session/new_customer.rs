@@ -22,7 +22,7 @@ const NOT_SENT: &str = "the customer was changed before this was sent: resending
 const MAY_BE_SENT: &str = "the customer was changed while this was being sent, so it may have reached the earlier one";
 
 impl Shard {
-    /// Without a contact, only the parent changes.
+    /// Without a contact, only the parent changes, and the copy of its attributes is dropped.
     pub(super) fn change_contact(
         &mut self,
         rows: &dyn Rows,
@@ -39,6 +39,7 @@ impl Shard {
         if let Some(thread) = &mut session.link.change_email().thread {
             thread.parent = Some(parent);
         }
+        session.forget_customer();
         let is_new = |new: &EmailAddress| session.link.get().is_some_and(|link| link.to.address != new.address);
         let Some(contact) = contact.filter(|new| is_new(new) && is_well_formed(&contact_details(new))) else {
             return Ok(());
@@ -83,7 +84,6 @@ impl Session {
     fn replace_contact(&mut self, work: &mut Work, contact: EmailAddress) {
         self.about = contact_details(&contact);
         self.attributes.retain(|row| row.whose != Whose::Visitor);
-        self.forget_customer();
         let address = contact.address;
         let link = self.link.change_or_create();
         let before = std::mem::replace(&mut link.to.address, address.clone());

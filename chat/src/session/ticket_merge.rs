@@ -190,8 +190,9 @@ impl Session {
         self.merge_target().is_some() || !self.merge_sources().is_empty()
     }
 
-    /// Ends the merges of a session that is about to be erased. `may_reopen` is false if it has only expired.
-    pub(super) fn leave_merges(&mut self, work: &mut Work, may_reopen: bool) {
+    /// Ends the merges of a session that is about to be erased. If it has only expired, its sources stay closed, and
+    /// its target keeps its participants, who may still be writing there.
+    pub(super) fn leave_merges(&mut self, work: &mut Work, is_requested: bool) {
         let Some(ticket) = self.link.ticket().is_some().then(|| self.change_ticket(work)).flatten() else { return };
         let askers = ticket.askers.clone();
         let needs_review = ticket.review_ms.is_some();
@@ -199,11 +200,11 @@ impl Session {
         let targets = std::mem::take(&mut ticket.linked);
         for source in std::mem::take(&mut ticket.merge_sources) {
             let is_its_own = |asker: &Asker| source.people.is_empty() || asker.is_among(&source.people);
-            let needs_answer = may_reopen && (needs_review || askers.iter().any(is_its_own));
+            let needs_answer = is_requested && (needs_review || askers.iter().any(is_its_own));
             self.send_ticket_message(work, source.session, TicketMessage::MergeEnded { needs_answer });
         }
         // Those that were never its target ignore this.
-        for target in targets {
+        for target in targets.into_iter().filter(|_| is_requested) {
             self.send_ticket_message(work, target, TicketMessage::SourceErased);
         }
     }

@@ -6,10 +6,10 @@ use super::reports_sla::{ANN, MINUTE_MS, VISITOR, set_sla};
 use super::world::*;
 use crate::desk::rules::SEAT_DEFAULT;
 use crate::session::carried::CarriedTicket;
-use crate::session::ticket_merge::{MergeSource, MergeTarget};
+use crate::session::ticket_merge::MergeSource;
 use crate::state::rows::TimerRow;
 use crate::{NumberKey, Rejection, Reply, SessionView, Ticket, Turn};
-use proto::codec::{encode, encode_bare};
+use proto::codec::encode;
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
@@ -26,14 +26,10 @@ const OWN: u128 = 9;
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let stats = super::golden_side::stats_row();
-    let carried = CarriedTicket { labels: vec!["vip".into()], priority: Priority::High, stats, ..Default::default() };
-    let target = MergeTarget { session: session(300), was_open: true, askers: Vec::new(), review_ms: Some(301) };
-    vec![
-        ("carried ticket", encode(&carried)),
-        ("merge target", encode_bare(&target)),
-        ("merge source", encode_bare(&MergeSource { session: session(300), people: vec!["n@a.org".into()] })),
-        ("due merge restored", encode(&TimerRow::MergeRestored)),
-    ]
+    let sources = vec![MergeSource { session: session(300), people: vec!["n@a.org".into()] }];
+    let carried =
+        CarriedTicket { labels: vec!["vip".into()], priority: Priority::High, stats, sources, ..Default::default() };
+    vec![("carried ticket", encode(&carried)), ("due merge restored", encode(&TimerRow::MergeRestored))]
 }
 
 /// Ann has one chat slot, and is offline.

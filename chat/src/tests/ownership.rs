@@ -5,6 +5,7 @@ use super::reports_sla::{ANN, MINUTE_MS, VISITOR, outcomes, set_sla};
 use super::world::*;
 use crate::desk::ownership::{Attendance, OwnedTicket, OwnershipRow};
 use crate::reports::responses::Response;
+use crate::session::ticket_merge::MergeTarget;
 use crate::session::ticket_state::{TicketRow, TicketState};
 use crate::session::turn::{Asker, EndedWait};
 use crate::state::keys;
@@ -46,6 +47,12 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         linked: vec![session(301)],
         expected_agent: Some(agent),
         template: Some((6, agent)),
+        merge_target: Some(Box::new(MergeTarget {
+            session: session(300),
+            was_open: true,
+            askers: Vec::new(),
+            review_ms: Some(301),
+        })),
         ..TicketState::default()
     };
     let need = RequirementsRow { team: TeamId(7), priority: 1, channel: Channel::EMAIL, skills: Vec::new() };

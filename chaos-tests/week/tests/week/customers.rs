@@ -159,6 +159,12 @@ impl Week {
         }
     }
 
+    /// What has happened to a ticket, for the message of a failure.
+    fn history(&self, id: usize) -> Vec<String> {
+        let is_own = |entry: &week::Entry| matches!(entry, week::Entry::Ticket(known, _) if *known == id);
+        self.record.iter().filter(|(_, entry)| is_own(entry)).map(|line| serde_json::to_string(line).unwrap()).collect()
+    }
+
     /// Returns the seq, if it is an email.
     fn write(&self, Reaction { id, by, others, message_id, .. }: &Reaction, text: &str) -> Option<u64> {
         let (session, seq) = match self.cases[*id].medium {
@@ -169,7 +175,12 @@ impl Week {
             Medium::Whatsapp => (self.site.whatsapp(by, text), 0),
             _ => self.site.email(by, &(answering(message_id) + &cc(others)), text),
         };
-        assert_eq!(session, self.cases[*id].session, "the answer of {by} has left its ticket");
+        assert_eq!(
+            session,
+            self.cases[*id].session,
+            "the answer of {by} has left its ticket: {:#?}",
+            self.history(*id)
+        );
         (seq > 0).then_some(seq)
     }
 }

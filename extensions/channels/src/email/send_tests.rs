@@ -299,10 +299,10 @@ fn reply_to_an_archived_email_is_accepted_and_goes_only_to_its_audience() {
     let thread = desk.receive(email(MIA, 1, WITH_NOA, "Hello"));
     desk.receive(email(NOA, 2, &answering(1), "My trade price?"));
     let emails = desk.headers(thread);
-    desk.host.archive(thread);
-    // The close is queued as a rating request.
+    desk.host.apply(Command::Close { session: thread, by: Party::System }).unwrap();
     let Ok(crate::gate::Decision::Log(skipped)) = desk.decide(thread) else { panic!("a rating is requested") };
     assert!(desk.log(thread, skipped));
+    desk.host.archive(thread);
     for (at, expected) in [(1, vec![NOA]), (0, vec![MIA, NOA])] {
         desk.write(thread, &format!("Answer {at}"), Some(emails[at].of));
         let address = || ready(late_recipients(&desk.host, &desk.account, thread, &desk.work(thread))).unwrap();

@@ -338,6 +338,8 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         }
         "conversations_read" => vec![json!({ "read": 1 })],
         "filtered_release" => vec![json!({ "always_allow": false })],
+        "conversations_merge" => vec![json!({ "into": at.session })],
+        "conversations_change_customer" => vec![json!({ "address": "a@a.org", "name": "Ada" })],
         "conversations_resend" => vec![json!({ "seq": 1 })],
         "conversations_take" => vec![json!({ "conversation": 1 })],
         "conversations_typing" => vec![json!({ "on": true })],
@@ -385,8 +387,7 @@ fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "customers_add" => new.into(),
         "customers_import" => new.map(|one| json!({ "customers": [one] })).into(),
         "customers_link" => vec![json!({ "parent": at.session })],
-        "customers_merge" | "conversations_merge" => vec![json!({ "into": at.session })],
-        "conversations_change_customer" => vec![json!({ "address": "a@a.org", "name": "Ada" })],
+        "customers_merge" => vec![json!({ "into": at.session })],
         _ => Vec::new(),
     }
 }
