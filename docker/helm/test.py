@@ -2,7 +2,7 @@
 """Renders the chart with Helm's own engine and checks the result: `make test-packages`.
 
 Needs helm-python-sdk (Helm 4 as a library, no binary) and kubernetes-validate (the schemas of Kubernetes) from PyPI.
-Does not need a cluster. The rendered objects must match the Kubernetes schemas and docs/operate/install.md.
+Does not need a cluster. The rendered objects must match the Kubernetes schemas and docs/operate/kubernetes.md.
 """
 
 import functools
@@ -43,6 +43,14 @@ def render(**values):
     return found
 
 
+def error_of(**values: object) -> str:
+    try:
+        render(**values)
+    except helm_python.HelmError as error:
+        return str(error)
+    raise AssertionError(f"{values} was accepted")
+
+
 def of_kind(objects, kind):
     return [one for (of, _), one in objects.items() if of == kind]
 
@@ -78,6 +86,12 @@ def test_all_objects_match_the_kubernetes_schemas():
         "imagePullSecrets": [{"name": "pull"}],
         "extraEnv": [{"name": "EVERDESK_DEAD_AFTER_S", "value": "600"}],
         "persistence": {"storageClass": "local"},
+        "s3": {"existingSecret": "s3"},
+        "encryption": {"existingSecret": "key"},
+        "backup": {"location": "s3://desk/backups"},
+        "restore": {"from": "s3://desk/backups"},
+        "extraVolumes": [{"name": "backups", "persistentVolumeClaim": {"claimName": "backups"}}],
+        "extraVolumeMounts": [{"name": "backups", "mountPath": "/backups"}],
     }
     for values in ({}, {"replicas": 1}, {"replicas": 5}, everything):
         for (kind, name), one in render(**values).items():
@@ -230,15 +244,81 @@ def test_the_alerts_and_the_dashboard_match_the_compose_files():
     assert len(services) == 1 and services[0]["metadata"]["labels"][monitor["spec"]["jobLabel"]] == "everdesk"
 
 
+def test_secrets_and_extra_volumes_reach_the_node() -> None:
+    objects = render(
+        s3={"existingSecret": "s3"},
+        encryption={"existingSecret": "key"},
+        extraVolumes=[{"name": "backups", "emptyDir": {}}],
+        extraVolumeMounts=[{"name": "backups", "mountPath": "/backups"}],
+    )
+    assert container(objects)["envFrom"] == [{"secretRef": {"name": "s3"}}]
+    volumes = {volume["name"]: volume for volume in pod(objects)["spec"]["volumes"]}
+    mounts = {mount["mountPath"]: mount for mount in container(objects)["volumeMounts"]}
+    assert "emptyDir" in volumes[mounts["/backups"]["name"]]
+    key_mount = mounts[str(Path(env(objects)["EVERDESK_ENCRYPTION_KEY_FILE"]).parent)]
+    assert volumes[key_mount["name"]]["secret"]["secretName"] == "key"
+    assert "subPath" not in key_mount, "a rotated key would not reach the running pods"
+
+
+def test_the_schedule_job_reaches_the_nodes_but_is_not_one() -> None:
+    assert not of_kind(render(), "Job")
+    objects = render(backup={"location": "s3://desk/backups", "every": "30d", "keep": 3})
+    (job,) = of_kind(objects, "Job")
+    template = job["spec"]["template"]
+    variables = {one["name"]: one["value"] for one in template["spec"]["containers"][0]["env"]}
+    assert (variables["LOCATION"], variables["EVERY_S"], variables["KEEP"]) == ("s3://desk/backups", "2592000", "3")
+    labels = template["metadata"]["labels"]
+    assert not of_kind(objects, "PodDisruptionBudget")[0]["spec"]["selector"]["matchLabels"].items() <= labels.items()
+    (policy,) = of_kind(objects, "NetworkPolicy")
+    rule = {"from": [{"podSelector": {"matchLabels": labels}}], "ports": [{"protocol": "TCP", "port": 9080}]}
+    assert rule in policy["spec"]["ingress"]
+
+
+def test_a_changed_schedule_creates_a_job_and_restarts_no_node() -> None:
+    backup = {"location": "s3://desk/backups"}
+    changes = ({}, {"backup": {**backup, "keep": 3}}, {"image": {"tag": "next"}})
+    renders = [render(**{"backup": backup, **change}) for change in changes]
+    assert len({of_kind(objects, "Job")[0]["metadata"]["name"] for objects in renders}) == len(changes)
+    assert pod(renders[0]) == pod(renders[1]) == pod(render())
+
+
+def test_a_restore_makes_a_copy_and_outlasts_the_startup_probe() -> None:
+    objects = render(restore={"from": "/backups/desk"})
+    assert (env(objects)["EVERDESK_RESTORE_FROM"], env(objects)["EVERDESK_RESTORE_ARGS"]) == ("/backups/desk", "--copy")
+    probe = container(objects)["startupProbe"]
+    assert probe["failureThreshold"] * probe["periodSeconds"] >= 7 * 24 * 3600
+    live = {"from": "/backups/desk", "id": "b1", "copy": False, "extraArgs": ["--archive", "s3://desk/archive"]}
+    assert env(render(restore=live))["EVERDESK_RESTORE_ARGS"] == "b1 --archive s3://desk/archive"
+    assert "founding.mode=first" in error_of(restore={"from": "/backups/desk"}, founding={"mode": "never"})
+
+
+def test_values_of_an_older_chart_render_the_same_pods() -> None:
+    # After `helm upgrade --reuse-values`, the newer values are missing.
+    missing = dict.fromkeys(["s3", "encryption", "backup", "restore", "extraVolumes", "extraVolumeMounts"])
+    assert pod(render(**missing)) == pod(render())
+    backup = {"location": "s3://desk/backups"}
+    assert of_kind(render(backup={**backup, "every": None, "keep": None}), "Job") == of_kind(render(backup=backup), "Job")
+    assert env(render(restore={"from": "/backups/desk", "id": None, "copy": None, "extraArgs": None}))["EVERDESK_RESTORE_ARGS"] == "--copy"
+
+
 def test_invalid_values_are_rejected():
-    for values in ({"replicas": 0}, {"shards": 65}, {"founding": {"mode": "often"}}, {"antiAffinity": "none"}, {"zoneSpread": "none"}):
-        try:
-            render(**values)
-        except helm_python.HelmError as error:
-            (key,) = values
-            assert key in str(error) and "schema" in str(error), error
-            continue
-        raise AssertionError(f"{values} was accepted")
+    for values in (
+        {"replicas": 0},
+        {"shards": 65},
+        {"founding": {"mode": "often"}},
+        {"antiAffinity": "none"},
+        {"zoneSpread": "none"},
+        {"backup": {"location": "backups"}},
+        {"backup": {"every": "daily"}},
+        {"backup": {"keep": 0}},
+        {"restore": {"form": "/backups/desk"}},
+        {"restore": {"extraArgs": ["--archive /archive"]}},
+    ):
+        (key,) = values
+        error = error_of(**values)
+        assert key in error and "schema" in error, error
+    for every in ("59s", "32d"):
+        assert "1m to 31d" in error_of(backup={"location": "/backups/desk", "every": every})
 
 
 def main():

@@ -22,7 +22,32 @@ adminToken:
   # Set this if you render without cluster access (`helm template`, Argo CD), or every render generates a different token.
   existingSecret: ""
 
+encryption:
+  # Name of a Secret whose key `master.key` is a file from `everdesk encryption keygen`. It encrypts the volumes and the backups.
+  existingSecret: ""
+
+s3:
+  # Name of a Secret whose keys become environment variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION, AWS_ENDPOINT_URL.
+  existingSecret: ""
+
+# A Job sets the cluster's backup schedule. See docs/operate/kubernetes.md.
+backup:
+  # s3://BUCKET/PREFIX, or a directory on an extra volume that all pods share. If empty, the cluster keeps its current schedule.
+  location: ""
+  every: 24h # 1m to 31d
+  keep: 7
+
+# With `from`, pod 0 restores a backup instead of creating an empty cluster. A cluster that already exists is never overwritten.
+restore:
+  from: "" # the backup location
+  id: "" # defaults to the newest backup
+  # A copy contacts no other system until you run `everdesk backup promote`.
+  copy: true
+  # Further arguments of `everdesk backup restore`, e.g. [--keep-credentials]
+  extraArgs: []
+
 persistence:
+  # To change this after the installation, see "Grow the volumes" in docs/operate/kubernetes.md.
   size: 20Gi
   storageClass: "" # defaults to the cluster's storage class; local disks have the fastest fsync
   # What happens to the volumes when the release is deleted or scaled down: Retain or Delete.
@@ -102,3 +127,7 @@ log:
   format: json
 
 extraEnv: []
+# e.g. [{name: backups, persistentVolumeClaim: {claimName: desk-backups}}]
+extraVolumes: []
+# e.g. [{name: backups, mountPath: /backups}]
+extraVolumeMounts: []

@@ -18,6 +18,39 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{ include "everdesk.name" . }}-peers
 {{- end }}
 
+{{/* Differs from the nodes' selector, so that the Services and the PodDisruptionBudget ignore the Job's pod. */}}
+{{- define "everdesk.scheduleSelector" -}}
+app.kubernetes.io/name: everdesk-backup-schedule
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{- define "everdesk.image" -}}
+{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{- define "everdesk.podSecurity" -}}
+runAsNonRoot: true
+runAsUser: 10001
+runAsGroup: 10001
+fsGroup: 10001
+fsGroupChangePolicy: OnRootMismatch
+seccompProfile:
+  type: RuntimeDefault
+{{- end }}
+
+{{- define "everdesk.containerSecurity" -}}
+readOnlyRootFilesystem: true
+allowPrivilegeEscalation: false
+capabilities:
+  drop: [ALL]
+{{- end }}
+
+{{/* The arguments of `everdesk backup restore` that follow the location. Takes the `restore` values. */}}
+{{- define "everdesk.restoreArgs" -}}
+{{- $copy := eq (toString .copy) "false" | ternary "" "--copy" -}}
+{{- concat (list .id $copy) (.extraArgs | default list) | compact | join " " -}}
+{{- end }}
+
 {{- define "everdesk.tokenSecret" -}}
 {{ default (printf "%s-admin-token" (include "everdesk.name" .)) .Values.adminToken.existingSecret }}
 {{- end }}

@@ -17,4 +17,11 @@ spec:
       ports:
         - {protocol: TCP, port: 7080}
         - {protocol: TCP, port: 9080}
+    {{- if (.Values.backup).location }}
+    - from:
+        - podSelector:
+            matchLabels: {{- include "everdesk.scheduleSelector" . | nindent 14 }}
+      ports:
+        - {protocol: TCP, port: 9080}
+    {{- end }}
 {{- end }}

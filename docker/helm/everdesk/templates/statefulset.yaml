@@ -1,3 +1,9 @@
+{{- /* After `helm upgrade --reuse-values` from an older chart, these values are missing. */ -}}
+{{- $restore := .Values.restore | default dict -}}
+{{- $keySecret := (.Values.encryption).existingSecret -}}
+{{- $s3Secret := (.Values.s3).existingSecret -}}
+{{- include "everdesk.checkRestore" . -}}
+{{- include "everdesk.checkVolumeSize" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -37,14 +43,7 @@ spec:
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+      securityContext: {{- include "everdesk.podSecurity" . | nindent 8 }}
       affinity:
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
@@ -74,13 +73,9 @@ spec:
       {{- end }}
       containers:
         - name: everdesk
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "everdesk.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          securityContext:
-            readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop: [ALL]
+          securityContext: {{- include "everdesk.containerSecurity" . | nindent 12 }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -115,7 +110,22 @@ spec:
             - name: EVERDESK_METRICS_ALLOW
               value: {{ join "," . | quote }}
             {{- end }}
+            {{- if $keySecret }}
+            - name: EVERDESK_ENCRYPTION_KEY_FILE
+              value: /run/everdesk-encryption/master.key
+            {{- end }}
+            {{- if $restore.from }}
+            - name: EVERDESK_RESTORE_FROM
+              value: {{ $restore.from | quote }}
+            - name: EVERDESK_RESTORE_ARGS
+              value: {{ include "everdesk.restoreArgs" $restore | quote }}
+            {{- end }}
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with $s3Secret }}
+          envFrom:
+            - secretRef:
+                name: {{ . }}
+          {{- end }}
           ports:
             - {name: clients, containerPort: 8080}
             - {name: peers, containerPort: 7080}
@@ -125,7 +135,12 @@ spec:
           startupProbe:
             httpGet: {path: /health/live, port: admin}
             periodSeconds: 2
+            {{- if $restore.from }}
+            # No node listens until the restore has finished, so allow a week for it.
+            failureThreshold: 302400
+            {{- else }}
             failureThreshold: 150
+            {{- end }}
           livenessProbe:
             httpGet: {path: /health/live, port: admin}
             periodSeconds: 10
@@ -147,11 +162,22 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: admin-token, mountPath: /run/everdesk, readOnly: true}
+            {{- if $keySecret }}
+            - {name: master-key, mountPath: /run/everdesk-encryption, readOnly: true}
+            {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: admin-token
           secret:
             secretName: {{ include "everdesk.tokenSecret" . }}
             defaultMode: 0440
+        {{- with $keySecret }}
+        - name: master-key
+          secret:
+            secretName: {{ . }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:
         name: data
