@@ -29,6 +29,12 @@ it('mentions nobody else for a customer with one name and no suggestions', async
   expect(await textFor(profileOf(['Mia', 'Mia'], []))).toMatch(/on all channels\.$/)
 })
 
+it("warns of other customers' merged conversations", async () => {
+  const get = vi.fn().mockResolvedValueOnce({ conversations: 1, merged_from_others: 1 })
+  get.mockReturnValueOnce(profileOf(['Mia'], []))
+  expect(await fetchErasureText({ get }, '1f', createTranslator(erasureEn, 'en'))).toContain('of another customer')
+})
+
 it('allows the erasure if the profile is unavailable', async () => {
   expect(await textFor(Promise.reject(new Error('503')))).toContain(erasureEn['erasure.kept'])
 })

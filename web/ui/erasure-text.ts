@@ -22,6 +22,7 @@ export async function fetchErasureText(api: Pick<SiteApi, 'get'>, session: strin
     t('erasure.warning', { n: preview.conversations }),
     names.length > 1 && t('erasure.identities', { names: shown.join(comma) }),
     preview.open > 0 && t('erasure.open', { n: preview.open }),
+    preview.merged_from_others > 0 && t('erasure.merged', { n: preview.merged_from_others }),
     preview.may_remain_in_other_threads && t('erasure.other_threads'),
     profile?.suggestions.length !== 0 && t('erasure.kept'),
   ]

@@ -353,7 +353,7 @@ impl Session {
 
     /// Clears a message, its edits, the notes that quote it and a reply's email headers, so that nothing of its
     /// content remains. Returns its attachments, which must be deleted too.
-    fn recall(
+    pub(super) fn recall(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,

@@ -159,31 +159,6 @@ impl Shard {
         Ok(())
     }
 
-    pub(super) fn forget_source(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        source: SessionId,
-    ) -> Result<(), ApplyError> {
-        let work = &mut self.work;
-        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
-        let Some(at) = guard.merge_sources().iter().position(|known| known.session == source) else { return Ok(()) };
-        let session = guard.change();
-        let Some(ticket) = session.change_ticket(work) else { return Ok(()) };
-        let people = ticket.merge_sources.remove(at).people;
-        ticket.third_parties.retain(|address| !people.contains(address));
-        if let Some(wait) = &mut ticket.last_wait {
-            wait.askers.retain(|asker| !asker.is_among(&people));
-        }
-        session.drop_askers(work, &people);
-        if let Some(thread) = &mut session.link.change_email().thread {
-            thread.participants.retain(|address| !people.contains(address));
-            thread.cc.retain(|address| !people.contains(address));
-        }
-        work.erased.add_session(id, false);
-        Ok(())
-    }
-
     /// The ticket that keeps a merged source or a side conversation from expiring while it is open.
     /// # Errors
     /// `ApplyError` when rows cannot be read.

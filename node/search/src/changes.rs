@@ -124,29 +124,37 @@ pub(crate) fn is_undone(
     Ok(state.event(rows, session, email.of)?.is_some_and(|event| chat::is_recalled(&event.body)))
 }
 
-/// The seq of the event with the headers of the reply at `of`.
-fn headers_seq(state: &chat::Shard, rows: &dyn Rows, session: SessionId, of: u64) -> Result<Option<u64>, ApplyError> {
+/// The seq of the event with the headers of the email at `of`, if a recall clears them. A visitor's stay, unless their
+/// author was erased.
+fn cleared_headers_seq(
+    state: &chat::Shard,
+    rows: &dyn Rows,
+    session: SessionId,
+    of: u64,
+) -> Result<Option<u64>, ApplyError> {
     for seq in of + 1..=of + HEADERS_SCAN_MAX {
         let Some(event) = state.event(rows, session, seq)? else { break };
-        if matches!(&event.body, EventBody::Headers(email) if email.of == of) {
-            return Ok(Some(seq));
+        if let EventBody::Headers(email) = &event.body
+            && email.of == of
+        {
+            return Ok((email.from != Party::Visitor || email.headers == Default::default()).then_some(seq));
         }
     }
     Ok(None)
 }
 
-/// The other indexed events that a recall of the message at `of` clears: the notes that quote a visitor's email, or the
-/// headers of a reply.
+/// The other indexed events that a recall of the message at `of` clears: its headers, and the notes that quote a
+/// visitor's email.
 fn also_recalled(shard: &Shard, session: SessionId, from: Party, of: u64) -> Result<Vec<u64>, IndexError> {
     let found = shard.peek_blocking(|state, rows| {
+        let mut seqs = Vec::from_iter(cleared_headers_seq(state, rows, session, of)?);
         if from != Party::Visitor {
-            return headers_seq(state, rows, session, of).map(Vec::from_iter);
+            return Ok(seqs);
         }
-        let mut notes = Vec::new();
         for (device, cid) in [(DEVICE_EMAIL, chat::omission_note_cid(of)), (DEVICE, chat::trimmed_note_cid(of))] {
-            notes.extend(state.find_sent(rows, session, Party::System, device, 0, &cid)?.map(|(seq, _)| seq));
+            seqs.extend(state.find_sent(rows, session, Party::System, device, 0, &cid)?.map(|(seq, _)| seq));
         }
-        Ok(notes)
+        Ok(seqs)
     });
     found.map_err(unreadable)
 }

@@ -18,7 +18,7 @@ pub enum TicketMessage {
     Merge { ticket: SecretBytes },
     /// Target to source: the merge was refused, or the target is being erased.
     MergeEnded { needs_answer: bool },
-    /// Source to target: forget its participants.
+    /// Source to target: forget its participants, and erase their emails.
     SourceErased,
     /// List the sender as a linked conversation.
     Link,

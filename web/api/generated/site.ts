@@ -962,6 +962,7 @@ export interface components {
         readonly ErasurePreview: {
             readonly conversations: number;
             readonly may_remain_in_other_threads: boolean;
+            readonly merged_from_others: number;
             readonly open: number;
             readonly sessions: readonly string[];
         };

@@ -7,6 +7,10 @@ export const erasureEn = {
     other: 'Their details, files, and {n} conversations will be permanently erased, on all channels.',
   },
   'erasure.open': { one: '1 unresolved conversation will end.', other: '{n} unresolved conversations will end.' },
+  'erasure.merged': {
+    one: "1 conversation of another customer was merged into theirs. That customer's emails since then are erased too.",
+    other: '{n} conversations of other customers were merged into theirs. Their emails since then are erased too.',
+  },
   'erasure.identities': 'This includes all linked identities: {names}.',
   'erasure.kept':
     'Customers who are only possibly the same person are not erased. Review them in the audit log afterward.',

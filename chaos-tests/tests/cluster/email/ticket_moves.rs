@@ -67,3 +67,33 @@ async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_th
     ensure!(emails["emails"][2]["subject"] == "Door", "{emails}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erasing_a_merged_customer_erases_their_later_emails_in_the_target() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let receive = async |headers: &str, text: &str| {
+        let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\n{text}\r\n");
+        let stored = json_of(&deliver(&mail, &bearer, &raw).await?)?;
+        anyhow::Ok(stored["session"].as_str().context("no session")?.to_owned())
+    };
+    let get = async |path: String| mail.call_ok("GET", &path, None).await;
+    let target = receive("From: mia@example.org\r\nMessage-ID: <1@example.org>", "My door").await?;
+    let source = receive("From: noa@example.org\r\nMessage-ID: <2@example.org>", "Her door").await?;
+    mail.call_ok("POST", &format!("/v1/conversations/{source}/ticket/merge"), Some(json!({ "into": target }))).await?;
+    ensure!(
+        receive("From: Zelda Noa <noa@example.org>\r\nIn-Reply-To: <2@example.org>", "Zebra Road").await? == target
+    );
+    ensure!(get(format!("/v1/customers/{target}/erasure")).await?["merged_from_others"] == 1);
+    let is_found =
+        async |word: &str| Some(get(format!("/v1/search?q={word}")).await.ok()?.to_string().contains(&target));
+    wait::until("search finds the email", DEFAULT_TIMEOUT, async || is_found("zelda").await?.then_some(())).await?;
+
+    mail.call_ok("DELETE", &format!("/v1/customers/{source}"), None).await?;
+    let is_erased = async || (!is_found("zelda").await? && !is_found("zebra").await?).then_some(());
+    wait::until("search has lost the email", DEFAULT_TIMEOUT, is_erased).await?;
+    let left = get(format!("/v1/customers/{target}/export")).await?.to_string();
+    ensure!(left.contains("My door") && !left.contains("Zebra") && !left.contains("noa@"), "{left}");
+    ensure!(get(format!("/v1/conversations/{target}/emails")).await?["emails"].as_array().map(Vec::len) == Some(1));
+    Ok(())
+}

@@ -175,6 +175,21 @@ fn erasing_the_target_reopens_a_closed_source_whose_customer_has_written_since()
 }
 
 #[test]
+fn erasing_the_source_erases_its_customers_emails_in_the_target() {
+    let desk = Desk::with_moves();
+    let (source, target) = desk.merge_two();
+    assert_eq!(desk.receive(email(NOA, 3, &answering(2), "My new address")), target);
+    assert_eq!(desk.receive(email(MIA, 4, &answering(1), "And my window")), target);
+    desk.close_and_erase(source);
+    assert_eq!(desk.texts(target), ["My door", "", "And my window"]);
+    assert!(!format!("{:?}", desk.host.events(target)).contains(NOA));
+    assert!(desk.is_owed(target));
+    // The mailbox may deliver it again.
+    let _ = desk.try_accept(email(NOA, 3, &answering(2), "My new address"));
+    assert!(!format!("{:?}", desk.host.events(target)).contains("My new address"));
+}
+
+#[test]
 fn second_merge_carries_the_first_source_and_its_erasure() {
     let desk = Desk::with_moves();
     let (first, second) = desk.merge_two();

@@ -74,7 +74,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) 
     Ok(Json(found))
 }
 
-pub(super) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
+pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Tickets, Problem> {
     let request = TicketsRequest { site, sessions, number: None };
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
     let ticket_of = |session: &SessionId| {

@@ -222,10 +222,13 @@ impl EmailThreadView {
 }
 
 impl EmailHeadersView {
-    /// `None`: the event has no headers.
+    /// `None`: the event has no headers, or they were erased.
     fn of(session: SessionId, event: &Event, has_original: bool, has_trusted_server: bool) -> Option<Self> {
         let EventBody::Headers(email) = &event.body else { return None };
         let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
+        if *headers == Default::default() && *of > 0 {
+            return None;
+        }
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
         let list = |all: &[EmailAddress]| -> Vec<EmailAddressView> { all.iter().map(view).collect() };
         let is_incoming = email.from == Party::Visitor;

@@ -5,6 +5,7 @@
 
 use super::scan::wait_for_links;
 use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
+use crate::conversations::tickets;
 use crate::customers::visitors::{
     Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
     record_erasures,
@@ -19,6 +20,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, parse_session_id, read_session};
 use node_sockets::calls::shards::call_session;
+use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::Command;
 use proto::model::customer::CustomerChange;
@@ -26,6 +28,7 @@ use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, L
 use proto::peer::ShardCall;
 use proto::version::Feature;
 use serde::Serialize;
+use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// Maximum number of sessions in a customer's timeline or export. An erasure and its preview have no limit.
@@ -40,8 +43,11 @@ pub struct ErasurePreview {
     conversations: u64,
     /// The conversations that would be closed first.
     open: usize,
-    /// Whether the customer has an email address. What they wrote in another customer's email thread stays there.
+    /// Whether the customer has an email address. What they wrote in another customer's email thread stays there,
+    /// unless a merge brought it there.
     may_remain_in_other_threads: bool,
+    /// How many threads of other customers were merged into this customer's. Their emails since the merge are erased too.
+    merged_from_others: usize,
 }
 
 async fn threads(
@@ -163,12 +169,25 @@ pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPat
     let listed = list_sessions(&app, site, &members_of(&tree), usize::MAX).await?;
     let found = view::read_all(&app, site, listed).await?;
     let all = || found.iter().map(|(one, _)| one);
+    let threads: Vec<SessionId> =
+        all().filter(|one| one.channel == ChannelName::Email).map(|one| one.session).collect();
     Ok(Json(ErasurePreview {
         sessions: all().map(|one| one.session).collect(),
         conversations: all().map(|one| one.conversations).sum(),
         open: all().filter(|one| one.state != SessionState::Closed).count(),
         may_remain_in_other_threads: all().any(|one| one.email.is_some()),
+        merged_from_others: Box::pin(count_foreign_sources(&app, site, &threads)).await?,
     }))
+}
+
+/// Counts the threads that were merged into these, and are not among them.
+async fn count_foreign_sources(app: &App, site: SiteId, threads: &[SessionId]) -> Result<usize, Problem> {
+    let mut sources = BTreeSet::new();
+    for sessions in threads.chunks(DIRECTORY_PAGE_MAX) {
+        let found = tickets::by_sessions(app, site, sessions.to_vec()).await?;
+        sources.extend(found.tickets.into_iter().flat_map(|ticket| ticket.merge_sources));
+    }
+    Ok(sources.difference(&threads.iter().copied().collect()).count())
 }
 
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
