@@ -43,14 +43,14 @@ impl Audience {
         // An imported email may name no author.
         let author = Some(author).filter(|author| !author.is_empty()).or(thread.participants.first());
         let mut audience = Audience { to: Vec::from_iter(author.cloned()), ..Audience::default() };
-        // If the email does not name the mailbox, its To is an alias or a group.
-        let names_us = addresses(to).chain(addresses(cc)).any(|address| *address == thread.mailbox);
+        // If the email does not name the mailbox, its only To is an alias or a group. Among several, an agent decides.
+        let is_alias = to.len() == 1 && addresses(to).chain(addresses(cc)).all(|address| *address != thread.mailbox);
         let mut seen: BTreeSet<&String> = author.into_iter().chain([&thread.mailbox]).collect();
         let customer = thread.participants.first().filter(|_| Mutant::ReplyAddsCustomer.is_on());
         for address in addresses(to).chain(addresses(cc)).chain(customer).filter(|address| seen.insert(address)) {
             if thread.participants.contains(address) {
                 audience.cc.push(address.clone());
-            } else if names_us || addresses(cc).any(|known| known == address) {
+            } else if !is_alias || addresses(cc).any(|known| known == address) {
                 audience.offered.push(address.clone());
             }
         }
@@ -222,5 +222,29 @@ impl Session {
         let allowed = if may_add || work.has(Feature::Audiences) { &thread.participants } else { &thread.cc };
         let mut seen = BTreeSet::from([&customer]);
         thread.cc = named().filter(|address| allowed.contains(address) && seen.insert(address)).cloned().collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn colleagues_beside_an_alias_are_offered() {
+        let offered = |to: &[&str]| {
+            let to = to.iter().map(|address| EmailAddress { address: (*address).into(), name: String::new() });
+            let headers = EmailHeaders { author: "mia@a.org".into(), to: to.collect(), ..EmailHeaders::default() };
+            let email = HeadersEvent {
+                from: Party::Visitor,
+                of: 1,
+                last: 1,
+                headers,
+                files: Vec::new(),
+                preview: String::new(),
+            };
+            Audience::of(&email, &EmailThread { mailbox: "help@shop.org".into(), ..EmailThread::default() }).offered
+        };
+        assert!(offered(&["info@shop.org"]).is_empty());
+        assert_eq!(offered(&["noa@a.org", "info@shop.org"]), ["noa@a.org", "info@shop.org"]);
     }
 }

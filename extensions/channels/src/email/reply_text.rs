@@ -218,8 +218,9 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     let names_us =
         |line: &Line<'_>| has_our_address(line, sent) || !sent.name.is_empty() && line.text.contains(&sent.name);
     let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
-    // Foxmail quotes only the sender's name, and a mailbox passes no name.
-    let may_be_ours = || sent.name.is_empty() && is_header_without_address(&lines[at..at + headers_below]);
+    // Foxmail and Thunderbird quote only the sender's name, and a mailbox passes no name.
+    let lacks_address = || is_header_without_address(&lines[at..at + headers_below]) || is_dated_sentence(line.text);
+    let may_be_ours = || sent.name.is_empty() && lacks_address();
     if line.kind != Kind::Visitor || !(names_us(line) || may_be_ours()) {
         return None;
     }
@@ -274,6 +275,15 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
 fn is_header_without_address(header: &[Line<'_>]) -> bool {
     let fields: Option<Vec<usize>> = header.iter().map(|line| header_field(line.text)).collect();
     matches!(fields.as_deref(), Some([0, 1, 2, 3] | [0, 1, 2, 4, 3])) && !header[0].text.contains('@')
+}
+
+/// Whether the line looks like `On 3 May at 10:18, Shop wrote:`, and has no address.
+fn is_dated_sentence(text: &str) -> bool {
+    let is_time = |chars: &[u8]| matches!(chars, [b'0'..=b'9', b':', b'0'..=b'9']);
+    ATTRIBUTION_OPENERS.iter().any(|opener| text.starts_with(opener))
+        && text.ends_with([':', '：'])
+        && text.as_bytes().windows(3).any(is_time)
+        && !text.contains('@')
 }
 
 /// The position of a line's field in `HEADER_NAMES`.

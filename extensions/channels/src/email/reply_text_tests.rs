@@ -22,6 +22,19 @@ fn extract(text: &str) -> ReplyText {
 }
 
 #[test]
+fn attribution_with_only_a_name_is_recognized_above_a_mailboxs_email() {
+    let ours = "How would you rate our help?";
+    let sent = SentText { address: "desk@shop.example".into(), paragraphs: vec![ours.into()], ..SentText::default() };
+    let sent = SentText { session: SESSION.into(), ..sent };
+    let text = |above: &str, quoted: &str| extract_reply_text(&format!("5\n\n{above}\n\n> {quoted}"), &sent).text;
+    for attribution in ["On Jan 3, 2027, at 10:18 AM, Shop wrote:", "在 2027/1/3 10:18, Shop 写道:"] {
+        assert_eq!(text(attribution, ours), "5");
+        assert!(text(attribution, "Another email").contains(attribution));
+    }
+    assert!(text("On 3 May you asked:", ours).contains("you asked"));
+}
+
+#[test]
 fn words_that_look_like_part_of_an_attribution_are_trimmed() {
     for attribution in [
         "From: Shop <desk@shop.example>\nDate: 3 May please\nTo: ada@example.org\nSubject: New messages",
