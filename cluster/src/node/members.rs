@@ -24,6 +24,8 @@ const REMOVAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A node that has had no link to a peer for this long checks whether it is still a member.
 const DISCONNECTED_MAX: Duration = Duration::from_secs(3);
 const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// A restarted pod keeps its host name, but for about this long the other nodes may resolve it to its old IP address.
+const DNS_CACHE_TIME: Duration = Duration::from_secs(60);
 /// Longest time that a draining node waits per round for its leaders to move.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -93,6 +95,8 @@ impl ClusterNode {
     /// removal, and then keeps that link.
     pub(super) async fn check_membership_while_unlinked(self: std::sync::Arc<Self>, address: String) {
         let (mut linked_at, mut has_moved) = (Instant::now(), false);
+        let has_host_name = address.parse::<std::net::SocketAddr>().is_err();
+        let started = Instant::now();
         loop {
             tokio::select! {
                 () = tokio::time::sleep(MEMBERSHIP_CHECK_INTERVAL) => {}
@@ -103,26 +107,29 @@ impl ClusterNode {
             if peers.iter().all(|(node, _)| is_up(*node)) {
                 linked_at = Instant::now();
             }
-            if linked_at.elapsed() < DISCONNECTED_MAX {
-                continue;
+            if linked_at.elapsed() >= DISCONNECTED_MAX {
+                self.verify_membership().await;
+                let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
+                // A node that has lost its database may have moved too. The flag is never cleared, because a peer that
+                // was down during the move still dials the old address.
+                has_moved |= known.flatten().as_ref() != Some(&address);
             }
-            self.verify_membership().await;
-            let known = self.with_meta(|state| state.nodes.get(&self.me).map(|row| row.address.peer.clone()));
-            // A node that has lost its database may have moved too. The flag is never cleared, because a peer that was
-            // down during the move still dials the old address.
-            has_moved |= known.flatten().as_ref() != Some(&address);
-            if has_moved && self.shutdown_reason.borrow().is_none() {
-                self.dial_lower_nodes(&peers).await;
+            let may_resolve_to_old_ip = has_host_name && started.elapsed() < DNS_CACHE_TIME;
+            let is_due = may_resolve_to_old_ip || (has_moved && linked_at.elapsed() >= DISCONNECTED_MAX);
+            if is_due && self.shutdown_reason.borrow().is_none() {
+                self.dial_lower_nodes(&peers, has_moved).await;
             }
         }
     }
 
     /// Opens the missing links to nodes with lower IDs, so that this node can report its new address.
-    async fn dial_lower_nodes(&self, peers: &[(NodeId, NodeAddress)]) {
+    async fn dial_lower_nodes(&self, peers: &[(NodeId, NodeAddress)], has_moved: bool) {
         for (node, address) in peers.iter().filter(|(node, _)| *node < self.me) {
             let Some(peer) = self.transport.peer(*node).filter(|peer| !peer.is_up()) else { continue };
-            if let Err(error) = self.transport.dial_back(peer, &address.peer).await {
-                tracing::warn!(peer = %node, %error, "cannot report this node's address");
+            match self.transport.dial_back(peer, &address.peer).await {
+                Err(error) if has_moved => tracing::warn!(peer = %node, %error, "cannot report this node's address"),
+                Err(error) => tracing::debug!(peer = %node, %error, "cannot dial back"),
+                Ok(()) => {}
             }
         }
     }

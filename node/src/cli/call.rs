@@ -15,7 +15,7 @@ const RESPONSE_BYTES_MAX: u64 = 64 << 20;
 #[derive(Debug, Clone, clap::Args)]
 pub struct Target {
     /// Admin address of the node, e.g. http://127.0.0.1:9080. Default: the address saved in the data directory.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, env = "EVERDESK_ADMIN_API", value_name = "URL")]
     pub admin: Option<String>,
     /// The node's data directory, which contains the admin API's address and token.
     #[arg(long, env = "EVERDESK_DATA_DIR", default_value = "./data")]

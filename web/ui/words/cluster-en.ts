@@ -53,7 +53,7 @@ export const clusterEn = {
   'warning.webhooks_behind':
     'These webhooks or plug-ins are more than 500,000 events behind: {names}. At 1,000,000, events are skipped. Fix or disable them.',
   'warning.founder_token':
-    '{node} was removed, but the founder token on its disk is still valid on all nodes. To rotate it, run: everdesk admin credentials renew founder-token',
+    '{node} was removed, but the founder token on its disk is still valid on all nodes. If containers share it, put a new one in their Secret or token file, and pass it with --secret-stdin. To rotate it, run: everdesk admin credentials renew founder-token',
   'warning.shedding': '{node} is overloaded and sheds load at level {level}. Open conversations continue.',
   'warning.shedding_pinned': 'Load shedding on {node} is pinned to level {level}.',
   'warning.https_missing':

@@ -38,7 +38,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.webhooks_behind':
     '以下 Webhook 或插件已积压超过 50 万个事件：{names}。积压达到 100 万个后将跳过事件，请修复或停用',
   'warning.founder_token':
-    '{node} 已被移除，但其磁盘上的创建者令牌在所有节点上仍然有效。请运行以下命令轮换：everdesk admin credentials renew founder-token',
+    '{node} 已被移除，但其磁盘上的创建者令牌在所有节点上仍然有效。如果多个容器共用此令牌，请把新令牌写入它们的 Secret 或令牌文件，并通过 --secret-stdin 传入。请运行以下命令轮换：everdesk admin credentials renew founder-token',
   'warning.shedding': '{node} 过载，已启用 {level} 级降级。进行中的对话可以继续',
   'warning.shedding_pinned': '{node} 的降级级别已固定为 {level} 级',
   'warning.https_missing': '{node} 还没有 HTTPS 证书。请检查每个节点是否都设置了 --domain，并且能访问证书颁发机构',

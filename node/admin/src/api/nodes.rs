@@ -256,7 +256,7 @@ pub struct NodeStateView {
 fn next_step(app: &App, node: NodeId, state: NodeState) -> Option<String> {
     let has_token = app.cluster.with_meta(|state| state.founder_token_at()).flatten() == Some(node);
     (has_token && state == NodeState::Leaving).then(|| {
-        format!("{node} has the founder token, which is valid on every node: rotate it with `everdesk admin credentials renew founder-token`")
+        format!("{node} has the founder token, which is valid on every node: rotate it with `everdesk admin credentials renew founder-token`. If containers share this token, put a new one in their Secret or token file, and pass it with `--secret-stdin`")
     })
 }
 

@@ -198,7 +198,7 @@ impl fmt::Display for Warning {
             ),
             Warning::FounderToken { at } => write!(
                 out,
-                "{at} was removed, and the founder token on its disk is still valid on every node: rotate it with `everdesk admin credentials renew founder-token`"
+                "{at} was removed, and the founder token on its disk is still valid on every node: rotate it with `everdesk admin credentials renew founder-token`. If containers share this token, put a new one in their Secret or token file, and pass it with `--secret-stdin`"
             ),
             Warning::LoadShedding { level, pinned: true } => {
                 write!(out, "load shedding is pinned to level {level}: set load_shedding to auto to end this")
