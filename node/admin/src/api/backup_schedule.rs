@@ -22,6 +22,7 @@ use proto::log::command::Role::{Admin, Monitor};
 use proto::model::backup::{BackupChange, BackupPlan};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
+use std::path::Path;
 use std::time::Duration;
 use utoipa::ToSchema;
 
@@ -114,6 +115,11 @@ async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupSchedul
     app.cluster.require(Feature::BackupSchedule).map_err(Problem::refused)?;
     check_backup_plan(&plan).map_err(Problem::refused)?;
     isolation::check().map_err(Problem::conflict)?;
+    if is_inside(&plan.location, app.cluster.data_dir()) {
+        return Err(Problem::refused(
+            "location must be outside the data directory, or a lost disk loses the backups too",
+        ));
+    }
     Box::pin(check_shared(&app, &plan.location)).await?;
     propose(&app, MetaCommand::ChangeBackups { change: BackupChange::Plan { plan: Some(plan) } }).await?;
     show(app).await
@@ -123,6 +129,11 @@ async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupSchedul
 async fn remove(app: Data<App>) -> Result<HttpResponse, Problem> {
     propose(&app, MetaCommand::ChangeBackups { change: BackupChange::Plan { plan: None } }).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+fn is_inside(location: &str, dir: &Path) -> bool {
+    let location = Path::new(location.strip_prefix("file://").unwrap_or(location));
+    std::path::absolute(dir).is_ok_and(|dir| location.starts_with(dir))
 }
 
 /// Any node can become the meta leader, so each must be able to continue the schedule.
@@ -196,6 +207,12 @@ fn advise(row: &BackupsRow, now_ms: u64) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn location_in_the_data_directory_is_recognized() {
+        let locations = ["/data/backups", "file:///data", "/data-backups", "s3://data/backups"];
+        assert_eq!(locations.map(|location| is_inside(location, Path::new("/data"))), [true, true, false, false]);
+    }
 
     #[test]
     fn advice_names_a_missing_failed_or_overdue_backup() {
