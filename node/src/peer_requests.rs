@@ -29,6 +29,7 @@ use node_backup::encryption::requests::Request as EncryptionRequest;
 use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
+use node_bots::desk_changes::{self, ChangedSitesRequest};
 use node_channels::mailer::presence::PresenceRequest;
 use node_helpdesk::customers::CustomersRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
@@ -103,6 +104,7 @@ handlers! {
     WarningsRequest => |_| Ok(warnings::all()),
     BrokenMailboxesRequest => |_| Ok(node_channels::email::outages::sentences()),
     EncoderRequest => |_| Ok(node_bots::encoder::status()),
+    ChangedSitesRequest => |request| Ok(desk_changes::local(node, &request)),
     ErasureListsRequest => |_| Ok(node_backup::backup::list_failures(node)),
     BackupProbeRequest => |request| Ok(backup_schedule::find_probe(request).await),
     HttpsRequest => |_| Ok(node_listeners::https::status()),

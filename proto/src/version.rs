@@ -216,6 +216,8 @@ features! {
     KnownCustomer = 6,
     /// Leaders move to the zone in the setting `leader_zone`. Older nodes would take their shards back.
     LeaderZone = 6,
+    /// A contact whose customer has conversations is at the end of the customer list.
+    ListedLast = 6,
     /// Lists, routes and reports know the mailbox of an email.
     Mailboxes = 6,
     /// Every node records a mailbox's outages, and a composed email can be canceled until its server accepts the login.

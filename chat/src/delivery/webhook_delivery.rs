@@ -15,7 +15,7 @@ pub const PAUSE_MS_MAX: u64 = 600_000;
 /// How many new events are read at once.
 const EVENTS_MAX: usize = 100;
 /// Progress is logged after this many feed entries, even if none of them was for the webhook.
-const IDLE_ENTRIES_MAX: u64 = 10_000;
+pub const IDLE_ENTRIES_MAX: u64 = 10_000;
 
 /// Consecutive events of a session that are delivered one after the other.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -126,6 +126,11 @@ impl DeliveryQueue {
     pub fn replays(&self) -> Vec<(u64, SessionId, u64)> {
         let wanted = self.state.dead.iter().filter(|letter| letter.again);
         wanted.map(|letter| (letter.number, letter.session, letter.seq)).collect()
+    }
+
+    /// Whether only a new event or a request can give it work.
+    pub fn is_idle(&self) -> bool {
+        self.lags.is_empty() && self.replays().is_empty()
     }
 
     /// Returns the time of the next retry in milliseconds since 1970, or `None` if no session is lagging.

@@ -37,6 +37,9 @@ impl Shard {
         change: WebhookChange,
     ) -> Result<Reply, ApplyError> {
         let known = self.webhook_state(rows, id)?;
+        if matches!(change, WebhookChange::Replay { .. }) {
+            self.read_cache.changes.add_webhook_request();
+        }
         if let WebhookChange::Step(step) = &change
             && known.as_ref().is_none_or(|state| state.version != step.version)
         {

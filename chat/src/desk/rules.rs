@@ -101,6 +101,7 @@ impl Shard {
         if rules == SiteRules::default() {
             self.work.erased.add_site(site);
         }
+        self.read_cache.changes.add_settings(site);
         let mut ctx = self.desk_context(rows, site)?;
         if let Some(field) = invalid_site_field(&rules) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));
@@ -120,6 +121,7 @@ impl Shard {
         site: SiteId,
         closed: Option<u64>,
     ) -> Result<Reply, ApplyError> {
+        self.read_cache.changes.add_settings(site);
         let mut ctx = self.desk_context(rows, site)?;
         // The opening hours that the leader evaluated may have been removed in the meantime.
         let closed = closed.filter(|_| ctx.desk.rules.hours.is_some());

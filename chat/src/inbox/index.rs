@@ -61,6 +61,10 @@ impl Index {
     pub(crate) fn is_complete(&self) -> bool {
         matches!(self, Index::Complete)
     }
+
+    pub(crate) fn is_writing(&self) -> bool {
+        matches!(self, Index::Writing(_))
+    }
 }
 
 /// The scans for index rows that a checkpoint must add after a version became active. They read only stored rows, which
@@ -169,7 +173,12 @@ impl Session {
             return Some(IndexSection::Spam { last_ms: self.log.last_ms() });
         }
         let section = if is_listed { Some(Dated::Closed) } else { self.is_contact().then_some(Dated::Contact) };
-        section.map(|section| IndexSection::Dated { section, last_ms: self.log.last_ms() })
+        section.map(|section| IndexSection::Dated { section, last_ms: self.listed_ms() })
+    }
+
+    /// The time by which lists sort the session, in milliseconds since 1970.
+    fn listed_ms(&self) -> u64 {
+        if self.conversations == 0 && self.listed_last.is_set() { 0 } else { self.log.last_ms() }
     }
 
     pub(crate) fn is_listed_as_spam(&self) -> bool {
@@ -189,7 +198,7 @@ impl Session {
     pub(crate) fn current_row(&self) -> InboxRow {
         let standing = self.standing();
         InboxRow {
-            last_ms: self.log.last_ms(),
+            last_ms: self.listed_ms(),
             waiting_since_ms: self.waits_since_ms(standing),
             standing,
             agent: self.open.map_or(self.last_agent, |open| open.current_or_snoozing_agent()),

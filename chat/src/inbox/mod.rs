@@ -9,21 +9,25 @@ pub(crate) mod index;
 pub(crate) mod line;
 pub(crate) mod open_rows;
 mod sla;
+pub(crate) mod summaries;
+mod summary;
 
 use crate::apply::Shard;
 use crate::limits::INBOX_SCAN_MAX;
 use crate::outcome::ApplyError;
 use crate::reports::tenure::Tenure;
-use crate::state::keys::{self, Dated};
-use crate::state::rows::{self, InboxRow, Rows, StatsRow};
+use crate::state::keys::DatedKey;
+use crate::state::rows::{InboxRow, Rows, StatsRow};
 use crate::text::{folded_with_whole_numbers, is_same};
-use entry::{InboxEntry, StoredEntry};
+use entry::InboxEntry;
 use open_rows::OpenRows;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
 use proto::model::sla::SiteSla;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use summaries::Scanner;
 
 /// Selects conversations. A filter that is empty or `None` matches everything.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +72,13 @@ pub struct InboxPosition {
     /// Milliseconds since 1970. The bits are inverted when the newest sorts first.
     pub ms: u64,
     pub session: SessionId,
+}
+
+impl InboxPosition {
+    /// Whether this is a contact that `CustomerChange::ListLast` has moved to the end.
+    pub fn is_listed_last(self) -> bool {
+        self.ms == u64::MAX
+    }
 }
 
 /// A page of a list, in display order.
@@ -181,6 +192,7 @@ type UnflushedEntries = BTreeMap<SessionId, Option<InboxEntry>>;
 pub struct InboxReader {
     site: SiteId,
     stored_open: OpenRows,
+    stored_dated: Scanner,
     conversations: UnflushedEntries,
     contacts: UnflushedEntries,
     sla: Option<SiteSla>,
@@ -208,7 +220,9 @@ impl Shard {
                 stats.insert(*id, (*session.stats.row(), session.stats.tenure()));
             }
         }
-        InboxReader { site, stored_open: self.read_cache.open_rows.clone(), conversations, contacts, sla, stats }
+        let stored_open = self.read_cache.open_rows.clone();
+        let stored_dated = self.read_cache.summaries.scanner();
+        InboxReader { site, stored_open, stored_dated, conversations, contacts, sla, stats }
     }
 }
 
@@ -265,7 +279,7 @@ impl InboxReader {
             let closed = unwritten.iter().filter_map(|(session, entry)| Some((*session, entry.as_ref()?)));
             let closed = closed.filter(|(_, entry)| entry.row.standing == Standing::Closed && filter.matches(entry));
             positions.extend(closed.map(|(session, entry)| order.position(session, &entry.row)));
-            stopped = scan_closed_rows(rows, filter, order, after, (limit, unwritten), &mut positions)?;
+            stopped = self.scan_closed_rows(rows, filter, order, after, (limit, unwritten), &mut positions)?;
         }
         positions.retain(|position| after.is_none_or(|after| *position > after));
         // Drop everything after the row where the scan stopped, because the list would have gaps there.
@@ -303,55 +317,51 @@ impl InboxReader {
         })?;
         Ok(counts.into_values().collect())
     }
-}
 
-/// Adds closed conversations after `after` until it has found one more than `limit`. Returns where the scan stopped, or
-/// `None` if it reached the end.
-fn scan_closed_rows(
-    rows: &dyn Rows,
-    filter: &InboxFilter,
-    order: InboxOrder,
-    after: Option<InboxPosition>,
-    (limit, unwritten): (usize, &UnflushedEntries),
-    positions: &mut Vec<InboxPosition>,
-) -> Result<Option<InboxPosition>, ApplyError> {
-    let section = if filter.contacts { Dated::Contact } else { Dated::Closed };
-    let after = after.filter(|after| after.group == order.last_group());
-    let newest_ms = filter.to_ms.map(|to_ms| to_ms.saturating_sub(1)).into_iter();
-    let newest_ms = newest_ms.chain(after.map(|after| !after.ms)).min();
-    let from = newest_ms.map(|ms| {
-        let session = after.filter(|after| !after.ms == ms).map_or(SessionId(0), |after| after.session);
-        keys::inbox_dated(filter.site, section, ms, session)
-    });
-    let (mut found, mut scanned, mut stopped, mut failure) = (0, 0, None, None);
-    let mut unknown_mailboxes = Vec::new();
-    rows.scan(&keys::inbox_dated_all(filter.site, section), from.as_deref(), false, &mut |key, value| {
-        let (Some(session), Ok(stored)) = (keys::last_session(key), StoredEntry::decode(value)) else {
-            failure = Some(rows::corrupt("inbox", "a closed conversation cannot be read"));
-            return false;
-        };
-        if filter.from_ms.is_some_and(|from_ms| stored.entry.row.last_ms < from_ms) {
-            return false;
-        }
-        let position = order.position(session, &stored.entry.row);
-        scanned += 1;
-        let is_new = after != Some(position) && !unwritten.contains_key(&session);
-        if is_new && filter.matches(&stored.entry) {
-            positions.push(position);
-            found += 1;
-        } else if is_new && stored.is_incomplete && filter.mailbox.is_some() && filter.matches_row(&stored.entry.row) {
-            unknown_mailboxes.push((position, stored));
-            found += 1;
-        }
-        if found > limit || scanned >= INBOX_SCAN_MAX {
+    /// Adds closed conversations after `after` until it has found one more than `limit`. Returns where the scan
+    /// stopped, or `None` if it reached the end.
+    fn scan_closed_rows(
+        &self,
+        rows: &dyn Rows,
+        filter: &InboxFilter,
+        order: InboxOrder,
+        after: Option<InboxPosition>,
+        (limit, unwritten): (usize, &UnflushedEntries),
+        positions: &mut Vec<InboxPosition>,
+    ) -> Result<Option<InboxPosition>, ApplyError> {
+        let after = after.filter(|after| after.group == order.last_group());
+        let newest = filter.to_ms.map(|to_ms| DatedKey::new(to_ms.saturating_sub(1), SessionId(0)));
+        let from = newest.max(after.map(|after| DatedKey::new(!after.ms, after.session))).unwrap_or(DatedKey::FIRST);
+        let mut found = 0;
+        let mut scanned = 0;
+        let mut stopped = None;
+        let mut unknown_mailboxes = Vec::new();
+        self.stored_dated.scan(rows, filter, from, &mut |session, stored| {
+            if filter.from_ms.is_some_and(|from_ms| stored.entry.row.last_ms < from_ms) {
+                return ControlFlow::Break(());
+            }
+            let position = order.position(session, &stored.entry.row);
+            scanned += 1;
+            let is_new = after != Some(position) && !unwritten.contains_key(&session);
+            let lacks_mailbox = stored.is_incomplete && filter.mailbox.is_some();
+            if is_new && filter.matches(&stored.entry) {
+                positions.push(position);
+                found += 1;
+            } else if is_new && lacks_mailbox && filter.matches_row(&stored.entry.row) {
+                unknown_mailboxes.push((position, stored));
+                found += 1;
+            }
+            if found <= limit && scanned < INBOX_SCAN_MAX {
+                return ControlFlow::Continue(());
+            }
             stopped = Some(position);
+            ControlFlow::Break(())
+        })?;
+        for (position, stored) in unknown_mailboxes {
+            if filter.matches(&stored.complete(rows, position.session)?) {
+                positions.push(position);
+            }
         }
-        stopped.is_none()
-    })?;
-    for (position, stored) in unknown_mailboxes {
-        if filter.matches(&stored.complete(rows, position.session)?) {
-            positions.push(position);
-        }
+        Ok(stopped)
     }
-    failure.map_or(Ok(stopped), Err)
 }

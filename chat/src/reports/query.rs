@@ -55,7 +55,7 @@ pub struct ReportReader<'a> {
     now_ms: u64,
     version: u16,
     /// The values that are newer in memory than in rows. `None` marks a deleted one.
-    rollups: Vec<(RollupKey, Option<QuarterHoursRow>)>,
+    rollups: BTreeMap<RollupKey, Option<QuarterHoursRow>>,
     agent_times: Vec<(AgentId, Option<AgentTimeRow>)>,
     /// Only for reports on the SLA.
     inbox: Option<InboxReader>,
@@ -99,7 +99,6 @@ impl ReportReader<'_> {
 
     fn report_in(&self, rows: &dyn Rows, unit: Unit, rows_max: usize) -> Result<ReportPage, ApplyError> {
         let (request, now_ms) = (self.request, self.now_ms);
-        let (found, next) = self.rollups_between(rows, unit, rows_max)?;
         let only = requested_id(request.id, request.label.as_deref());
         let is_requested = |id: u128| only.is_none_or(|only| only == id);
         let mut sums = Sums::new();
@@ -111,11 +110,11 @@ impl ReportReader<'_> {
             }
             add(metrics);
         };
-        for (key, row) in &found {
+        let next = self.each_rollup(rows, unit, rows_max, &mut |key, row| {
             for (quarter, metrics) in row.quarters() {
                 sum(unit.number(key.hour, quarter), key.id, &row.row.label, &|total| total.merge(metrics));
             }
-        }
+        })?;
         let end = next.unwrap_or(request.end);
         for (agent, agent_time) in self.current_agent_times(rows)? {
             let id = if request.kind == ReportKind::Agent { u128::from(agent.0) } else { 0 };
@@ -144,41 +143,47 @@ impl ReportReader<'_> {
         Ok(ReportPage { sums: sums.collect(), next })
     }
 
-    fn rollups_between(
+    /// Visits the requested rollups of a page. Returns where the next page starts.
+    fn each_rollup(
         &self,
         rows: &dyn Rows,
         unit: Unit,
         rows_max: usize,
-    ) -> Result<(BTreeMap<RollupKey, QuarterHoursRow>, Option<u32>), ApplyError> {
+        visit: &mut dyn FnMut(RollupKey, &QuarterHoursRow),
+    ) -> Result<Option<u32>, ApplyError> {
         let request = self.request;
         let (from, end) = (request.from / unit.per_hour(), request.end.div_ceil(unit.per_hour()));
         let first = RollupKey { site: request.site, kind: request.kind, hour: from, id: 0 };
-        let (mut found, mut next, mut failed, mut last) = (BTreeMap::new(), None, None, from);
+        let only = requested_id(request.id, request.label.as_deref());
+        let empty = QuarterHoursRow::default();
+        let mut scanned = 0;
+        let mut next = None;
+        let mut failed = None;
+        let mut last = from;
         rows.scan(&keys::rollups(request.site, request.kind), Some(&keys::rollup(first)), false, &mut |key, value| {
             let Some((hour, id)) = keys::last_hour(key).filter(|(hour, _)| *hour < end) else { return false };
-            if found.len() >= rows_max && hour > last {
+            if scanned >= rows_max && hour > last {
                 next = Some(hour);
                 return false;
             }
-            last = hour;
-            match rollup::decode(value) {
-                Ok(row) => drop(found.insert(RollupKey { hour, id, ..first }, row)),
-                Err(error) => failed = Some(error),
+            (scanned, last) = (scanned + 1, hour);
+            let key = RollupKey { hour, id, ..first };
+            if only.is_none_or(|only| only == id) && !self.rollups.contains_key(&key) {
+                match rollup::decode(value) {
+                    Ok(row) if row == empty => {}
+                    Ok(row) => visit(key, &row),
+                    Err(error) => failed = Some(error),
+                }
             }
             failed.is_none()
         })?;
         if let Some(error) = failed {
             return Err(error);
         }
-        let end = next.unwrap_or(end);
-        for (key, row) in self.rollups.iter().filter(|(key, _)| (from..end).contains(&key.hour)) {
-            match row {
-                Some(row) => drop(found.insert(*key, row.clone())),
-                None => drop(found.remove(key)),
-            }
+        for (key, row) in self.rollups.iter().filter(|(key, _)| (from..next.unwrap_or(end)).contains(&key.hour)) {
+            row.iter().filter(|row| **row != empty).for_each(|row| visit(*key, row));
         }
-        found.retain(|_, row| *row != QuarterHoursRow::default());
-        Ok((found, next.map(|hour| unit.number(hour, 0))))
+        Ok(next.map(|hour| unit.number(hour, 0)))
     }
 
     /// The current states of the site's agents in this shard, if the report needs them.

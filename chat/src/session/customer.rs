@@ -74,6 +74,7 @@ impl Shard {
             CustomerChange::Erase { sealed_ms, reason } => self.erase_under_seal(rows, (id, site), sealed_ms, reason),
             CustomerChange::Copy(copy) => self.copy_attributes(rows, id, site, copy),
             CustomerChange::VerifyEmail(email) => self.verify_email(rows, id, site, email),
+            CustomerChange::ListLast => self.list_last(rows, id, site),
             CustomerChange::Tombstone => {
                 if self.with_session(rows, id, |_| ())?.is_none() {
                     let owner = Some((site, VisitorId(0)));

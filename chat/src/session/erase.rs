@@ -15,6 +15,7 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, EventBody, Mail, Party};
 use proto::model::channel::ChannelChange;
+use proto::model::customer::CustomerChange;
 use proto::model::desk::About;
 use proto::model::email::EmailChange;
 use proto::version::Feature;
@@ -52,6 +53,7 @@ impl Content {
             | Command::Block { .. }
             | Command::Erase { .. }
             | Command::Expire { .. } => Content::Absent,
+            Command::Customer { change, .. } if **change == CustomerChange::ListLast => Content::Absent,
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Receipt { .. }) => Content::Absent,
             Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. } => Content::MayBeIgnored,
             _ => Content::Possible,
@@ -264,6 +266,7 @@ impl Shard {
             session.proofs.clear();
             session.identity.forget();
             session.last_use.set(None);
+            session.listed_last.set(false);
             session.merged.clear();
             session.merged_into = None;
             session.outreach.forget();

@@ -28,6 +28,7 @@ pub(crate) mod inherited;
 mod known_customer;
 pub(crate) mod latest;
 mod linked;
+pub(crate) mod listed_last;
 pub(crate) mod marks;
 pub(crate) mod merge;
 pub(crate) mod message;
@@ -44,6 +45,7 @@ pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;
 pub(crate) mod ticket;
+mod ticket_erasure;
 pub(crate) mod ticket_merge;
 mod ticket_notes;
 pub(crate) mod ticket_state;
@@ -68,6 +70,7 @@ use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
 use crate::session::inherited::Inherited;
+use crate::session::listed_last::ListedLast;
 use crate::session::proactive::Outreach;
 use crate::state::cache::{EntryGuard, MemorySize};
 use crate::state::rows::{CursorRow, OpenRow, ProofRow, Rows, SessionRow};
@@ -100,6 +103,7 @@ pub(crate) struct Session {
     pub identity: IdentityState,
     pub inherited: Inherited,
     pub last_use: LastUse,
+    pub listed_last: ListedLast,
     /// True from the deletion of an empty session until a checkpoint has deleted its rows.
     pub is_deleted: bool,
     /// The session's entry in the inbox index.

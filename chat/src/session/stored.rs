@@ -13,6 +13,7 @@ use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
 use crate::session::inherited::Inherited;
+use crate::session::listed_last::ListedLast;
 use crate::session::proactive::Outreach;
 use crate::session::{Session, SessionGuard};
 use crate::state::cache::Table;
@@ -65,6 +66,7 @@ impl Session {
             identity: IdentityState::default(),
             inherited: Inherited::default(),
             last_use: LastUse::default(),
+            listed_last: ListedLast::default(),
             is_deleted: false,
             indexed: Indexed::default(),
             is_encrypted: false,
@@ -116,6 +118,7 @@ impl Session {
             identity: if is_anonymous { IdentityState::default() } else { IdentityState::load(rows, id)? },
             inherited: if row.merged.is_empty() { Inherited::default() } else { Inherited::load(rows, id)? },
             last_use: LastUse::default(),
+            listed_last: ListedLast::load(rows, id, &row)?,
             is_deleted: false,
             indexed: Indexed::default(),
             is_encrypted: false,
@@ -138,6 +141,10 @@ impl Session {
         self.identity.save(id, out);
         self.inherited.save(id, out);
         self.last_use.save(id, out);
+        if self.conversations > 0 {
+            self.listed_last.set(false);
+        }
+        self.listed_last.save(id, out);
         if self.is_deleted {
             return out.push((keys::session(id), None));
         }
@@ -165,6 +172,7 @@ impl Session {
         self.identity.saved(written);
         self.inherited.saved(written);
         self.last_use.saved(written);
+        self.listed_last.saved(written);
         self.index_saved(written);
     }
 
@@ -172,5 +180,6 @@ impl Session {
     pub(crate) fn delete(&mut self) {
         assert!(self.log.head() == 0 && self.devices.total == 0, "seqs and the replies to sends are never deleted");
         self.is_deleted = true;
+        self.listed_last.set(false);
     }
 }

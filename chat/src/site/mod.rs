@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod bots;
+pub(crate) mod changes;
 pub(crate) mod lists;
 pub(crate) mod personal;
 pub(crate) mod resources;

@@ -178,6 +178,7 @@ impl Shard {
         let (site, kind, hash) = key;
         let noted = proto::codec::encode_bare(&(kind, hash, &item));
         self.work.journal.note_bytes(Note::Resources, u64::from(site.0), &noted);
+        self.read_cache.changes.add_settings(site);
         self.resource_usage.put((site, kind), self.work.tick, usage);
         self.items.put(key, self.work.tick, item.map(|item| ItemRow { item }));
     }

@@ -4,6 +4,7 @@
 
 use crate::apply::Shard;
 use crate::inbox::open_rows::OpenRows;
+use crate::inbox::summaries::Summaries;
 use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, HeaderRow, VersionRow};
@@ -23,6 +24,7 @@ impl Shard {
             Checkpoint { version: self.work.version, clock_ms: self.work.clock_ms, ..Checkpoint::default() };
         self.save(&mut checkpoint);
         let mut out = checkpoint.changes;
+        self.read_cache.summaries.begin_checkpoint(&out);
         let header = HeaderRow {
             clock_ms: self.work.clock_ms,
             state_hash: self.work.journal.hash,
@@ -51,6 +53,11 @@ impl Shard {
         assert!(self.writing, "begin_checkpoint comes first");
         self.writing = false;
         self.read_cache.open_rows = OpenRows::default();
+        self.read_cache.summaries.end_checkpoint();
+        // A backfill adds rows that are not among the checkpoint's changes.
+        if self.inbox_index.is_writing() || self.contact_index.is_writing() {
+            self.read_cache.summaries = Summaries::default();
+        }
         self.saved(written);
     }
 

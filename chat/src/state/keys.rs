@@ -102,6 +102,11 @@ pub(crate) fn last_use(session: SessionId) -> Vec<u8> {
     key(Kind::LastUse, &[&session.0.to_be_bytes()])
 }
 
+/// A contact that is at the end of the customer list: `ListedLastRow`.
+pub(crate) fn listed_last(session: SessionId) -> Vec<u8> {
+    key(Kind::ListedLast, &[&session.0.to_be_bytes()])
+}
+
 /// The sources of the details that merges copied into a session: `InheritedRow`.
 pub(crate) fn inherited(session: SessionId) -> Vec<u8> {
     key(Kind::Inherited, &[&session.0.to_be_bytes()])
@@ -303,6 +308,36 @@ pub(crate) enum Dated {
 /// A session in a dated section, newest first: `InboxRow`.
 pub(crate) fn inbox_dated(site: SiteId, section: Dated, last_ms: u64, session: SessionId) -> Vec<u8> {
     key(Kind::Inbox, &[&site.0.to_be_bytes(), &[section as u8], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
+}
+
+/// A place in a dated section. It sorts like the keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct DatedKey(Reverse<u64>, SessionId);
+
+impl DatedKey {
+    pub(crate) const FIRST: DatedKey = DatedKey::new(u64::MAX, SessionId(0));
+    /// After all rows. A session's ID is a hash, so none has this one.
+    pub(crate) const END: DatedKey = DatedKey::new(0, SessionId(u128::MAX));
+
+    pub(crate) const fn new(last_ms: u64, session: SessionId) -> DatedKey {
+        DatedKey(Reverse(last_ms), session)
+    }
+
+    pub(crate) fn last_ms(self) -> u64 {
+        self.0.0
+    }
+
+    pub(crate) fn session(self) -> SessionId {
+        self.1
+    }
+}
+
+/// Parses the site, the section and the place from an `inbox_dated` key. Returns `None` for any other key.
+pub(crate) fn read_inbox_dated(key: &[u8]) -> Option<((SiteId, u8), DatedKey)> {
+    let (section, rest) = key.strip_prefix(INBOXES)?.get(4..)?.split_first()?;
+    let (inverted_ms, session) = rest.split_first_chunk()?;
+    let session = SessionId(u128::from_be_bytes(session.try_into().ok()?));
+    Some(((site_of(key), *section), DatedKey::new(!u64::from_be_bytes(*inverted_ms), session)))
 }
 
 /// The prefix of the section.

@@ -17,6 +17,7 @@ crate::row_kinds! {
     /// erasure can be passed on.
     Inherited = b'j': erase Session, restore Copied;
     LastUse = b'u': erase Session, restore Copied;
+    ListedLast = b'f': erase Session, restore Copied;
     Block = b'E': erase Session, restore Copied;
     Inbox = b'i': erase Copy, restore Copied;
     /// This kind and the next two keep the replies to sends, so that a late retry creates no duplicate.

@@ -2,10 +2,14 @@
 //! Invariant: they are derived from the state and never stored, and no command's outcome depends on them.
 
 use crate::inbox::open_rows::OpenRows;
+use crate::inbox::summaries::Summaries;
+use crate::site::changes::ChangeCounts;
 use crate::site::lists::ListSummaries;
 
 #[derive(Default)]
 pub(crate) struct ReadCache {
     pub open_rows: OpenRows,
+    pub summaries: Summaries,
     pub lists: ListSummaries,
+    pub changes: ChangeCounts,
 }

@@ -45,6 +45,7 @@ pub(crate) enum Note {
     Directory = 163,
     Expiry = 183,
     Identity = 184,
+    ListedLast = 231,
     #[cfg(feature = "next")]
     Tally = 240,
 }

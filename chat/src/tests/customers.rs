@@ -2,6 +2,8 @@
 
 use super::inbox::{ALL, list};
 use super::world::*;
+use crate::session::listed_last::ListedLastRow;
+use crate::state::keys;
 use crate::{Customer, InboxFilter, InboxOrder, Rejection, Reply};
 use proto::ids::{SiteId, VisitorId};
 use proto::log::command::{Command, Party, SecretBytes};
@@ -51,6 +53,32 @@ fn added_customers_are_listed_as_contacts_until_they_write() {
         world.checkpoint_and_evict();
     }
     assert_eq!(world.rows.count(b'i'), 4);
+}
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    vec![("listed last key", keys::listed_last(session(300))), ("listed last", proto::codec::encode(&ListedLastRow))]
+}
+
+#[test]
+fn contact_that_is_listed_last_stays_there_until_it_writes_or_is_erased() {
+    let list_last =
+        |id, site| Command::Customer { session: session(id), site, change: Box::new(CustomerChange::ListLast) };
+    let mut world = world(6);
+    (1..=4).for_each(|id| drop(world.apply(set(id, &[("name", Some("Mia"))]))));
+    world.checkpoint_and_evict();
+    for (id, site) in [(3, SITE), (4, SITE), (2, SiteId(99)), (9, SITE)] {
+        assert_eq!(world.reply(list_last(id, site)), Reply::Done);
+    }
+    for name in ["Noa", "Dee"] {
+        assert_eq!(contacts(&world), [2, 1, 3, 4]);
+        world.checkpoint_and_evict();
+        world.apply(set(4, &[("name", Some(name))]));
+    }
+    world.apply(say(3, Party::Visitor, 1, "hello"));
+    world.apply(Command::Erase { session: session(4), upto: 9, forget: true });
+    world.checkpoint_and_evict();
+    assert_eq!((contacts(&world), list(&world, &ALL, InboxOrder::Activity, 2)), (vec![2, 1], vec![3]));
+    assert_eq!((world.rows.count(b'i'), world.rows.count(b'f')), (3, 0));
 }
 
 #[test]

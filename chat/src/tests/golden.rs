@@ -212,6 +212,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::reports_tenure::golden_lines())
         .chain(super::reports_drilldown::golden_lines())
         .chain(super::ownership::golden_lines())
+        .chain(super::customers::golden_lines())
 }
 
 #[test]

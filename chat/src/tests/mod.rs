@@ -31,6 +31,7 @@ mod golden_side;
 mod identity;
 mod import;
 mod inbox;
+mod inbox_summaries;
 mod inherited;
 mod known_customer;
 mod mailboxes;

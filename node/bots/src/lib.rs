@@ -6,6 +6,7 @@
 pub mod actions;
 mod conversations;
 mod demo;
+pub mod desk_changes;
 pub mod document_parser;
 pub mod encoder;
 pub mod entry_writes;
@@ -35,6 +36,7 @@ pub use webhook::QUESTION_KIND;
 
 use bots::Response;
 use cluster::node::ClusterNode;
+use desk_changes::DeskChanges;
 use futures_util::StreamExt;
 use lru::LruCache;
 use node_base::node_handle::NodeHandle;
@@ -59,6 +61,8 @@ use tokio_util::sync::CancellationToken;
 
 /// How often a node checks for changed knowledge bases and a changed encoder.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// A site without changes is refreshed at one of this many checks, because its token counts restart each day.
+const CHECKS_PER_REFRESH: u32 = 60;
 /// Sites that are checked at the same time.
 const CHECKS_MAX: usize = 8;
 /// How long an import or evaluation waits behind those of its own site, and then behind those of other sites.
@@ -178,21 +182,38 @@ impl Bots {
 
 /// Keeps the encoder, and the knowledge bases and models of the sites in use, up to date.
 async fn watch_sites(bots: Weak<Bots>) {
+    let mut changes = DeskChanges::default();
+    let mut up_to_date = BTreeSet::new();
+    let mut check = 0;
     while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
         bots.reload_encoder().await;
         let with_bots: Option<BTreeSet<SiteId>> = node.with_meta(|state| {
             state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
         });
-        drop(node);
         with_bots.into_iter().flatten().for_each(|site| drop(bots.site(site)));
         bots.sites.write().retain(|_, site| !site.is_unused());
         let sites: Vec<Arc<Site>> = bots.sites.read().values().cloned().collect();
+        if !sites.is_empty() {
+            changes.check(&node).await;
+        }
+        let shards = node.shards;
+        drop(node);
+        check = (check + 1) % CHECKS_PER_REFRESH;
+        let (unchanged, due): (Vec<_>, Vec<_>) = sites.into_iter().partition(|site| {
+            up_to_date.contains(&site.id)
+                && !changes.includes(site.id, shards)
+                && site.id.0 % CHECKS_PER_REFRESH != check
+        });
+        // Bots and the encoder are not at the desk.
+        unchanged.iter().for_each(|site| bots.update_models(site));
         let refresh = |site: Arc<Site>| {
             let bots = bots.clone();
-            async move { drop(bots.refresh(&site).await) }
+            async move { bots.refresh(&site).await.map(|_| site.id) }
         };
-        futures_util::stream::iter(sites).for_each_concurrent(CHECKS_MAX, refresh).await;
+        let refreshed: Vec<_> =
+            futures_util::stream::iter(due).map(refresh).buffer_unordered(CHECKS_MAX).collect().await;
+        up_to_date = unchanged.iter().map(|site| site.id).chain(refreshed.into_iter().flatten()).collect();
     }
 }
 

@@ -344,6 +344,7 @@ impl Command {
             Command::PruneAudit { .. } => Feature::AuditPruning.since(),
             Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => Feature::LargeFiles.since(),
             Command::Directory { .. } | Command::ReportIdentifiers { .. } => Feature::Directory.since(),
+            Command::Customer { change, .. } if **change == CustomerChange::ListLast => Feature::ListedLast.since(),
             Command::Customer { change, .. }
                 if matches!(
                     **change,

@@ -29,6 +29,8 @@ pub enum CustomerChange {
     /// Like `Set`, for a user who stands for a customer with their address. Bots and automatic texts reveal these values
     /// to the user only if that address is verified. Version 6.
     SetShared { by: Party, values: Vec<(String, Option<String>)> },
+    /// Moves a contact to the end of the customer list, because another session lists its customer. Version 6.
+    ListLast,
 }
 
 /// The attributes that routes and bot conditions name, and that other sessions of the customer hold. Version 6.

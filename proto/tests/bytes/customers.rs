@@ -25,6 +25,7 @@ pub fn changes() -> Vec<(&'static str, CustomerChange)> {
         ("copy attributes", CustomerChange::Copy(CopiedAttributes { attributes, is_disclosed: true })),
         ("verify email", CustomerChange::VerifyEmail(Some("mia@home.example".into()))),
         ("set shared details", CustomerChange::SetShared { by: ADA, values: vec![("plan".into(), None)] }),
+        ("list last", CustomerChange::ListLast),
     ]
 }
 

@@ -2,7 +2,7 @@
 //! Invariant: every request is idempotent.
 
 use super::details::{Detail, checked_detail, visitor_of};
-use super::directory::{links, lookup, view};
+use super::directory::{contacts, links, lookup, view};
 use super::find;
 use crate::customers::attributes::Definitions;
 use actix_web::http::StatusCode;
@@ -314,11 +314,13 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     let (mut rows, mut result) = (customers.into_iter(), Imported::default());
     for first in (0..rows.len()).step_by(IMPORT_IN_FLIGHT) {
         let upserts = rows.by_ref().take(IMPORT_IN_FLIGHT).map(|new| upsert(&app, &caller, &definitions, new));
+        let mut sessions = Vec::new();
         let mut unreported = Vec::new();
         for (index, outcome) in (first..).zip(join_all(upserts).await) {
             match outcome {
                 Ok(Upserted { session, values, is_unreported }) => {
                     result.imported += 1;
+                    sessions.push(session);
                     unreported.extend(is_unreported.then_some((session, values)));
                 }
                 Err(problem) if matches!(problem.status, 404 | 422) => {
@@ -329,6 +331,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
         }
         // Later rows must find these customers.
         lookup::wait_for_reports(&app, caller.site, unreported).await;
+        contacts::list_hidden_last(&app, caller.site, &sessions).await;
     }
     Ok(Json(result))
 }

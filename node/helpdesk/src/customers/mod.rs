@@ -19,6 +19,7 @@ use crate::conversations::inbox;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::InboxPosition;
+use directory::view::Listed;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -80,10 +81,19 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
     }
     let found: Vec<PartialInboxPage<Customer>> = inbox::ask_leaders(&app, &CustomersRequest(request.clone())).await?;
     let partial = inbox::is_partial(&app, found.iter().flat_map(|found| &found.shards));
+    let lines = found.iter().flat_map(|found| &found.lines);
+    let listed_last: Vec<SessionId> =
+        lines.filter(|(place, _)| place.0.is_listed_last()).map(|(_, row)| row.session).collect();
     let (rows, next) = inbox::merge(found, request.limit);
     // While a shard has no leader, sessions are listed one by one.
-    let linked = directory::view::listed(&app, site, &rows, Some(request.who.as_slice())).await;
-    let (mut customers, partial) = linked.map_or((rows, true), |customers| (customers, partial));
+    let (mut customers, partial) = match directory::view::list_rows(&app, site, &rows, Some(&request.who)).await {
+        Ok(Listed { customers, mut hidden_contacts }) => {
+            hidden_contacts.retain(|session| !listed_last.contains(session));
+            directory::contacts::list_last(&app, site, &hidden_contacts).await;
+            (customers, partial)
+        }
+        Err(_) => (rows, true),
+    };
     customers.retain(|customer| exact.iter().all(|shown| shown.session != customer.session));
     Ok(Json(Customers { customers, next, partial }))
 }

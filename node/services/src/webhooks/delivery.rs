@@ -5,6 +5,7 @@
 use super::Target;
 use super::delivery_log::Delivery;
 use super::signature::sign;
+use super::wakeups::CHECK_INTERVAL;
 use chat::delivery::webhook_delivery::{BatchSource, DeliveryQueue, DeliveryResult, EventBatch};
 use cluster::meta::WebhookRow;
 use cluster::shard::{Shard, now_ms};
@@ -22,8 +23,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Time between two checks for new events when there were none.
-const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// After this time a round starts no more deliveries, so that its progress is logged.
 const ROUND: Duration = Duration::from_secs(10);
 /// Time limit for one delivery.
@@ -37,13 +36,24 @@ const BYTES_MAX: usize = 1 << 20;
 /// The maximum number of dead letters, and of delayed events per session, that are read at a time.
 const DELAYED_EVENTS_MAX: usize = 32;
 
+/// When the next round starts.
+enum Next {
+    Now,
+    /// A retry or the circuit breaker may become due.
+    Soon,
+    WhenWoken,
+}
+
 /// Runs until it is dropped, or until this node no longer leads the shard.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
     let mut queue = None;
+    let mut wakeups = target.wakeups.subscribe(shard.id, target.row.site);
     while shard.serving() == Some(epoch) {
+        wakeups.mark_unchanged();
         match round(&shard, &target, &mut queue).await {
-            Ok(true) => {}
-            Ok(false) => tokio::time::sleep(CHECK_INTERVAL).await,
+            Ok(Next::Now) => {}
+            Ok(Next::Soon) => tokio::time::sleep(CHECK_INTERVAL).await,
+            Ok(Next::WhenWoken) => wakeups.changed().await.expect("a sender is kept while it has a receiver"),
             // Report the read error and back off. If the archive is down, delivery waits until it is back.
             Err(error) => {
                 shard.unreadable(&error);
@@ -54,27 +64,26 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
     }
 }
 
-/// Runs one round. Returns true if there may be more to do immediately.
 async fn round(
     shard: &Arc<Shard>,
     target: &Arc<Target>,
     queue: &mut Option<DeliveryQueue>,
-) -> Result<bool, chat::ApplyError> {
+) -> Result<Next, chat::ApplyError> {
     let state = match shard.peek(|state, rows| state.webhook(rows, target.id))? {
         (Some(state), _) => state,
         (None, _) => {
             log(shard, target, WebhookChange::Begin).await;
-            return Ok(false);
+            return Ok(Next::Soon);
         }
     };
     // While the receiver keeps failing, nothing is read for it.
     let is_trial = match target.breaker.lock().state(Instant::now()) {
-        State::Open(_) => return Ok(false),
+        State::Open(_) => return Ok(Next::Soon),
         State::Trial => true,
         State::Closed => false,
     };
     if is_trial && !target.breaker.lock().try_once(Instant::now(), DELIVERY_TIMEOUT) {
-        return Ok(false);
+        return Ok(Next::Soon);
     }
     let mut active = match queue.take() {
         Some(mut known) => {
@@ -111,11 +120,15 @@ async fn round(
             // Progress that was not logged is lost. The next round starts again from the logged state, and sends those
             // events again.
             tokio::time::sleep(ERROR_BACKOFF).await;
-            return Ok(false);
+            return Ok(Next::Soon);
         }
     }
-    *queue = Some(active);
-    Ok(has_more)
+    let is_idle = queue.insert(active).is_idle() && !is_trial;
+    Ok(match () {
+        () if has_more => Next::Now,
+        () if is_idle => Next::WhenWoken,
+        () => Next::Soon,
+    })
 }
 
 /// Reads the events to send now, and whether the feed has more. With `is_trial`, it reads only one event, to test a

@@ -6,6 +6,7 @@ mod delivery;
 pub mod delivery_log;
 mod lag;
 mod signature;
+mod wakeups;
 
 pub use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
@@ -31,6 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
+use wakeups::Wakeups;
 
 /// Time between two checks of the webhooks and of the shards that this node leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -52,6 +54,7 @@ struct Target {
     in_flight: Semaphore,
     egress: Arc<Egress>,
     log: Arc<DeliveryLog>,
+    wakeups: Arc<Wakeups>,
 }
 
 /// A webhook or a plug-in that has subscribed to events.
@@ -89,6 +92,8 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     // A delivery carries a signature, but not the secret.
     let mut senders = EgressClients::new(Redirects::AnyOrigin);
     let (mut cleaned_up, mut lag_checked) = (None, Instant::now());
+    let wakeups = Arc::new(Wakeups::default());
+    let mut feed_readers = None;
     while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
         let Some(known) = subscribers(&node, &plugins) else { continue };
@@ -107,13 +112,20 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
                 let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
                 let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
-                let (node, log) = (Arc::downgrade(&node), deliveries.clone());
-                let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
+                let node = Arc::downgrade(&node);
+                let log = deliveries.clone();
+                let wakeups = wakeups.clone();
+                let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log, wakeups };
                 targets.insert(id, (Arc::new(target), LeaderTasks::new("webhook-delivery")));
             }
         }
         if node_base::isolation::is_active() {
             continue;
+        }
+        if targets.is_empty() {
+            feed_readers = None;
+        } else {
+            feed_readers.get_or_insert_with(|| LeaderTasks::new("webhook-feed")).update(&hub, &wakeups, wakeups::run);
         }
         for (target, tasks) in targets.values_mut() {
             tasks.update(&hub, target, |target, shard, epoch| delivery::run(shard, epoch, target));

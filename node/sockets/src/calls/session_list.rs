@@ -106,7 +106,7 @@ pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsRes
                 && request.agent.is_none_or(|agent| summary.agent == Some(agent))
                 && request.visitor.is_none_or(|visitor| summary.visitor == visitor)
         };
-        let limit = request.limit.min(LIMIT_MAX);
+        let limit = share_of(request.limit.min(LIMIT_MAX), node.shards);
         let (mut lines, mut next) = (Vec::<SessionLine>::new(), request.after);
         for _ in 0..SCAN_MAX / SLICE {
             let page = shard.peek(|state, rows| state.find_sessions(rows, next, SLICE, wanted));
@@ -126,6 +126,12 @@ pub fn find(node: &ClusterNode, request: &SessionsRequest) -> Result<SessionsRes
         found.shards.push(shard.id);
     }
     Ok(found)
+}
+
+/// How many of a page's sessions one shard supplies at most. Sessions are spread evenly, so with this margin a shard
+/// almost never has more. If it does, the page is shorter.
+fn share_of(limit: usize, shards: u32) -> usize {
+    limit.min(limit * 5 / 4 / shards.max(1) as usize + SLICE / 2)
 }
 
 fn line(shard: ShardId, summary: &SessionSummary) -> SessionLine {

@@ -176,7 +176,7 @@ impl SiteChanges {
 
 /// Returns a node's responses in the order of the sites. They end early if the node does not respond.
 async fn ask_for_changes(node: &ClusterNode, to: NodeId, request: &SiteChangesRequest) -> Vec<Changes> {
-    if Feature::SharedListChanges.is_in(node.version()) {
+    if node.has(Feature::SharedListChanges) {
         return ask_node_within(node, to, request, RESPONSE_TIMEOUT).await.unwrap_or_default();
     }
     let mut responses = Vec::new();

@@ -1,6 +1,7 @@
 //! Reads and changes the directory, which joins a person's sessions into one customer.
 //! Invariant: only agents and API keys see links. Before version 5, every session is a customer of its own.
 
+pub(super) mod contacts;
 pub mod links;
 pub(super) mod lookup;
 pub mod panel;
@@ -92,7 +93,7 @@ async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), 
 }
 
 /// Turns "not found" into `None`.
-pub(super) fn if_exists<T>(read: Result<T, Problem>) -> Result<Option<T>, Problem> {
+pub(crate) fn if_exists<T>(read: Result<T, Problem>) -> Result<Option<T>, Problem> {
     match read {
         Err(problem) if problem.status == 404 => Ok(None),
         read => read.map(Some),

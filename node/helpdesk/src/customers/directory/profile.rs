@@ -6,6 +6,7 @@ use super::{if_exists, sessions, view};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
 use cluster::shard::now_ms;
+use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
@@ -70,6 +71,30 @@ pub struct CustomerReach {
     session: Option<SessionId>,
     mailbox: Option<String>,
     address: Option<String>,
+}
+
+/// What an export keeps of a customer.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExportedCustomer {
+    details: Customer,
+    /// Which of `email`, `phone`, `email_2` and so on link no sessions, such as what a visitor typed.
+    unverified: Vec<String>,
+    /// Whether one of the customer's sessions began with a user ID.
+    is_user: bool,
+}
+
+/// The customer of each session. `None`: the session does not exist.
+pub(crate) async fn exported_customers(
+    app: &App,
+    site: SiteId,
+    sessions: &[SessionId],
+) -> Result<Vec<Option<ExportedCustomer>>, Problem> {
+    let export = |(details, tree): (Customer, Tree)| ExportedCustomer {
+        unverified: unverified(site, &details, &tree),
+        is_user: tree.members.iter().any(|member| member.identifiers.source == Source::User),
+        details,
+    };
+    Ok(view::customers_of(app, site, sessions).await?.into_iter().map(|found| found.map(export)).collect())
 }
 
 fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIdentity {

@@ -48,7 +48,7 @@ pub(super) async fn completed(app: &App, site: SiteId, root: Customer, tree: &Tr
     Ok(combine(root, &read_unmerged(app, site, members_and_threads(tree)).await?, tree))
 }
 
-fn is_alone(tree: &Tree) -> bool {
+pub(super) fn is_alone(tree: &Tree) -> bool {
     tree.thread_of.is_none() && matches!(&tree.members[..], [only] if only.threads == 0)
 }
 
@@ -76,7 +76,7 @@ fn linked_sessions(trees: &[Tree]) -> Vec<SessionId> {
 }
 
 /// Merged sessions are left out, because they have passed on their details.
-async fn read_unmerged(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<Customer>, Problem> {
+pub(super) async fn read_unmerged(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<Customer>, Problem> {
     let found = read_all(app, site, sessions).await?;
     Ok(found.into_iter().filter(|(_, into)| into.is_none()).map(|(customer, _)| customer).collect())
 }
@@ -115,6 +115,22 @@ pub async fn listed(
     rows: &[Customer],
     words: Option<&[String]>,
 ) -> Result<Vec<Customer>, Problem> {
+    Ok(list_rows(app, site, rows, words).await?.customers)
+}
+
+pub struct Listed {
+    pub customers: Vec<Customer>,
+    /// The rows without a conversation whose customer is listed at another row.
+    pub hidden_contacts: Vec<SessionId>,
+}
+
+/// See [`listed`].
+pub async fn list_rows(
+    app: &App,
+    site: SiteId,
+    rows: &[Customer],
+    words: Option<&[String]>,
+) -> Result<Listed, Problem> {
     let sessions: Vec<SessionId> = rows.iter().map(|row| row.session).collect();
     let trees = trees(app, site, &sessions).await?;
     let linked = linked_sessions(&trees);
@@ -124,9 +140,46 @@ pub async fn listed(
     };
     let details = read_unmerged(app, site, linked).await?;
     let details: BTreeMap<SessionId, Customer> = details.into_iter().map(|one| (one.session, one)).collect();
-    let shown = rows.iter().zip(&trees).filter_map(|(row, tree)| shown(row, tree, &details, &in_list));
+    let mut listed = Listed { customers: Vec::new(), hidden_contacts: Vec::new() };
     let mut seen = BTreeSet::new();
-    Ok(shown.filter(|customer| seen.insert(customer.session)).collect())
+    for (row, tree) in rows.iter().zip(&trees) {
+        match shown(row, tree, &details, &in_list) {
+            Some(customer) if seen.insert(customer.session) => listed.customers.push(customer),
+            None if row.conversations == 0 => listed.hidden_contacts.push(row.session),
+            _ => {}
+        }
+    }
+    Ok(listed)
+}
+
+/// The customer and the tree of each session, like [`root`] and [`completed`] but with fewer reads. `None`: the
+/// session does not exist.
+pub(super) async fn customers_of(
+    app: &App,
+    site: SiteId,
+    sessions: &[SessionId],
+) -> Result<Vec<Option<(Customer, Tree)>>, Problem> {
+    let trees = trees(app, site, sessions).await?;
+    let all: BTreeSet<SessionId> = linked_sessions(&trees).into_iter().chain(sessions.iter().copied()).collect();
+    let details = read_unmerged(app, site, Vec::from_iter(all)).await?;
+    let details: BTreeMap<SessionId, Customer> = details.into_iter().map(|one| (one.session, one)).collect();
+    let mut found = Vec::new();
+    for (session, tree) in sessions.iter().zip(trees) {
+        found.push(match details.get(session).and(details.get(&tree.root())) {
+            Some(root) if is_alone(&tree) => Some((root.clone(), tree)),
+            Some(root) => Some((combine(root.clone(), &members_among(&tree, &details), &tree), tree)),
+            // One of them was merged, or is missing.
+            None => match if_exists(root(app, site, *session).await)? {
+                Some((root, tree)) => Some((completed(app, site, root, &tree).await?, tree)),
+                None => None,
+            },
+        });
+    }
+    Ok(found)
+}
+
+fn members_among(tree: &Tree, details: &BTreeMap<SessionId, Customer>) -> Vec<Customer> {
+    members_and_threads(tree).iter().filter_map(|one| details.get(one)).cloned().collect()
 }
 
 /// The sessions that match the words.
@@ -157,7 +210,7 @@ fn shown(
     if is_alone(tree) {
         return Some(row.clone());
     }
-    let members: Vec<Customer> = members_and_threads(tree).iter().filter_map(|one| details.get(one)).cloned().collect();
+    let members = members_among(tree, details);
     let root = members.iter().find(|one| one.session == tree.root());
     let contact =
         root.filter(|one| in_list.contains(&one.session) && tree.members[0].identifiers.source <= Source::Added);
