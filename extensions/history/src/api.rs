@@ -44,6 +44,26 @@ impl Api {
         required(path, self.try_get(path))
     }
 
+    /// Gets a page of a list, and waits while it lacks a shard.
+    pub fn get_complete(&self, path: &str) -> anyhow::Result<Value> {
+        let (started, mut pause) = (Instant::now(), PAUSE_MIN);
+        loop {
+            let page = self.get(path)?;
+            if page["partial"] != true {
+                return Ok(page);
+            }
+            if started.elapsed() > RETRY_TIME {
+                bail!("a shard has no leader: when the cluster is healthy, run the command again to continue");
+            }
+            pause = sleep(pause);
+        }
+    }
+
+    /// Tells the credential from others, without revealing it.
+    pub fn credential_hash(&self) -> String {
+        format!("{:032x}", crate::hash(&format!("credential {:?}", self.credential)))
+    }
+
     pub fn try_get(&self, path: &str) -> Answer {
         json_of(self.retry(|| self.run("GET", path, &[], ()))?)
     }
@@ -88,11 +108,16 @@ impl Api {
             if started.elapsed() > RETRY_TIME || !result.as_ref().map_or(self.has_answered.get(), is_temporary) {
                 return result.with_context(|| format!("cannot reach {}", self.base));
             }
-            #[expect(clippy::disallowed_methods, reason = "the command has no async runtime")]
-            std::thread::sleep(pause);
-            pause = PAUSE_MAX.min(pause * 2);
+            pause = sleep(pause);
         }
     }
+}
+
+/// Returns the next pause.
+fn sleep(pause: Duration) -> Duration {
+    #[expect(clippy::disallowed_methods, reason = "the command has no async runtime")]
+    std::thread::sleep(pause);
+    PAUSE_MAX.min(pause * 2)
 }
 
 /// Turns a refusal into an error.

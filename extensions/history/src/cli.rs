@@ -7,7 +7,7 @@ use ureq::Agent;
 
 #[derive(Debug, clap::Args)]
 pub struct ExportArgs {
-    /// The directory to write. Files that an interrupted export has downloaded are kept.
+    /// The directory to write. To continue an interrupted export, run it again.
     dir: PathBuf,
     #[command(flatten)]
     site: SiteArgs,

@@ -6,10 +6,10 @@ use crate::check::{HEADER_BYTES_MAX, one_line};
 use crate::format::{FILE_NAME, FILES_DIR, FORMAT, File, Header, Line};
 use crate::hash;
 use crate::report::Ticker;
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use std::collections::HashSet;
 use std::fs::{DirBuilder, OpenOptions};
-use std::io::{BufWriter, Write};
+use std::io::{BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -34,16 +34,41 @@ impl Writer {
         let created = DirBuilder::new().recursive(true).mode(0o700).create(dir.join(FILES_DIR));
         created.with_context(|| format!("cannot create {}", dir.display()))?;
         let out = BufWriter::new(create(&dir.join(PARTIAL_LINES))?);
-        let mut writer = Writer {
-            dir: dir.to_owned(),
-            out,
-            written: HashSet::new(),
-            counts: [0; 3],
-            ticker: Ticker::start(),
-            warnings: 0,
-        };
+        let mut writer = Writer::of(dir, out);
         writer.write(&Line::Header(Header { format: FORMAT, source: source.to_owned() }))?;
         Ok(writer)
+    }
+
+    /// Continues after the first `bytes` of an interrupted run's lines, which had this many warnings.
+    pub fn resume(dir: &Path, bytes: u64, warnings: u64) -> anyhow::Result<Writer> {
+        let path = dir.join(PARTIAL_LINES);
+        let file = OpenOptions::new().append(true).open(&path)?;
+        ensure!(file.metadata()?.len() >= bytes, "{} is incomplete", path.display());
+        file.set_len(bytes)?;
+        let mut writer = Writer { warnings, ..Writer::of(dir, BufWriter::new(file)) };
+        for line in BufReader::new(std::fs::File::open(&path)?).lines() {
+            let line: Line = serde_json::from_str(&line?)?;
+            writer.count(&line);
+            match &line {
+                Line::Agent(agent) => _ = writer.is_new("agent", &agent.id),
+                Line::Customer(customer) => _ = writer.is_new("customer", &customer.id),
+                Line::Message(message) => message.files.iter().for_each(|file| _ = writer.is_new("file", &file.path)),
+                _ => {}
+            }
+        }
+        Ok(writer)
+    }
+
+    fn of(dir: &Path, out: BufWriter<std::fs::File>) -> Writer {
+        let ticker = Ticker::start();
+        Writer { dir: dir.to_owned(), out, written: HashSet::new(), counts: [0; 3], ticker, warnings: 0 }
+    }
+
+    /// Writes the lines to disk. Returns their size and the number of warnings, for [`Writer::resume`].
+    pub fn sync(&mut self) -> std::io::Result<(u64, u64)> {
+        self.out.flush()?;
+        self.out.get_ref().sync_all()?;
+        Ok((self.out.get_ref().metadata()?.len(), self.warnings))
     }
 
     /// Whether this is the first call for the ID.
@@ -54,16 +79,20 @@ impl Writer {
     pub fn write(&mut self, line: &Line) -> anyhow::Result<()> {
         serde_json::to_writer(&mut self.out, line)?;
         self.out.write_all(b"\n")?;
+        self.count(line);
+        if self.ticker.is_due() {
+            eprintln!("{} so far", self.summary());
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, line: &Line) {
         match line {
             Line::Customer(_) => self.counts[0] += 1,
             Line::Conversation(_) => self.counts[1] += 1,
             Line::Message(_) => self.counts[2] += 1,
             _ => {}
         }
-        if self.ticker.is_due() {
-            eprintln!("{} so far", self.summary());
-        }
-        Ok(())
     }
 
     /// Downloads a file, unless an earlier run did. Returns `None` with a warning if the server no longer has it.
@@ -94,8 +123,7 @@ impl Writer {
 
     /// Returns the number of warnings.
     pub fn finish(mut self) -> anyhow::Result<u64> {
-        self.out.flush()?;
-        self.out.get_ref().sync_all()?;
+        self.sync()?;
         std::fs::rename(self.dir.join(PARTIAL_LINES), self.dir.join(FILE_NAME))?;
         self.remove_unused_files().context("cannot remove the files of an earlier run")?;
         println!("wrote {} to {}", self.summary(), self.dir.display());
@@ -116,13 +144,13 @@ impl Writer {
         if partial.exists() { std::fs::remove_file(partial) } else { Ok(()) }
     }
 
-    fn summary(&self) -> String {
+    pub fn summary(&self) -> String {
         let [customers, conversations, messages] = self.counts;
         format!("{customers} customers, {conversations} conversations and {messages} messages")
     }
 }
 
-fn create(path: &Path) -> anyhow::Result<std::fs::File> {
+pub fn create(path: &Path) -> anyhow::Result<std::fs::File> {
     let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
     file.with_context(|| format!("cannot write {}", path.display()))
 }
@@ -130,6 +158,26 @@ fn create(path: &Path) -> anyhow::Result<std::fs::File> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn resumed_run_drops_unsynced_lines_and_remembers_the_others() {
+        let dir = tempfile::tempdir().unwrap();
+        let customer = |id: &str| Line::Customer(crate::format::Customer { id: id.into(), ..Default::default() });
+        let mut writer = Writer::create(dir.path(), "test").unwrap();
+        writer.write(&customer("1")).unwrap();
+        let (bytes, _) = writer.sync().unwrap();
+        writer.write(&customer("2")).unwrap();
+        drop(writer);
+        assert!(Writer::resume(dir.path(), 10 * bytes, 0).is_err());
+        let mut writer = Writer::resume(dir.path(), bytes, 2).unwrap();
+        assert_eq!([writer.is_new("customer", "1"), writer.is_new("customer", "2")], [false, true]);
+        writer.write(&customer("3")).unwrap();
+        assert!(writer.summary().starts_with("2 customers"));
+        assert_eq!(writer.finish().unwrap(), 2);
+        let lines = std::fs::read_to_string(dir.path().join(FILE_NAME)).unwrap();
+        let lines: Vec<Line> = lines.lines().skip(1).map(|line| serde_json::from_str(line).unwrap()).collect();
+        assert_eq!(lines, [customer("1"), customer("3")]);
+    }
 
     #[test]
     fn a_repeated_run_removes_only_the_downloads_that_it_no_longer_needs() {

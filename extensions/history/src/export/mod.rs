@@ -2,6 +2,7 @@
 //! Invariant: sessions are read in the order of their IDs, so activity during the export hides none of them.
 
 mod events;
+mod progress;
 
 use crate::api::{Api, items, text};
 use crate::check::DETAILS;
@@ -10,56 +11,85 @@ use crate::writer::Writer;
 use anyhow::ensure;
 use chat::RESERVED_ATTRIBUTES;
 use events::Segment;
+use progress::Progress;
 use proto::model::directory::IdentifierKind;
 use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
 use serde_json::Value;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::Path;
+
+/// The most sessions that one request returns.
+const SESSIONS_PER_REQUEST: usize = 100;
 
 struct Exporter<'a> {
     api: &'a Api,
     out: Writer,
-    /// How many conversations have a mark that the format lacks.
-    marked: u64,
+    progress: Progress,
 }
 
 pub fn run(api: &Api, dir: &Path) -> anyhow::Result<()> {
-    let mut exporter = Exporter { api, out: Writer::create(dir, EXPORT_SOURCE)?, marked: 0 };
-    exporter.agents()?;
-    exporter.settings()?;
-    each_page(api, "/v1/conversations", |page| {
-        let sessions = items(&page["conversations"]).iter().filter(|line| line["head"] != 0);
-        sessions.map(|line| text(&line["session"])).try_for_each(|session| exporter.session(&session))
+    let mut exporter = Exporter::open(api, dir)?;
+    each_page(api, "/v1/conversations", &exporter.progress.after.clone(), |page| {
+        let lines = items(&page["conversations"]).iter().filter(|line| line["head"] != 0);
+        let sessions: Vec<String> = lines.map(|line| text(&line["session"])).collect();
+        for sessions in sessions.chunks(SESSIONS_PER_REQUEST) {
+            let found = api.get(&format!("/v1/export/sessions?sessions={}", sessions.join(",")))?;
+            items(&found["sessions"]).iter().try_for_each(|session| exporter.session(session))?;
+        }
+        let Some(next) = page["next"].as_str() else { return Ok(()) };
+        let progress = &mut exporter.progress;
+        next.clone_into(&mut progress.after);
+        (progress.bytes, progress.warnings) = exporter.out.sync()?;
+        progress.save(dir)
     })?;
-    if exporter.marked > 0 {
-        let count = exporter.marked;
+    if exporter.progress.marked > 0 {
+        let count = exporter.progress.marked;
         eprintln!("{count} conversations are exported without their marks: spam, waiting, unread or undelivered");
     }
+    Progress::remove(dir)?;
     let warnings = exporter.out.finish()?;
     ensure!(warnings == 0, "the export is incomplete: see the {warnings} warnings above");
     Ok(())
 }
 
-fn each_page(api: &Api, path: &str, mut visit: impl FnMut(&Value) -> anyhow::Result<()>) -> anyhow::Result<()> {
-    let mut after = String::new();
+/// An empty `after` starts at the first page.
+fn each_page(
+    api: &Api,
+    path: &str,
+    after: &str,
+    mut visit: impl FnMut(&Value) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let mut query = if after.is_empty() { String::new() } else { format!("&after={after}") };
     loop {
-        let page = complete(api.get(&format!("{path}?limit=1000{after}"))?)?;
+        let page = api.get_complete(&format!("{path}?limit=1000{query}"))?;
         visit(&page)?;
         let Some(next) = page["next"].as_str() else { return Ok(()) };
-        after = format!("&after={next}");
+        query = format!("&after={next}");
     }
 }
 
-fn complete(page: Value) -> anyhow::Result<Value> {
-    ensure!(page["partial"] != true, "a shard has no leader: run the export again when the cluster is healthy");
-    Ok(page)
-}
+impl<'a> Exporter<'a> {
+    /// Continues an interrupted export, or else writes everything that precedes the sessions.
+    fn open(api: &'a Api, dir: &Path) -> anyhow::Result<Exporter<'a>> {
+        let new = Progress::start(api.credential_hash());
+        if let Some(progress) = new.earlier(dir)
+            && let Ok(out) = Writer::resume(dir, progress.bytes, progress.warnings)
+        {
+            eprintln!("continuing the interrupted export after {}", out.summary());
+            return Ok(Exporter { api, out, progress });
+        }
+        Progress::remove(dir)?;
+        let mut exporter = Exporter { api, out: Writer::create(dir, EXPORT_SOURCE)?, progress: new };
+        exporter.agents()?;
+        exporter.settings()?;
+        Ok(exporter)
+    }
 
-impl Exporter<'_> {
     fn agents(&mut self) -> anyhow::Result<()> {
         // Only an admin's login token can read the addresses.
         let emails = self.api.try_get("/v1/agent-emails")?.unwrap_or_default();
-        each_page(self.api, "/v1/agents", |page| {
+        each_page(self.api, "/v1/agents", "", |page| {
             for one in items(&page["agents"]) {
                 let (id, username) = (text(&one["agent"]), text(&one["name"]));
                 let name = one["display_name"].as_str().unwrap_or(&username).to_owned();
@@ -96,35 +126,43 @@ impl Exporter<'_> {
         Ok(())
     }
 
-    fn session(&mut self, session: &str) -> anyhow::Result<()> {
-        let view = self.api.get(&format!("/v1/conversations/{session}"))?;
+    fn session(&mut self, found: &Value) -> anyhow::Result<()> {
+        let view = &found["conversation"];
+        let session = text(&view["session"]);
         let count = view["conversations"].as_u64().unwrap_or(0);
-        let events = self.events(session)?;
+        let mut events = Cow::Borrowed(items(&found["events"]));
+        let last = events.last().and_then(|event| event["seq"].as_u64()).unwrap_or(0);
+        let is_long = Some(last) < view["head"].as_u64();
+        if is_long {
+            events.to_mut().extend(self.events(&session, last)?);
+        }
         // An API key can send a message without opening a conversation.
         let has_history = count > 0 || events.iter().any(|event| event["kind"] == "message");
         if !has_history && attributes(&view["attributes"]["visitor"]).is_empty() {
             return Ok(());
         }
-        let customer = self.customer(session)?;
+        let customer = self.customer(&found["customer"])?;
         if !has_history {
             return Ok(());
         }
-        let mut headers =
-            if events.iter().any(|event| event["kind"] == "hidden") { self.headers(session)? } else { BTreeMap::new() };
+        let mut headers = if is_long && events.iter().any(|event| event["kind"] == "hidden") {
+            self.headers(&session)?
+        } else {
+            items(&found["emails"]).iter().map(headers_of).collect()
+        };
         let mut segments = events::split(&events, count);
         if let Some(last) = segments.last_mut() {
-            let tickets = complete(self.api.get(&format!("/v1/tickets?sessions={session}"))?)?;
-            add_current_state(&mut last.conversation, &view, &tickets["tickets"][0]);
+            add_current_state(&mut last.conversation, view, &found["ticket"]);
         }
         for Segment { mut conversation, messages } in segments {
             let Some((first, ..)) = messages.first() else { continue };
-            self.marked += u64::from(take_marks(&mut conversation));
+            self.progress.marked += u64::from(take_marks(&mut conversation));
             let (id, channel) = (format!("{session}-{first}"), text(&view["channel"]));
             self.former_agent(&conversation.agent)?;
             self.out.write(&Line::Conversation(Conversation {
                 id: id.clone(),
                 customer: customer.id.clone(),
-                reply_to: reply_to(&view, &customer),
+                reply_to: reply_to(view, &customer),
                 channel,
                 ..conversation
             }))?;
@@ -143,12 +181,8 @@ impl Exporter<'_> {
     }
 
     /// Writes the session's customer once. Returns an empty one if the site knows nothing about them.
-    fn customer(&mut self, session: &str) -> anyhow::Result<Customer> {
-        let profile = match self.api.try_get(&format!("/v1/customers/{session}/profile"))? {
-            Err(refusal) if refusal.status == 404 => return Ok(Customer::default()),
-            answer => crate::api::required("/v1/customers", Ok(answer))?,
-        };
-        let customer = customer_of(&profile);
+    fn customer(&mut self, found: &Value) -> anyhow::Result<Customer> {
+        let customer = customer_of(found);
         if customer.details().is_empty() {
             return Ok(Customer::default());
         }
@@ -158,8 +192,8 @@ impl Exporter<'_> {
         Ok(customer)
     }
 
-    fn events(&self, session: &str) -> anyhow::Result<Vec<Value>> {
-        let (mut all, mut after) = (Vec::new(), 0);
+    fn events(&self, session: &str, mut after: u64) -> anyhow::Result<Vec<Value>> {
+        let mut all = Vec::new();
         loop {
             let page = self.api.get(&format!("/v1/conversations/{session}/events?after={after}&limit=200"))?;
             all.extend_from_slice(items(&page["events"]));
@@ -175,32 +209,33 @@ impl Exporter<'_> {
         let (mut all, mut query) = (BTreeMap::new(), String::new());
         loop {
             let page = self.api.get(&format!("/v1/conversations/{session}/emails{query}"))?;
-            for email in items(&page["emails"]) {
-                let list = |name: &str| -> Vec<String> {
-                    items(&email[name]).iter().map(|one| text(&one["address"])).collect()
-                };
-                let headers = Headers {
-                    from: text(&email["from"]["address"]),
-                    from_name: text(&email["from"]["name"]),
-                    to: list("to"),
-                    cc: list("cc"),
-                    bcc: list("bcc"),
-                    subject: text(&email["subject"]),
-                    message_id: text(&email["message_id"]),
-                    references: items(&email["references"]).iter().map(text).collect(),
-                    verified: email["verified"] == true,
-                };
-                all.insert(email["of"].as_u64().unwrap_or(0), headers);
-            }
+            all.extend(items(&page["emails"]).iter().map(headers_of));
             let Some(next) = page["next"].as_u64() else { return Ok(all) };
             query = format!("?before={next}");
         }
     }
 }
 
+/// An email's headers, with the seq of its first message.
+fn headers_of(email: &Value) -> (u64, Headers) {
+    let list = |name: &str| -> Vec<String> { items(&email[name]).iter().map(|one| text(&one["address"])).collect() };
+    let headers = Headers {
+        from: text(&email["from"]["address"]),
+        from_name: text(&email["from"]["name"]),
+        to: list("to"),
+        cc: list("cc"),
+        bcc: list("bcc"),
+        subject: text(&email["subject"]),
+        message_id: text(&email["message_id"]),
+        references: items(&email["references"]).iter().map(text).collect(),
+        verified: email["verified"] == true,
+    };
+    (email["of"].as_u64().unwrap_or(0), headers)
+}
+
 /// An import links customers by their details, so only verified ones may look verified.
-fn customer_of(profile: &Value) -> Customer {
-    let one = &profile["customer"];
+fn customer_of(found: &Value) -> Customer {
+    let one = &found["details"];
     let mut customer = Customer {
         id: text(&one["session"]),
         user: text(&one["user"]),
@@ -209,8 +244,8 @@ fn customer_of(profile: &Value) -> Customer {
         ..Customer::default()
     };
     customer.attributes.retain(|name, _| !DETAILS.contains(&name.as_str()));
-    let is_unverified = |name: &str| items(&profile["unverified"]).iter().any(|listed| *listed == name);
-    let has_verified = items(&profile["identities"]).iter().any(|identity| identity["source"] == "user")
+    let is_unverified = |name: &str| items(&found["unverified"]).iter().any(|listed| *listed == name);
+    let has_verified = found["is_user"] == true
         || ["email", "phone"].into_iter().any(|name| one[name].is_string() && !is_unverified(name));
     for (name, list) in [("email", &mut customer.emails), ("phone", &mut customer.phones)] {
         let Some(value) = one[name].as_str() else { continue };
@@ -279,8 +314,7 @@ mod tests {
     fn unverified_details_are_never_exported_as_verified() {
         let exported = |source: &str, unverified: &[&str]| {
             let customer = json!({ "session": "1", "email": "mia@home.example", "phone": "555" });
-            let identities = json!([{ "source": source }]);
-            json!(customer_of(&json!({ "customer": customer, "identities": identities, "unverified": unverified })))
+            json!(customer_of(&json!({ "details": customer, "is_user": source == "user", "unverified": unverified })))
         };
         let (emails, phones) = (["mia@home.example"], ["555"]);
         assert_eq!(exported("added", &[]), json!({ "id": "1", "emails": emails, "phones": phones }));
@@ -302,7 +336,7 @@ mod tests {
     fn only_verified_further_addresses_link_after_an_import() {
         let attributes = json!({ "email_2": "eve@home.example", "email_3": "mia@work.example" });
         let customer = json!({ "session": "1", "email": "mia@home.example", "attributes": attributes });
-        let details = customer_of(&json!({ "customer": customer, "unverified": ["email_2"] })).details();
+        let details = customer_of(&json!({ "details": customer, "unverified": ["email_2"] })).details();
         let expected =
             [["email", "mia@home.example"], ["email_2", "mia@work.example"], ["typed_email_2", "eve@home.example"]];
         assert_eq!(json!(details), json!(expected));

@@ -21,7 +21,7 @@ use crate::settings::audit;
 use actix_web::web;
 use node_helpdesk::content::{canned, macros};
 use node_helpdesk::conversations::transcript::{self, TranscriptQuery};
-use node_helpdesk::conversations::{counts, events, inbox, reads, search, views, writes};
+use node_helpdesk::conversations::{counts, events, export, inbox, reads, search, views, writes};
 use node_helpdesk::routing::{desk, desk_changes, dry_run, rules};
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -99,6 +99,15 @@ fn list_routes() -> Vec<Route<Access>> {
         )
         .query::<inbox::LinesQuery>()
         .answers::<inbox::LinesView>(200),
+        Route::get(
+            "/v1/export/sessions",
+            read,
+            "conversations export",
+            "Get sessions with their events, tickets and customers",
+            || web::get().to(export::sessions),
+        )
+        .query::<inbox::LinesQuery>()
+        .answers::<export::ExportedSessions>(200),
     ]
 }
 

@@ -177,7 +177,7 @@ pub fn states(text: Option<&str>) -> Result<Vec<SessionState>, Problem> {
 pub struct LinesQuery {
     /// A comma-separated list of up to 100 session IDs.
     #[param(pattern = "^[0-9a-f]{32}(,[0-9a-f]{32}){0,99}$")]
-    sessions: String,
+    pub(super) sessions: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

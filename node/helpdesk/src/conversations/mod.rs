@@ -5,6 +5,7 @@ pub mod emails;
 pub mod end_to_end;
 mod event_writer;
 pub mod events;
+pub mod export;
 pub mod inbox;
 pub mod reads;
 pub mod search;

@@ -1,6 +1,7 @@
 //! Tests `everdesk export` and `everdesk import` against a node. The rules are tested in the crates `chat` and `history`.
 
 mod chatwoot;
+mod many;
 
 use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
 use crate::support::*;

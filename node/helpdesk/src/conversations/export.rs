@@ -1,0 +1,74 @@
+//! The route that returns many sessions with their events, tickets and customers, for `everdesk export`.
+//! Invariant: a response is complete, or the request fails. Only a session that is not the site's is left out.
+
+use super::emails::headers::{EmailHeadersView, emails_among};
+use super::inbox::{LinesQuery, session_ids};
+use super::tickets;
+use crate::customers::directory::if_exists;
+use crate::customers::directory::profile::{ExportedCustomer, exported_customers};
+use crate::tenant::Tenant;
+use actix_web::web::{Data, Json, Query};
+use futures_util::future::try_join_all;
+use node_base::http::problem::Problem;
+use node_services::app::App;
+use node_services::http::extractors::Answer;
+use node_sockets::calls::meta::unexpected;
+use node_sockets::calls::sessions::{Conversation, read_session};
+use node_sockets::calls::shards::call_session;
+use node_sockets::connection::client_event;
+use node_sockets::reads::tickets::TicketView;
+use proto::client;
+use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::ids::{SessionId, SiteId};
+use proto::peer::{Page, ShardCall, ShardReply};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExportedSessions {
+    /// In the order requested. Unknown sessions are omitted.
+    sessions: Vec<ExportedSession>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ExportedSession {
+    conversation: Conversation,
+    /// The first page of the events, in the format that agents receive. If the last one is not at `conversation.head`,
+    /// continue with `GET /v1/conversations/{session}/events`.
+    #[schema(value_type = Vec<Object>)]
+    events: Vec<client::Event<'static>>,
+    /// The headers of the emails among `events`.
+    emails: Vec<EmailHeadersView>,
+    /// Null if the session is in no list of conversations.
+    ticket: Option<TicketView>,
+    customer: Option<ExportedCustomer>,
+}
+
+pub async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
+    let ids = session_ids(&query.sessions)?;
+    let found = try_join_all(ids.iter().map(|session| read(&app, site, *session))).await?;
+    let mut sessions: Vec<ExportedSession> = found.into_iter().flatten().collect();
+    let ids: Vec<SessionId> = sessions.iter().map(|one| one.conversation.session).collect();
+    let customers = Box::pin(exported_customers(&app, site, &ids)).await?;
+    let with_ticket = sessions.iter().map(|one| &one.conversation).filter(|one| one.conversations > 0);
+    let tickets = tickets::by_sessions(&app, site, with_ticket.map(|one| one.session).collect()).await?;
+    if tickets.partial {
+        return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+    }
+    for (one, customer) in sessions.iter_mut().zip(customers) {
+        one.ticket = tickets.tickets.iter().find(|ticket| ticket.session == one.conversation.session).cloned();
+        one.customer = customer;
+    }
+    Ok(Json(ExportedSessions { sessions }))
+}
+
+/// Reads a session without its ticket and its customer.
+async fn read(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Option<ExportedSession>, Problem> {
+    let view = if_exists(read_session(app, session).await)?.filter(|view| view.site == site);
+    let Some(conversation) = view.map(|view| view.shown) else { return Ok(None) };
+    let call = ShardCall::History { session, page: Page::After(0), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
+    let ShardReply::History { events, .. } = call_session(app, session, call).await? else { return Err(unexpected()) };
+    let emails = Box::pin(emails_among(app, site, session, &events, false)).await?;
+    let events = events.iter().map(|event| client_event(session, conversation.visitor, event, true).into_owned());
+    Ok(Some(ExportedSession { events: events.collect(), conversation, emails, ticket: None, customer: None }))
+}
