@@ -415,6 +415,25 @@ bench-directory: build ## measure address lookups and assignments with a million
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' directory $(ARGS)
 
+.PHONY: bench-customers
+bench-customers: build ## measure the customer list, searches and an export with a million customers (ARGS="--customers N")
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' customers $(ARGS)
+
+.PHONY: bench-reports
+bench-reports: build ## measure reports in a shard with five years of conversations of 100 agents
+	@'$(EVERDESK_BENCH_BIN)' reports $(ARGS)
+
+.PHONY: bench-sites
+bench-sites: build ## compare the idle CPU time of 500 sites with that of 50
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' sites $(ARGS)
+
+.PHONY: bench-distance
+bench-distance: build ## measure a shard's copy and the live lists with 80 ms between nodes (needs root)
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' distance $(ARGS)
+
 .PHONY: bench-import
 bench-import: build ## import a million messages into three nodes; fails below 5,000 a second or at 256 MiB (ARGS="--messages N")
 	@$(SYNC_BINARIES)

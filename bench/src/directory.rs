@@ -97,7 +97,7 @@ fn median_ratio(rounds: &[[f64; 2]]) -> f64 {
 }
 
 /// Waits until the search indexes have caught up, and compactions and other background work use no more CPU.
-async fn settle(cluster: &Cluster, idle_cpu: Duration) -> anyhow::Result<()> {
+pub async fn settle(cluster: &Cluster, idle_cpu: Duration) -> anyhow::Result<()> {
     let began = Instant::now();
     let settled = wait::until("the background work of the import has ended", SETTLE_TIMEOUT, async || {
         let is_quiet = cpu_in_period(cluster).await <= idle_cpu + CPU_MARGIN;
@@ -109,7 +109,7 @@ async fn settle(cluster: &Cluster, idle_cpu: Duration) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn cpu_in_period(cluster: &Cluster) -> Duration {
+pub async fn cpu_in_period(cluster: &Cluster) -> Duration {
     let total = || cluster.pids().into_iter().map(cpu_of).sum::<Duration>();
     let before = total();
     wait::pause(CPU_PERIOD).await;
@@ -163,7 +163,7 @@ fn address(number: usize) -> String {
     format!("buyer{number}@home.example")
 }
 
-fn median(mut values: Vec<f64>) -> f64 {
+pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     values[values.len() / 2]
 }

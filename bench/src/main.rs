@@ -24,8 +24,11 @@ mod failover;
 
 mod drain;
 
+mod customers;
 mod desk;
 mod directory;
+mod distance;
+mod sites;
 
 mod balance;
 
@@ -33,6 +36,8 @@ mod idle;
 
 mod backup;
 
+#[cfg(feature = "search")]
+mod reports;
 #[cfg(feature = "search")]
 mod search;
 
@@ -122,6 +127,15 @@ enum BenchCommand {
     Channels(channels::ChannelsArgs),
     /// Measure the search for an exact address, and the assignment rate, as the number of customers grows.
     Directory(directory::DirectoryArgs),
+    /// Measure the customer list, searches by name and label, and an export, as the number of customers grows.
+    Customers(customers::CustomersArgs),
+    /// Measure reports in a shard with five years of conversations.
+    #[cfg(feature = "search")]
+    Reports(reports::ReportsArgs),
+    /// Measure the idle CPU time with many sites.
+    Sites(sites::SitesArgs),
+    /// Measure a shard's copy and the live lists with 80 ms between nodes. Needs root.
+    Distance(distance::DistanceArgs),
     /// Measure the rate and the memory of `everdesk import`, and fail if a target is missed.
     Import(import::ImportArgs),
     /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
@@ -267,6 +281,11 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(BenchCommand::DialogLines(args)) => bots::dialog_lines::run(&args).await,
         Some(BenchCommand::KnowledgeSource(args)) => Box::pin(bots::source::run(&args)).await,
         Some(BenchCommand::Directory(args)) => directory::run(args).await,
+        Some(BenchCommand::Customers(args)) => customers::run(&args).await,
+        #[cfg(feature = "search")]
+        Some(BenchCommand::Reports(args)) => reports::run(&args),
+        Some(BenchCommand::Sites(args)) => sites::run(&args).await,
+        Some(BenchCommand::Distance(args)) => Box::pin(distance::run(&args)).await,
         Some(BenchCommand::Channels(args)) => channels::run(args).await,
         Some(BenchCommand::Import(args)) => import::run(&args).await,
         Some(BenchCommand::Formats(args)) => formats::run(&args).await,

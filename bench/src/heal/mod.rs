@@ -2,8 +2,8 @@
 //! Invariant: a missed target fails the run only after all phases have printed their results.
 //! The data is deleted at the end.
 
-mod files;
-mod load;
+pub mod files;
+pub mod load;
 mod phase;
 
 use std::time::{Duration, Instant};

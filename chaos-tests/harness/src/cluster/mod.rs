@@ -99,8 +99,15 @@ impl Cluster {
     /// # Errors
     /// Same as `start`, or `Network::available` fails.
     pub async fn start_in(network: Network) -> anyhow::Result<Cluster> {
+        Self::start_in_with(network, &[]).await
+    }
+
+    /// Like `start_in`, with additional arguments for every node.
+    /// # Errors
+    /// Same as `start_in`.
+    pub async fn start_in_with(network: Network, args: &[&str]) -> anyhow::Result<Cluster> {
         let count = network.nodes() as usize;
-        let mut cluster = Cluster { network: Some(network), ..Self::empty(&[])? };
+        let mut cluster = Cluster { network: Some(network), ..Self::empty(args)? };
         cluster.bootstrap(count).await?;
         Ok(cluster)
     }
