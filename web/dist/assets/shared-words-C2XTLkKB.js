@@ -1,1 +1,0 @@
-import{at as e}from"./admin-x8pDbc1Y.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{at as e}from"./admin-CmjWRgHw.js";var t=()=>e();export{t};
