@@ -479,6 +479,12 @@ test-packages: ## render and check the Helm chart, and check the systemd unit
 docker-test: build ## build the image, start three nodes with Compose, and kill one during a chat (needs root; ARGS="--compile" builds all stages)
 	@bash docker/test.sh $(ARGS)
 
+# Not in CI. If EVERDESK_BIN is set, it tests that server and does not build this checkout.
+.PHONY: k8s-test
+k8s-test: $(if $(GIVEN_BIN),,build-server) ## upgrade from the commit RELEASE, scale, replace volumes and restore on a real Kubernetes (needs root and micromamba; builds that commit once, unless RELEASE_BIN is its binary)
+	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
+	  docker/kubernetes/test.sh '$(RELEASE)' "$$released" '$(or $(GIVEN_BIN),$(EVERDESK_BIN))'
+
 .PHONY: deb
 deb: build ## build the .deb for this machine's architecture (built with PGO, unless PGO=0)
 	@bash docker/deb/build.sh

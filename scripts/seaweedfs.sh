@@ -4,10 +4,11 @@
 #     scripts/seaweedfs.sh COMMAND...
 #
 # The command finds the server in the AWS_ variables. The first run installs SeaweedFS from conda-forge with micromamba
-# into the build cache.
+# into the build cache; `--install` does only that. SEAWEEDFS_IP replaces the loopback address.
 set -euo pipefail
 
 version=4.18
+ip="${SEAWEEDFS_IP:-127.0.0.1}"
 home="${EVERDESK_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/everdesk}/seaweedfs-$version"
 
 fail() { printf 'seaweedfs: %s\n' "$*" >&2; exit 2; }
@@ -16,6 +17,7 @@ if ! [ -x "$home/bin/weed" ]; then
   command -v micromamba >/dev/null || fail "micromamba is required to install SeaweedFS; install it and try again"
   micromamba create --quiet --yes --prefix "$home" --override-channels --channel conda-forge "seaweedfs=$version"
 fi
+[ "${1:-}" != --install ] || exit 0
 
 # Each of the four services has an HTTP port and a gRPC port.
 read -r -a ports < <(python3 -c '
@@ -30,7 +32,7 @@ cat >"$data/s3.json" <<'JSON'
   {"name": "anonymous", "actions": ["List"]}
 ]}
 JSON
-env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY "$home/bin/weed" server -dir="$data" -ip=127.0.0.1 -ip.bind=127.0.0.1 \
+env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY "$home/bin/weed" server -dir="$data" -ip="$ip" -ip.bind="$ip" \
   -master.port="${ports[0]}" -master.port.grpc="${ports[1]}" -master.volumeSizeLimitMB=256 -master.telemetry=false \
   -volume.port="${ports[2]}" -volume.port.grpc="${ports[3]}" -volume.max=32 \
   -filer -filer.port="${ports[4]}" -filer.port.grpc="${ports[5]}" \
@@ -45,7 +47,7 @@ stop() {
 trap stop EXIT
 
 unset AWS_SESSION_TOKEN
-export AWS_ENDPOINT_URL="http://127.0.0.1:${ports[6]}" AWS_REGION=us-east-1 AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
+export AWS_ENDPOINT_URL="http://$ip:${ports[6]}" AWS_REGION=us-east-1 AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
 export AWS_EC2_METADATA_DISABLED=true
 deadline=$(($(date +%s) + 120))
 until curl --silent --fail --noproxy '*' --max-time 5 --output /dev/null \
