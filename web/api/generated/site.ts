@@ -1024,6 +1024,21 @@ export interface components {
             readonly next?: string | null;
             readonly session: components["schemas"]["Conversation"];
         };
+        readonly ExportedCustomer: {
+            readonly details: components["schemas"]["Customer"];
+            readonly is_user: boolean;
+            readonly unverified: readonly string[];
+        };
+        readonly ExportedSession: {
+            readonly conversation: components["schemas"]["Conversation"];
+            readonly customer?: components["schemas"]["ExportedCustomer"] | null;
+            readonly emails: readonly components["schemas"]["EmailHeadersView"][];
+            readonly events: readonly Record<string, unknown>[];
+            readonly ticket?: components["schemas"]["TicketView"] | null;
+        };
+        readonly ExportedSessions: {
+            readonly sessions: readonly components["schemas"]["ExportedSession"][];
+        };
         readonly FactView: {
             readonly name: string;
             readonly value: string;
