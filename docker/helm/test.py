@@ -163,6 +163,10 @@ def test_peer_host_names_match_the_pods():
     assert {8080, 7080, 9080} == listed
 
 
+def test_commands_in_a_pod_do_not_depend_on_dns() -> None:
+    assert env(render())["EVERDESK_ADMIN_API"] == "http://127.0.0.1:9080"
+
+
 def test_nothing_runs_as_root_or_writes_outside_its_volume():
     objects = render()
     assert pod(objects)["spec"]["securityContext"]["runAsNonRoot"] is True

@@ -87,6 +87,9 @@ spec:
               value: {{ include "everdesk.nodes" . | quote }}
             - name: EVERDESK_ADMIN_TOKEN_FILE
               value: /run/everdesk/token
+            # For commands in the pod. After a restart, DNS caches resolve its own name to the old address.
+            - name: EVERDESK_ADMIN_API
+              value: http://127.0.0.1:9080
             - name: EVERDESK_FOUND
               value: {{ .Values.founding.mode }}
             - name: EVERDESK_FOUND_AFTER_S
