@@ -291,15 +291,16 @@ fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)
 }
 
-/// Checks that the directory is new, or contains only this process's lock file, its data keys and the `UNFINISHED`
-/// marker.
+/// Checks that the directory is new, or contains only this process's lock file, its data keys, the `UNFINISHED`
+/// marker, and the `lost+found` of a new volume.
 fn check_empty(dir: &Path) -> Result<(), OfflineError> {
     let refused = |why: &str| Err(OfflineError::Refused(format!("{} {why}", dir.display())));
     let Ok(entries) = std::fs::read_dir(dir) else {
         return if dir.exists() { refused("is not a directory") } else { Ok(()) };
     };
     for entry in entries.flatten() {
-        if !["everdesk.lock", UNFINISHED, at_rest::KEYS_FILE].iter().any(|name| entry.file_name() == *name) {
+        let allowed = ["everdesk.lock", UNFINISHED, at_rest::KEYS_FILE, "lost+found"];
+        if !allowed.iter().any(|name| entry.file_name() == *name) {
             return refused("is not empty: specify a new directory");
         }
     }

@@ -33,6 +33,8 @@ pub async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<Pat
 pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster, String)> {
     let mut cluster = Cluster::empty(&[])?;
     let dir = cluster.dir().join("restored");
+    // A new ext4 volume has this folder.
+    std::fs::create_dir_all(dir.join("lost+found"))?;
     let (location, target) = (backup_dir(from), dir.display().to_string());
     let printed =
         cluster.offline(&[&["backup", "restore", &location, "--data-dir", &target], flags].concat(), "").await?;
