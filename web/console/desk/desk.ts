@@ -44,8 +44,8 @@ const POLL_MS = 5000
 const RETRY_MS = 1000
 /** The size of the conversation cache. The agent's own conversations and the open one are never evicted. */
 const CONVERSATIONS_MAX = 60
-/** The most conversations that load in the background at once, so that the agent's own requests do not wait long. */
-const BACKGROUND_LOADS_MAX = 32
+/** The most conversations that load in the background at once. This leaves two of HTTP/1.1's six connections free. */
+const BACKGROUND_LOADS_MAX = 4
 /** A site with at most this many agents always loads every seat, so that the transfer dialog opens complete. */
 const PRELOADED_SEATS_MAX = 20
 const PEOPLE_EVERY_MS = 60_000
