@@ -98,7 +98,8 @@ const MATRIX: [(&str, &str); 42] = [
 /// have a row there, so a new kind needs a marker. The unit tests of `chat` fill and erase these:
 /// - A mail leaves the outbox about a second after its delivery.
 /// - The others hold only times, numbers, and the names of the site's triggers and labels.
-const NOT_FILLED: [RowKind; 4] = [RowKind::Outbox, RowKind::Outreach, RowKind::Experiments, RowKind::LastUse];
+const NOT_FILLED: [RowKind; 5] =
+    [RowKind::Outbox, RowKind::Outreach, RowKind::Experiments, RowKind::LastUse, RowKind::ListedLast];
 
 type Markers = BTreeSet<&'static str>;
 
