@@ -53,7 +53,7 @@ impl Resources {
         let name = if route.path.starts_with("/v1/keys") { "crm-key" } else { "crm" };
         let path = route.path.replace("{session}", &self.session).replace("{agent}", &self.agent.to_string());
         let query = match route.words {
-            "inbox lines" | "tickets list" => format!("?sessions={}", self.session),
+            "inbox lines" | "tickets list" | "conversations export" => format!("?sessions={}", self.session),
             _ => String::new(),
         };
         path.replace("{team}", "t2")
