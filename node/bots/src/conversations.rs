@@ -1,13 +1,13 @@
 //! Starts and cancels the tasks that answer questions on the shards that this node leads.
 //! Invariant: a session has at most one task. A new leader starts one for each pending question.
 
-use super::Bots;
+use super::{Bots, sites_with_bots};
 use chat::Effect;
+use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::supervisor::{next_turn, supervise};
-use proto::ids::{BotId, Epoch, SessionId, ShardId};
+use proto::ids::{BotId, Epoch, SessionId, ShardId, SiteId};
 use proto::model::bot::{BotRecord, HandoffReason};
-use proto::model::connector::ConnectorKind;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -71,23 +71,29 @@ fn count(record: &BotRecord) {
     }
 }
 
+fn enabled_bots(bots: &Bots, node: &ClusterNode) -> BTreeSet<(SiteId, BotId)> {
+    let of_site = |site| {
+        bots.bots_of(&bots.site(site)).into_iter().filter(|bot| bot.settings().on).map(move |bot| (site, bot.id))
+    };
+    sites_with_bots(node).into_iter().flat_map(of_site).collect()
+}
+
 /// Rechecks a shard's bot conversations when this node becomes its leader, and a bot's conversations when it is turned
 /// off or deleted.
 pub(super) async fn watch(bots: Weak<Bots>) {
-    let (mut resumed, mut were_on) = (BTreeSet::<(ShardId, Epoch)>::new(), BTreeSet::new());
+    let mut resumed = BTreeSet::<(ShardId, Epoch)>::new();
+    let mut are_on = BTreeSet::new();
+    let mut checked_index = None;
     while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
-        let sites: Option<BTreeSet<_>> = node.with_meta(|state| {
-            state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
-        });
-        let enabled_bots = |site| {
-            bots.bots_of(&bots.site(site)).into_iter().filter(|bot| bot.settings().on).map(move |bot| (site, bot.id))
-        };
-        let are_on: BTreeSet<_> = sites.into_iter().flatten().flat_map(enabled_bots).collect();
         // A bot can be turned on and off between two checks.
-        were_on.append(&mut bots.offered.lock());
+        let mut were_on = std::mem::take(&mut *bots.offered.lock());
+        let index = node.meta_index();
+        if checked_index.replace(index) != Some(index) {
+            were_on.append(&mut are_on);
+            are_on = enabled_bots(&bots, &node);
+        }
         let stopped: BTreeSet<BotId> = were_on.difference(&are_on).map(|(_, bot)| *bot).collect();
-        were_on = are_on;
         let led: Vec<_> = node.router.led().filter_map(|shard| Some(((shard.id, shard.serving()?), shard))).collect();
         resumed.retain(|key| led.iter().any(|(led, _)| led == key));
         for (key, shard) in led {
@@ -103,7 +109,7 @@ pub(super) async fn watch(bots: Weak<Bots>) {
                 }
                 // Bots of different sites have the same id if they have the same name.
                 let site = shard.peek(|state, rows| state.is_open(rows, session)).ok().flatten();
-                let is_off = site.is_some_and(|(site, _)| !were_on.contains(&(site, bot)));
+                let is_off = site.is_some_and(|(site, _)| !are_on.contains(&(site, bot)));
                 if is_off || is_new && has_question && !bots.running.lock().contains_key(&session) {
                     bots.restart(&shard, session);
                 }

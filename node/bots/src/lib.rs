@@ -180,18 +180,30 @@ impl Bots {
     }
 }
 
+fn sites_with_bots(node: &ClusterNode) -> BTreeSet<SiteId> {
+    let sites = node.with_meta(|state| {
+        state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
+    });
+    sites.unwrap_or_default()
+}
+
 /// Keeps the encoder, and the knowledge bases and models of the sites in use, up to date.
 async fn watch_sites(bots: Weak<Bots>) {
     let mut changes = DeskChanges::default();
     let mut up_to_date = BTreeSet::new();
+    let mut trained = BTreeSet::new();
+    let mut trained_with = None;
     let mut check = 0;
     while let Some(bots) = next_turn(&bots, CHECK_INTERVAL).await {
         let Some(node) = bots.node() else { continue };
         bots.reload_encoder().await;
-        let with_bots: Option<BTreeSet<SiteId>> = node.with_meta(|state| {
-            state.connectors.keys().filter(|key| key.kind == ConnectorKind::Bot).map(|key| key.site).collect()
-        });
-        with_bots.into_iter().flatten().for_each(|site| drop(bots.site(site)));
+        // Bots and the encoder are not at the desk.
+        let settings = (node.meta_index(), bots.encoder.get().map(|encoder| encoder.hash().to_owned()));
+        if trained_with.as_ref() != Some(&settings) {
+            trained_with = Some(settings);
+            trained.clear();
+        }
+        sites_with_bots(&node).into_iter().for_each(|site| drop(bots.site(site)));
         bots.sites.write().retain(|_, site| !site.is_unused());
         let sites: Vec<Arc<Site>> = bots.sites.read().values().cloned().collect();
         if !sites.is_empty() {
@@ -205,8 +217,8 @@ async fn watch_sites(bots: Weak<Bots>) {
                 && !changes.includes(site.id, shards)
                 && site.id.0 % CHECKS_PER_REFRESH != check
         });
-        // Bots and the encoder are not at the desk.
-        unchanged.iter().for_each(|site| bots.update_models(site));
+        let is_trained = |site: &&Arc<Site>| trained.contains(&site.id) || bots.update_models(site);
+        trained = unchanged.iter().filter(is_trained).map(|site| site.id).collect();
         let refresh = |site: Arc<Site>| {
             let bots = bots.clone();
             async move { bots.refresh(&site).await.map(|_| site.id) }

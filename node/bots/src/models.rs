@@ -80,10 +80,14 @@ impl Bots {
         Some(self.data_dir.as_ref()?.join("bots").join(site.id.to_string()))
     }
 
-    /// Starts the rounds of training that are due and not running.
-    pub(super) fn update_models(self: &Arc<Self>, site: &Arc<Site>) {
+    /// Starts the rounds of training that are due and not running. Returns whether the models are up to date.
+    pub(super) fn update_models(self: &Arc<Self>, site: &Arc<Site>) -> bool {
+        let mut is_trained = true;
         for round in [WORDS_ROUND, ENCODER_ROUND] {
-            if site.training[round].available_permits() == 0 || self.due_plan(site, round).is_none() {
+            let is_running = site.training[round].available_permits() == 0;
+            let is_due = !is_running && self.due_plan(site, round).is_some();
+            is_trained &= !is_running && !is_due;
+            if !is_due {
                 continue;
             }
             let (bots, site) = (self.clone(), site.clone());
@@ -97,6 +101,7 @@ impl Bots {
                 }
             });
         }
+        is_trained
     }
 
     /// Returns the current training plan if `round` is the earliest round that has not completed it yet.
