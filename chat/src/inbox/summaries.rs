@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const ROWS_MAX: usize = 512;
 /// Fewer rows are summarized only to close the gap between two summaries. Otherwise new rows would get many tiny ones.
 const ROWS_MIN: usize = 128;
-/// The memory for one shard's summaries, which is enough for about a million rows. Further rows are read each time.
+/// The memory for one shard's summaries, which is enough for about 700,000 rows. Further rows are read each time.
 const BYTES_MAX: usize = 32 << 20;
 
 /// A site's section of the index.
@@ -41,6 +41,18 @@ impl Shared {
 
     fn covering(&self, list: List, key: DatedKey) -> Option<Arc<Summary>> {
         self.last_from(list, key).filter(|summary| summary.range.contains(&key)).cloned()
+    }
+
+    /// Where the unbroken series of summaries ends that starts at `from` and has no candidates.
+    fn skip(&self, list: List, from: DatedKey, wanted: &Hashes) -> DatedKey {
+        let mut end = from;
+        for (_, summary) in self.summaries.range((list, from)..(list, DatedKey::END)) {
+            if summary.range.start != end || summary.candidate_runs(wanted) != 0 {
+                break;
+            }
+            end = summary.range.end;
+        }
+        end
     }
 
     /// Where the first summary from `key` on starts.
@@ -145,7 +157,8 @@ impl Scanner {
                     return Ok(());
                 }
             }
-            (from, follows_summary) = (summary.range.end, true);
+            from = lock(&self.shared).skip(stored.list(), summary.range.end, &wanted);
+            follows_summary = true;
         }
         Ok(())
     }

@@ -14,8 +14,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 const RUNS: usize = u64::BITS as usize;
 /// This sets about a fifth of the bits, so each hash rules out four of five runs.
 const BITS_PER_HASH: usize = 4;
-/// A text has a hash for each substring of these lengths in bytes. A Chinese character has three.
-const GRAM_BYTES: [usize; 2] = [4, 3];
+/// A text has a hash for each substring of these lengths in bytes. A Chinese character has three. The longest tell
+/// apart names that consist of the same syllables.
+const GRAM_BYTES: [usize; 3] = [6, 4, 3];
 /// A field has only one value, so it needs several hashes to rule out as many runs as a name does.
 const HASHES_PER_FIELD: u64 = 6;
 
@@ -94,13 +95,17 @@ impl Summary {
         Summary { range, runs: runs.map(|run| run[0].0).collect(), words }
     }
 
+    /// Has a bit for each run whose rows may have all these hashes.
+    pub(super) fn candidate_runs(&self, wanted: &Hashes) -> u64 {
+        // Each word is a cache miss, and a few usually rule out all runs.
+        let narrow = |bits: u64, hash: &u32| Some(bits & self.words[*hash as usize % self.words.len()]);
+        wanted.0.iter().try_fold(u64::MAX, |bits, hash| narrow(bits, hash).filter(|bits| *bits != 0)).unwrap_or(0)
+    }
+
     /// The ranges of keys whose rows may have all these hashes, in order.
     pub(super) fn candidates(&self, wanted: &Hashes) -> Vec<Range<DatedKey>> {
-        let bits = wanted.0.iter().fold(u64::MAX, |bits, hash| bits & self.words[*hash as usize % self.words.len()]);
+        let bits = self.candidate_runs(wanted);
         let mut ranges: Vec<Range<DatedKey>> = Vec::new();
-        if bits == 0 {
-            return ranges;
-        }
         for (run, start) in self.runs.iter().enumerate().filter(|(run, _)| bits >> run & 1 == 1) {
             let end = self.runs.get(run + 1).copied().unwrap_or(self.range.end);
             match ranges.last_mut() {

@@ -118,6 +118,8 @@ impl Shard {
         for (name, value) in details {
             session.import_attribute(id, work, name, value);
         }
+        // Moving the row later would leave a deleted one behind, which lists must skip until a compaction.
+        session.listed_last.set(work.has(Feature::ListedLast));
         Ok(None)
     }
 

@@ -10,6 +10,7 @@ use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::About;
+use proto::model::import::ImportChange;
 
 fn world(version: u16) -> World {
     let mut world = World::single_shard();
@@ -57,6 +58,16 @@ fn added_customers_are_listed_as_contacts_until_they_write() {
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![("listed last key", keys::listed_last(session(300))), ("listed last", proto::codec::encode(&ListedLastRow))]
+}
+
+#[test]
+fn imported_contact_starts_at_the_end_of_the_list() {
+    let mut world = world(6);
+    world.apply(set(1, &[("name", Some("Mia"))]));
+    let details = vec![("name".to_owned(), "Noa".to_owned())];
+    let change = Box::new(ImportChange::Customer { visitor: VisitorId(2), details, is_verified: true });
+    world.apply(Command::Import { session: session(2), site: SITE, change });
+    assert_eq!(contacts(&world), [1, 2]);
 }
 
 #[test]

@@ -11,7 +11,6 @@ use futures_util::{StreamExt, stream};
 use host::{Error, Host, Visitor};
 use proto::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, Party};
-use proto::model::customer::CustomerChange;
 use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::import::{
@@ -21,7 +20,6 @@ use proto::model::import::{
 use proto::model::thread::{EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket::{self, PRIORITY};
 use proto::peer::{Refused, ShardCall};
-use proto::version::Feature;
 use std::collections::HashMap;
 
 const ITEMS_IN_FLIGHT: usize = 128;
@@ -158,10 +156,6 @@ impl<H: Host> Destination<'_, H> {
         let end = item.is_last.then(|| self.end(batch, item, conversation, &subject));
         let part = ImportPart { visitor: visitor.id, about, uploader: self.uploader, messages, mailbox, end };
         rejected.extend(self.append(visitor.session, part, lines).await?);
-        if let Some(session) = parent.filter(|_| item.is_last && Feature::ListedLast.is_in(self.host.version())) {
-            let change = Box::new(CustomerChange::ListLast);
-            self.propose(Command::Customer { session, site: self.site, change }).await?;
-        }
         Ok((visitor.session, rejected))
     }
 
