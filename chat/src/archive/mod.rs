@@ -376,7 +376,8 @@ impl Shard {
         let read = |session: &Session| {
             let (head, archived) = (session.log.head(), session.log.archived.last());
             let is_full = session.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX / 2;
-            if session.open.is_some() || is_full || head == archived || head - archived > events_max as u64 {
+            let is_kept = session.open.is_some() || session.has_people_of_sources();
+            if is_kept || is_full || head == archived || head - archived > events_max as u64 {
                 return Ok(None);
             }
             let last = history::read(rows, id, &session.log, HistoryRange::Latest, 1, usize::MAX)?;

@@ -12,10 +12,11 @@ use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId};
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::thread::{EmailHeaders, HeadersEvent};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 impl Shard {
     /// Applies `TicketMessage::SourceErased`.
@@ -52,8 +53,26 @@ impl Shard {
 }
 
 impl Session {
-    /// Recalls the emails of these people among the newest events that are not archived, and clears their headers.
-    /// Returns their files, which must be deleted too.
+    /// Whether the erasure of a merged source must change events here, which is impossible once they are archived.
+    pub(crate) fn has_people_of_sources(&self) -> bool {
+        self.merge_sources().iter().any(|source| !source.people.is_empty())
+    }
+
+    /// The header events of the emails that belong to these people.
+    fn emails_of(&self, rows: &dyn Rows, people: &[String]) -> Result<Vec<Arc<Event>>, ApplyError> {
+        let mut after = self.log.archived.last();
+        let mut emails = Vec::new();
+        loop {
+            let range = HistoryRange::After(after);
+            let page = history::read(rows, self.id, &self.log, range, ERASE_EVENTS_MAX, usize::MAX)?;
+            let Some(last) = page.events.last() else { return Ok(emails) };
+            after = last.seq;
+            let is_theirs = |body: &EventBody| matches!(body, EventBody::Headers(email) if belongs_to(email, people));
+            emails.extend(page.events.into_iter().filter(|event| is_theirs(&event.body)));
+        }
+    }
+
+    /// Recalls the emails of these people, and clears their headers. Returns their files, which must be deleted too.
     fn erase_emails_of(
         &mut self,
         rows: &dyn Rows,
@@ -62,14 +81,10 @@ impl Session {
         people: &[String],
     ) -> Result<Vec<AttachmentId>, ApplyError> {
         let id = self.id;
-        let oldest = self.log.archived.last().max(self.log.head().saturating_sub(ERASE_EVENTS_MAX as u64));
-        let page = history::read(rows, id, &self.log, HistoryRange::After(oldest), ERASE_EVENTS_MAX, usize::MAX)?;
+        let oldest = self.log.archived.last();
         let mut files = Vec::new();
-        for event in &page.events {
+        for event in self.emails_of(rows, people)? {
             let EventBody::Headers(email) = &event.body else { continue };
-            if !belongs_to(email, people) {
-                continue;
-            }
             files.extend(files_of(&event.body));
             let cleared = HeadersEvent { headers: EmailHeaders::default(), files: Vec::new(), ..*email.clone() };
             self.log.amend(rows, id, BTreeMap::from([(event.seq, EventBody::Headers(Box::new(cleared)))]))?;

@@ -190,6 +190,29 @@ fn erasing_the_source_erases_its_customers_emails_in_the_target() {
 }
 
 #[test]
+fn target_keeps_the_emails_of_another_customer_erasable_however_old_they_are() {
+    let desk = Desk::with_moves();
+    let (source, target) = desk.merge_two();
+    desk.receive(email(NOA, 3, &answering(2), "My new address"));
+    for n in 1..=chat::limits::ERASE_EVENTS_MAX as u64 {
+        let act = proto::model::action::Act::Label { label: "busy".into(), on: n % 2 == 1 };
+        let (device, cid) = ("api".into(), n.to_string().into());
+        let label = Command::Act { session: target, site: None, from: Party::System, device, n, cid, act };
+        desk.host.apply(label).unwrap();
+    }
+    desk.host.apply(Command::Close { session: target, by: Party::System }).unwrap();
+    let can_archive =
+        || desk.host.read(|shard, rows| shard.movable(rows, target, u64::MAX, usize::MAX)).unwrap().is_some();
+    let first_events = || {
+        let range = chat::HistoryRange::After(0);
+        format!("{:?}", desk.host.read(|shard, rows| shard.history(rows, target, range, 50, usize::MAX)))
+    };
+    assert!(!can_archive() && first_events().contains("My new address"));
+    desk.close_and_erase(source);
+    assert!(can_archive() && !first_events().contains("My new address"));
+}
+
+#[test]
 fn second_merge_carries_the_first_source_and_its_erasure() {
     let desk = Desk::with_moves();
     let (first, second) = desk.merge_two();
