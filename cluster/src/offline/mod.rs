@@ -13,7 +13,7 @@ mod revocations;
 mod shard_builder;
 
 pub use best_replicas::{AcceptedLosses, ChosenReplica, Survivors};
-pub use new_cluster::{ClusterBuilder, RestoreSummary};
+pub use new_cluster::{ClusterBuilder, LOST_AND_FOUND, RestoreSummary};
 pub use revocations::MergeOutcome;
 pub use shard_builder::{Erasure, ErasureOutcome, ShardBuilder};
 

@@ -291,6 +291,9 @@ fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)
 }
 
+/// The directory that a new file system has at its root.
+pub const LOST_AND_FOUND: &str = "lost+found";
+
 /// Checks that the directory is new, or contains only this process's lock file, its data keys, the `UNFINISHED`
 /// marker, and the `lost+found` of a new volume.
 fn check_empty(dir: &Path) -> Result<(), OfflineError> {
@@ -299,7 +302,7 @@ fn check_empty(dir: &Path) -> Result<(), OfflineError> {
         return if dir.exists() { refused("is not a directory") } else { Ok(()) };
     };
     for entry in entries.flatten() {
-        let allowed = ["everdesk.lock", UNFINISHED, at_rest::KEYS_FILE, "lost+found"];
+        let allowed = ["everdesk.lock", UNFINISHED, at_rest::KEYS_FILE, LOST_AND_FOUND];
         if !allowed.iter().any(|name| entry.file_name() == *name) {
             return refused("is not empty: specify a new directory");
         }

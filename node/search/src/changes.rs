@@ -137,7 +137,7 @@ fn cleared_headers_seq(
         if let EventBody::Headers(email) = &event.body
             && email.of == of
         {
-            return Ok((email.from != Party::Visitor || email.headers == Default::default()).then_some(seq));
+            return Ok((email.from != Party::Visitor || email.headers.is_cleared()).then_some(seq));
         }
     }
     Ok(None)

@@ -5,12 +5,11 @@
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::node::{is_unfinished, mark_finished, mark_unfinished};
+use cluster::offline::LOST_AND_FOUND;
 use std::path::{Path, PathBuf};
 
 /// The lock file by which a process claims a directory.
 const CLAIM: &str = "everdesk.lock";
-/// The directory that a new file system has at its root.
-const LOST_AND_FOUND: &str = "lost+found";
 
 /// A data directory that is being created.
 pub struct NewDirectory {

@@ -76,6 +76,11 @@ impl Verification {
 }
 
 impl EmailHeaders {
+    /// Whether a recall or an erasure has cleared them.
+    pub fn is_cleared(&self) -> bool {
+        *self == EmailHeaders::default()
+    }
+
     pub fn is_verified(&self) -> bool {
         self.verification == Verification::Passed
     }

@@ -226,7 +226,7 @@ impl EmailHeadersView {
     fn of(session: SessionId, event: &Event, has_original: bool, has_trusted_server: bool) -> Option<Self> {
         let EventBody::Headers(email) = &event.body else { return None };
         let HeadersEvent { of, last, headers, files, preview, .. } = &**email;
-        if *headers == Default::default() && *of > 0 {
+        if headers.is_cleared() && *of > 0 {
             return None;
         }
         let view = |one: &EmailAddress| EmailAddressView { address: one.address.clone(), name: one.name.clone() };
