@@ -7,10 +7,10 @@ import type { Screen } from './screen.ts'
 /** Shows the current view and the number of unread conversations in the tab's title and on the app's icon. */
 export function useTitle(screen: Screen): void {
   const t = useWords()
-  const { mine, offers, site } = useStore(screen.desk)
-  const { view } = useStore(screen.lists)
+  const { offers, site } = useStore(screen.desk)
+  const { view, ownRows } = useStore(screen.lists)
   const { page } = useStore(screen)
-  const unread = mine.filter(({ row }) => row && row.unread > 0).length + offers.length
+  const unread = ownRows.filter(row => row.unread > 0).length + offers.length
   const title = page ? t(`inbox.${page.name}`) : titleOf(view, t, site?.teams ?? [], screen.lists)
   useEffect(() => {
     document.title = `${unread ? `(${unread}) ` : ''}${title} · Everdesk`

@@ -288,8 +288,11 @@ export class Desk extends Observable<DeskState> {
 
   #updateMine(conversation: Conversation) {
     const { session } = conversation
+    const known = this.#mine.get(session)
+    // An agent can own thousands, and connecting touches each of them.
+    if (conversation.isMine ? known && known.row === conversation.row : !known) return this.#set({})
     if (conversation.isMine) this.#mine.set(session, { session, row: conversation.row })
-    else if (!this.#mine.delete(session)) return this.#set({})
+    else this.#mine.delete(session)
     this.#set({ mine: [...this.#mine.values()] })
   }
 

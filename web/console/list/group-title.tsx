@@ -1,8 +1,9 @@
 import { CAPACITY_MAX } from '../../api/people.ts'
 import { useWords } from '../../ui/console-words.ts'
+import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { hasOwnership, isTicket } from '../desk/ownership.ts'
-import { useDesk } from '../use-screen.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 import type { Group } from './layout.ts'
 
 /** More slots than this do not fit in a meter. */
@@ -11,7 +12,8 @@ const METER_SLOTS_MAX = 12
 /** The title of a day or of a group in the agent's inbox, with its size. Only live chats use slots. */
 export function GroupTitle({ group, now }: { group: Group; now: number }) {
   const t = useWords()
-  const { site, mine, me } = useDesk()
+  const { site, me } = useDesk()
+  const { ownRows } = useStore(useScreen().lists)
   if (typeof group === 'object') {
     return (
       <p class="day group-title" role="presentation">
@@ -26,7 +28,7 @@ export function GroupTitle({ group, now }: { group: Group; now: number }) {
       </p>
     )
   }
-  const n = mine.filter(({ row }) => row && isTicket(row) === (group === 'tickets')).length
+  const n = ownRows.filter(row => isTicket(row) === (group === 'tickets')).length
   const all = site?.seats.find(({ agent }) => agent === me.agent)?.capacity ?? CAPACITY_MAX
   const hasSlots = group === 'chats' && hasOwnership(site) && all < CAPACITY_MAX
   return (

@@ -234,9 +234,10 @@ const SEGMENTS_MAX = 12
 function CapacityMeter({ capacity }: { capacity: number }) {
   const t = useWords()
   const { site, mine } = useDesk()
+  const { ownRows } = useStore(useScreen().lists)
   const open = ownLoad(site, mine)
   // Owned tickets use no capacity, so they are counted apart from the chats.
-  const tickets = hasOwnership(site) ? mine.filter(({ row }) => isTicket(row)).length : 0
+  const tickets = hasOwnership(site) ? ownRows.filter(isTicket).length : 0
   const unit = tickets > 0 ? 'chat_' : ''
   return (
     <div class="capacity">
