@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 /// Conditions name the attribute `plan` as the fact `attribute.plan`.
 pub(crate) const ATTRIBUTE_PREFIX: &str = "attribute.";
-const CONTACT_NAMES: [&str; 3] = ["name", "email", "phone"];
+pub(crate) const NAME: &str = "name";
+const CONTACT_NAMES: [&str; 3] = [NAME, "email", "phone"];
 
 /// What is known about the person in a conversation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,13 +66,29 @@ impl KnownCustomer {
         }
     }
 
-    /// The attributes that these facts of conditions name, unless the session has the same value itself.
+    /// The customer's name and the attributes that these facts of conditions name, unless the session has the same
+    /// value itself.
     pub fn copy_for(&self, own: &SessionDetails, facts: &[String]) -> CopiedAttributes {
         let is_named = |name: &str| facts.iter().any(|fact| fact.strip_prefix(ATTRIBUTE_PREFIX) == Some(name));
         let mut attributes = self.internal.attributes().clone();
         attributes.retain(|name, value| is_named(name) && own.attributes.get(name) != Some(&*value));
-        let attributes: BTreeMap<_, _> = attributes.into_iter().take(crate::limits::ATTRIBUTES_MAX).collect();
+        let attributes = self.other_name(own).into_iter().chain(attributes);
+        let attributes: BTreeMap<_, _> = attributes.take(crate::limits::ATTRIBUTES_MAX).collect();
         CopiedAttributes { is_disclosed: self.trust == Trust::Verified && !attributes.is_empty(), attributes }
+    }
+
+    /// The session's copy, with only the name brought up to date.
+    pub fn renamed_copy(&self, own: &SessionDetails) -> CopiedAttributes {
+        let mut attributes = own.copy.attributes.clone();
+        attributes.remove(NAME);
+        attributes.extend(self.other_name(own));
+        CopiedAttributes { is_disclosed: own.copy.is_disclosed && !attributes.is_empty(), attributes }
+    }
+
+    /// The customer's name as an attribute, unless lists already show the session under it.
+    fn other_name(&self, own: &SessionDetails) -> Option<(String, String)> {
+        let name = self.internal.attributes().get(NAME)?;
+        (own.attributes.get(NAME).or(own.facts.get(NAME)) != Some(name)).then(|| (NAME.to_owned(), name.clone()))
     }
 }
 

@@ -210,7 +210,7 @@ impl Session {
         }
     }
 
-    /// Builds the text that inbox searches match: contact details, attributes and form fields.
+    /// Builds the text that inbox searches match: the customer's name, contact details, attributes and form fields.
     fn search_text(&self) -> String {
         let attributes =
             self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
@@ -218,7 +218,8 @@ impl Session {
         let mut values: Vec<_> =
             attributes.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
         values.sort_by_key(|(name, _)| !CONTACT_DETAILS.contains(&name.as_str()));
-        let mut search_text = values.iter().map(|(_, value)| value.to_lowercase()).collect::<Vec<_>>().join("\n");
+        let values = self.customer_name().into_iter().chain(values.into_iter().map(|(_, value)| value));
+        let mut search_text = values.map(|value| value.to_lowercase()).collect::<Vec<_>>().join("\n");
         search_text.truncate(search_text.floor_char_boundary(INBOX_SEARCH_BYTES_MAX));
         search_text
     }

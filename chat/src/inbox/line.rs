@@ -100,7 +100,7 @@ fn line(
         team: row.team.filter(|team| team.0 > 0),
         labels: row.labels,
         channel: row.channel.name().to_owned(),
-        name: session.detail("name"),
+        name: session.customer_name().cloned().or_else(|| session.detail("name")),
         email: session.detail("email"),
         identified: session.is_identified(),
         text: last.text,

@@ -1,10 +1,10 @@
-//! What a session reports about its sender, and its copy of the customer's attributes. Routes and bot conditions need
-//! the copy, because a command cannot read other shards.
-//! Invariant: only a signed-in visitor or a channel's sender has a copy, and it is erased with their identity.
+//! What a session reports about its sender, and its copy of the customer's attributes. Routes, bot conditions and lists
+//! need the copy, because they cannot read other shards.
+//! Invariant: only a signed-in visitor or a channel's sender has a copy of more than the name. An erasure removes it.
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_all;
-use crate::known_customer::{ATTRIBUTE_PREFIX, attribute_fact, names_attribute};
+use crate::known_customer::{ATTRIBUTE_PREFIX, NAME, attribute_fact, names_attribute};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::identity::SharedWith;
@@ -61,8 +61,9 @@ impl Shard {
         let Some(mut guard) = held.filter(|session| session.site == site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
+        let is_anonymous = guard.proofs.is_empty() && guard.link.get().is_none();
         // The sender may have been erased since the customer was read.
-        if guard.proofs.is_empty() && guard.link.get().is_none() {
+        if is_anonymous && (guard.is_forgotten() || copy.attributes.keys().any(|name| name != NAME)) {
             return Ok(Reply::Done);
         }
         work.journal.note_bytes(Note::Identity, u64::from(site.0), &proto::codec::encode_bare(&copy));
@@ -185,7 +186,23 @@ impl Session {
         }
     }
 
-    /// Drops the copied attributes, because the session has another customer or no longer needs them.
+    /// The name under which lists show the conversation, if it is not the one that the sender gave. A side conversation
+    /// is linked to the ticket's customer, but is with someone else.
+    pub(crate) fn customer_name(&self) -> Option<&String> {
+        self.identity.copy()?.attributes.get(NAME).filter(|_| !self.is_side())
+    }
+
+    /// Drops the copied attributes that only routes and bot conditions need.
+    pub(crate) fn keep_only_customer_name(&mut self) {
+        if self.identity.copy().is_some() {
+            self.identity.change(|row| {
+                row.copy.attributes.retain(|name, _| name == NAME);
+                row.copy.is_disclosed = false;
+            });
+        }
+    }
+
+    /// Drops the copied attributes, because the session has another customer.
     pub(crate) fn forget_customer(&mut self) {
         if self.identity.copy().is_some() {
             self.identity.change(|row| row.copy = CopiedAttributes::default());

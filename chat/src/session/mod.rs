@@ -341,7 +341,7 @@ impl Shard {
         session.end_bot(id, work, &mut self.timers, has_reply);
         if session.link.get().is_some() {
             // Intake copies the attributes again for the next message.
-            session.forget_customer();
+            session.keep_only_customer_name();
         }
         if !is_with_bot {
             work.mail(Mail::ConversationClosed { site: session.site, session: id, conversation, agent: open.agent });

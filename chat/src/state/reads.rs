@@ -47,6 +47,8 @@ pub struct SessionView {
     pub erased: u64,
     /// True if the visitor's identity is verified.
     pub is_identified: bool,
+    /// The name of the linked customer, if it is not the one in this session.
+    pub customer_name: Option<String>,
     /// Set if the site has verified the visitor.
     pub identity: Option<SignedIdentity>,
     /// Whether the open or last conversation is end-to-end encrypted.
@@ -225,6 +227,7 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             erased: session.erased,
             is_identified: session.is_identified(),
+            customer_name: session.customer_name().cloned(),
             identity: session.signed_identity(),
             is_encrypted: session.is_encrypted,
             merged: session.merged.clone(),

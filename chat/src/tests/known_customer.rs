@@ -168,6 +168,23 @@ fn copy_yields_to_a_new_value_and_is_erased_for_good() {
 }
 
 #[test]
+fn copied_name_outlasts_a_close_but_not_an_erasure() {
+    let copy = |attributes: &[(&str, &str)]| {
+        customer(1, CustomerChange::Copy(CopiedAttributes { attributes: pairs(attributes), is_disclosed: false }))
+    };
+    let listed = |world: &World| world.shard.inbox_summary(&world.rows, session(1)).unwrap().unwrap().name;
+    let mut world = site(6);
+    run(&mut world, [on_channel(1, "whatsapp", PHONE), copy(&[("name", "Mia Park"), ("plan", "gold")])]);
+    run(&mut world, [say(1, Party::Visitor, 1, "Hello"), close(1, Party::System)]);
+    world.checkpoint_and_evict();
+    assert_eq!(listed(&world).as_deref(), Some("Mia Park"));
+    assert_eq!(details(&mut world).copy.attributes, pairs(&[("name", "Mia Park")]));
+    run(&mut world, [erase(1), copy(&[("name", "Mia Park")])]);
+    world.checkpoint_and_evict();
+    assert_eq!(world.rows.count(b'w'), 0);
+}
+
+#[test]
 fn token_verifies_only_the_address_that_it_names() {
     let verify = || customer(1, CustomerChange::VerifyEmail(Some(MIA.1.into())));
     let mut world = world(6);

@@ -7,7 +7,8 @@ pub use host::Error;
 use host::{Host, Visitor};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::customer::{CustomerChange, SenderAddress, SessionDetails, Trust};
+use proto::model::channel::InboundState;
+use proto::model::customer::{CopiedAttributes, CustomerChange, SenderAddress, SessionDetails, Trust};
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Identifier, IdentifierKind, Member, Source, Tree};
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
@@ -81,26 +82,54 @@ pub async fn add_to(
 /// # Errors
 /// A shard has no leader.
 pub async fn refresh(source: &impl CustomerSource, site: SiteId, session: SessionId) -> Result<(), Error> {
-    refresh_as(source, site, session, None).await
+    refresh_as(source, site, session, None, false).await
 }
 
-/// `trust` replaces that of the session, which knows only the emails that it has stored.
+/// Like [`refresh`], before a platform's message. The first one also copies the customer's name.
+/// # Errors
+/// A shard has no leader.
+pub(crate) async fn route_message(host: &impl Host, to: Visitor, state: &InboundState) -> Result<(), Error> {
+    refresh_as(host, to.site, to.session, None, !state.is_linked).await
+}
+
+/// Updates the session's copy of its customer's name, which lists show.
+/// # Errors
+/// A shard has no leader.
+pub async fn refresh_name(source: &impl CustomerSource, site: SiteId, session: SessionId) -> Result<(), Error> {
+    let Some(own) = source.details(site, session).await? else { return Ok(()) };
+    let copy = Box::pin(complete(source, site, session, &own)).await?.renamed_copy(&own);
+    store_copy(source, site, session, &own, copy).await
+}
+
+/// `trust` replaces that of the session, which knows only the emails that it has stored. A new session needs the
+/// customer's name even if no condition names an attribute.
 async fn refresh_as(
     source: &impl CustomerSource,
     site: SiteId,
     session: SessionId,
     trust: Option<Trust>,
+    is_new: bool,
 ) -> Result<(), Error> {
     if !source.has(Feature::KnownCustomer) {
         return Ok(());
     }
     let facts = source.tested_facts(site).await?;
-    if !facts.iter().any(|fact| names_attribute(fact)) {
+    if !is_new && !facts.iter().any(|fact| names_attribute(fact)) {
         return Ok(());
     }
     let Some(mut own) = source.details(site, session).await? else { return Ok(()) };
     own.trust = trust.unwrap_or(own.trust);
     let copy = Box::pin(complete(source, site, session, &own)).await?.copy_for(&own, &facts);
+    store_copy(source, site, session, &own, copy).await
+}
+
+async fn store_copy(
+    source: &impl CustomerSource,
+    site: SiteId,
+    session: SessionId,
+    own: &SessionDetails,
+    copy: CopiedAttributes,
+) -> Result<(), Error> {
     if copy != own.copy {
         let command = Command::Customer { session, site, change: Box::new(CustomerChange::Copy(copy)) };
         source.call_shard(Target::Session(session), ShardCall::Propose(command)).await?;
@@ -112,9 +141,15 @@ async fn refresh_as(
 /// this returns the attributes that the email must carry.
 /// # Errors
 /// All are temporary.
-pub(crate) async fn route_email(host: &impl Host, to: Visitor, trust: Trust) -> Result<Vec<(String, String)>, Error> {
+pub(crate) async fn route_email(
+    host: &impl Host,
+    to: Visitor,
+    state: &InboundState,
+    trust: Trust,
+) -> Result<Vec<(String, String)>, Error> {
     if host.has(Feature::KnownCustomer) || trust != Trust::Verified {
-        return refresh_as(host, to.site, to.session, Some(trust)).await.map(|()| Vec::new()).map_err(temporary);
+        let refreshed = refresh_as(host, to.site, to.session, Some(trust), !state.is_linked).await;
+        return refreshed.map(|()| Vec::new()).map_err(temporary);
     }
     let Some(own) = host.details(to.site, to.session).await.map_err(temporary)? else { return Ok(Vec::new()) };
     let known = complete(host, to.site, to.session, &SessionDetails { trust, ..own }).await.map_err(temporary)?;

@@ -212,7 +212,7 @@ async fn store_message(
             open(host, account, &from).await?;
         }
         if written.is_some() && state.earlier.is_none() {
-            customer::if_available(host, Box::pin(customer::refresh(host, visitor.site, visitor.session))).await;
+            customer::if_available(host, Box::pin(customer::route_message(host, visitor, &state))).await;
         }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());
         let late = window::is_late(host, account, at_ms).then(|| all_cids(&event.id));

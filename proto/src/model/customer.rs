@@ -33,7 +33,7 @@ pub enum CustomerChange {
     ListLast,
 }
 
-/// The attributes that routes and bot conditions name, and that other sessions of the customer hold. Version 6.
+/// The customer's name, and the attributes that routes and bot conditions name, if other sessions hold them. Version 6.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct CopiedAttributes {
     pub attributes: BTreeMap<String, String>,

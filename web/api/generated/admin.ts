@@ -156,6 +156,7 @@ export interface components {
             channel: components["schemas"]["ChannelName"];
             conversation?: number | null;
             conversations?: number;
+            customer_name?: string | null;
             encrypted?: boolean;
             erased: number;
             facts: components["schemas"]["FactView"][];

@@ -615,6 +615,7 @@ export interface components {
             readonly channel: components["schemas"]["ChannelName"];
             readonly conversation?: number | null;
             readonly conversations?: number;
+            readonly customer_name?: string | null;
             readonly encrypted?: boolean;
             readonly erased: number;
             readonly facts: readonly components["schemas"]["FactView"][];

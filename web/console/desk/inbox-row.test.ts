@@ -57,6 +57,13 @@ it('a ticket waits again after an undo, and the server decides since when', () =
   expect(mergeRows({ ...rowAfter(2), waitingSince: 900 }, rowAfter(2)).waitingSince).toBe(900)
 })
 
+it("names a ticket after its customer, not after the sender's mail program", () => {
+  const { view } = sessionOf()
+  const facts = [{ name: 'name', value: 'mp77' }]
+  expect(rowFromConversation({ ...view, facts }, []).name).toBe('mp77')
+  expect(rowFromConversation({ ...view, facts, customer_name: 'Mia Park' }, []).name).toBe('Mia Park')
+})
+
 it('numbers conversations the same way as the server', () => {
   const count = (...events: (Partial<SessionEvent> & { kind: string })[]) =>
     lastConversation(sessionOf(...events).events)

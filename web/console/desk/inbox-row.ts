@@ -9,7 +9,7 @@ import { type Marks, marksOf } from './tickets.ts'
 export interface InboxRow {
   session: string
   visitor: string
-  /** The name that the visitor has given. */
+  /** The customer's name, or else the one that the visitor has given. */
   name: string | null
   email: string | null
   state: SessionState
@@ -156,7 +156,7 @@ export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
 export const factOf = (view: ConversationView, name: string): string | null =>
   view.attributes.visitor[name] || view.facts.find(fact => fact.name === name)?.value || null
 
-export const nameOf = (view: ConversationView) => factOf(view, 'name') ?? factOf(view, 'email')
+export const nameOf = (view: ConversationView) => view.customer_name ?? factOf(view, 'name') ?? factOf(view, 'email')
 
 /** Applies an event to a session locally, until the API returns the new state. */
 export function applyEvent(view: ConversationView, event: SessionEvent): ConversationView {

@@ -62,6 +62,34 @@ async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lists_show_and_find_tickets_under_the_name_of_their_customer() -> anyhow::Result<()> {
+    let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
+    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example", "threading": "threads" });
+    let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
+    let receive = async |id, dmarc| path_of(&json_of(&deliver(&shop.cluster, &bearer, &email(id, dmarc)).await?)?);
+    let names = async |who: &str| -> anyhow::Result<Value> {
+        let page = shop.get(&format!("/v1/inbox?who={who}")).await?;
+        Ok(page["lines"].as_array().into_iter().flatten().map(|line| line["name"].clone()).collect())
+    };
+    let closed = receive(1, "pass").await?;
+    shop.post(&format!("{closed}/close"), json!({})).await?;
+    let panel = shop.get(&format!("{}/customer", receive(2, "pass").await?)).await?;
+    let customer = path_of(&panel["customer"])?.replace("conversations", "customers");
+
+    shop.put(&customer, json!({ "name": "Mia Park" })).await?;
+    assert_eq!(names("park").await?, json!(["Mia Park", "Mia Park"]));
+    assert_eq!(shop.get(&closed).await?["customer_name"], "Mia Park");
+    receive(3, "pass").await?;
+    receive(4, "fail").await?;
+    assert_eq!(names("home.example").await?, json!(["mp77", "Mia Park", "Mia Park", "Mia Park"]));
+
+    shop.put(&customer, json!({ "name": "Mia Lund" })).await?;
+    assert_eq!(names("park").await?, json!([]));
+    assert_eq!(names("lund").await?, json!(["Mia Lund", "Mia Lund", "Mia Lund"]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn user_with_an_unverified_address_learns_only_what_was_set_for_them() -> anyhow::Result<()> {
     let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
     shop.put("/v1/attributes/visitor/plan", json!({ "type": "text" })).await?;

@@ -291,7 +291,8 @@ impl<H: Host> Intake<'_, H> {
         let mut whole = self.has_headers.then(|| self.command(&email, headers, device, placement));
         if let Some(whole) = whole.as_mut().filter(|_| is_contact && earlier.is_none()) {
             let trust = whole.headers.verification.into();
-            whole.customer_attributes = Box::pin(crate::customer::route_email(host, place.visitor, trust)).await?;
+            let routed = crate::customer::route_email(host, place.visitor, &place.state, trust);
+            whole.customer_attributes = Box::pin(routed).await?;
         }
         let stored = Box::pin(store(host, (account.site, session, device), self.identity, content, whole)).await?;
         // A thread keeps its first subject.

@@ -2,7 +2,7 @@
 //! Invariant: every request is idempotent.
 
 use super::details::{Detail, checked_detail, visitor_of};
-use super::directory::{contacts, links, lookup, view};
+use super::directory::{contacts, links, lookup, names, view};
 use super::find;
 use crate::customers::attributes::Definitions;
 use actix_web::http::StatusCode;
@@ -156,8 +156,9 @@ pub async fn change_details(
 ) -> Result<(), Problem> {
     let customer = find(app, caller.site, session).await?;
     check_email_change(caller, &customer, &values)?;
-    let change = CustomerChange::Set { by: caller.party(), create: None, values };
-    store(app, caller, customer.session, change).await.map(drop)
+    let change = CustomerChange::Set { by: caller.party(), create: None, values: values.clone() };
+    let session = store(app, caller, customer.session, change).await?;
+    names::refresh_if_named(app, caller.site, session, &values).await
 }
 
 /// How a request names a customer.
@@ -193,7 +194,7 @@ async fn change_customer(
     };
     let session = store(app, caller, root.session, change).await?;
     lookup::wait_for_reports(app, caller.site, vec![(session, values.to_vec())]).await;
-    Ok(())
+    names::refresh_if_named(app, caller.site, session, values).await
 }
 
 pub async fn update(
@@ -267,6 +268,9 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
     }
     let change = CustomerChange::Set { by: caller.party(), create: Some(visitor), values: values.clone() };
     let session = store(app, caller, session, change).await?;
+    if has_user || known.is_some() {
+        names::refresh_if_named(app, caller.site, session, &values).await?;
+    }
     Ok(Upserted { session, values, is_unreported: true })
 }
 
@@ -388,5 +392,6 @@ pub async fn merge(
         }
         tokio::time::sleep(MERGE_CHECKS.1).await;
     }
+    Box::pin(names::refresh(&app, caller.site, into)).await?;
     Ok(Json(customer_for(&caller, view::customer(&app, caller.site, into).await?, Vec::new())))
 }

@@ -52,6 +52,7 @@ pub fn conversation_for(caller: &Caller, conversation: Conversation) -> Conversa
     Conversation {
         labels: Vec::new(),
         attributes: AttributesView::default(),
+        customer_name: None,
         identity: None,
         rating: None,
         facts: Vec::new(),

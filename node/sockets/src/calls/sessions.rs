@@ -165,6 +165,9 @@ pub struct Conversation {
     pub blocked_until_ms: Option<u64>,
     /// Whether the visitor's identity is verified.
     pub identified: bool,
+    /// The name of the linked customer. Omitted if it is unknown, or the same as in `attributes` or `facts`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub customer_name: Option<String>,
     /// The values that your site signed when it last verified the visitor. Omitted for other visitors.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity: Option<SignedIdentity>,
@@ -328,6 +331,7 @@ impl Conversation {
             rating: view.rating.map(|(conversation, score)| RatingView { conversation, score }),
             blocked_until_ms: view.blocked_ms,
             identified: view.is_identified,
+            customer_name: view.customer_name,
             identity: view.identity,
             encrypted: view.is_encrypted,
             merged: view.merged,

@@ -101,6 +101,13 @@ pub async fn refresh(node: Arc<ClusterNode>, site: SiteId, session: SessionId) {
     }
 }
 
+/// Updates a session's copy of its customer's name.
+/// # Errors
+/// A shard has no leader.
+pub async fn refresh_name(node: Arc<ClusterNode>, site: SiteId, session: SessionId) -> Result<(), Problem> {
+    Ok(Box::pin(customer::refresh_name(&ClusterSource(&node), site, session)).await?)
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SessionDetailsRequest {
     pub site: SiteId,

@@ -1,7 +1,7 @@
 //! The routes that link, unlink and block customers.
 //! Invariant: every request is idempotent.
 
-use super::{change, if_exists, tree, view};
+use super::{change, if_exists, names, tree, view};
 use crate::customers::visitors::{BlockBody, block_session};
 use crate::customers::{find, read};
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -33,6 +33,7 @@ async fn answer(app: &App, caller: &Caller, session: SessionId) -> Answer<Custom
 /// Joins the customers of two existing sessions of the caller's site.
 pub async fn join(app: &App, caller: &Caller, session: SessionId, parent: SessionId) -> Answer<Customer> {
     change(app, caller.site, DirectoryChange::Link { session, parent }).await?;
+    Box::pin(names::refresh(app, caller.site, session)).await?;
     answer(app, caller, session).await
 }
 
@@ -52,7 +53,11 @@ pub async fn link(
 
 pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
     let session = read(&app, caller.site, parse_session_id(&path.session)?).await?.0.session;
+    let root = tree(&app, caller.site, session).await?.root();
     change(&app, caller.site, DirectoryChange::Unlink { session }).await?;
+    for session in [session, root] {
+        Box::pin(names::refresh(&app, caller.site, session)).await?;
+    }
     answer(&app, &caller, session).await
 }
 

@@ -4,6 +4,7 @@
 pub(super) mod contacts;
 pub mod links;
 pub(super) mod lookup;
+pub(super) mod names;
 pub mod panel;
 pub mod person;
 pub mod profile;

@@ -4,7 +4,7 @@
 //! desk's leader.
 
 use super::scan::wait_for_links;
-use super::{READS_IN_FLIGHT, change, if_exists, sessions, tree, view};
+use super::{READS_IN_FLIGHT, change, if_exists, names, sessions, tree, view};
 use crate::conversations::tickets;
 use crate::customers::visitors::{
     Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
@@ -32,7 +32,7 @@ use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// Maximum number of sessions in a customer's timeline or export. An erasure and its preview have no limit.
-const SESSIONS_MAX: usize = 10_000;
+pub(super) const SESSIONS_MAX: usize = 10_000;
 
 /// What erasing a customer would remove.
 #[derive(Debug, Serialize, ToSchema)]
@@ -70,7 +70,7 @@ pub(super) async fn sessions_of(app: &App, site: SiteId, members: &[SessionId]) 
 
 /// The sessions of these members: the threads and merged sessions of each, then the member. The first member is last.
 /// No further threads are listed once there are more than `limit` sessions.
-async fn list_sessions(
+pub(super) async fn list_sessions(
     app: &App,
     site: SiteId,
     members: &[SessionId],
@@ -136,6 +136,7 @@ pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem>
         change(app, view.site, DirectoryChange::Review { sessions: members.clone() }).await?;
     }
     record_addresses(app, &tree, &members, None).await?;
+    let remaining: Vec<SessionId> = members_of(&tree).into_iter().filter(|one| !members.contains(one)).collect();
     for member in members.into_iter().rev() {
         let mut after = None;
         while let page @ [.., last] = &threads(app, view.site, member, after).await?[..] {
@@ -148,7 +149,9 @@ pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem>
             erase_member(app, member, None).await?;
         }
     }
-    Box::pin(erase_all_sessions(app, view)).await
+    Box::pin(erase_all_sessions(app, view)).await?;
+    // They may have copied the name from an erased session.
+    Box::pin(names::refresh_members(app, view.site, &remaining)).await
 }
 
 pub async fn export(
