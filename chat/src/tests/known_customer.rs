@@ -216,6 +216,7 @@ fn views_follow_the_trust_in_the_sender() {
         assert_eq!(context.matches(&conditions), trust != Trust::Failed);
         assert_eq!(context.matches_disclosed(&conditions), trust == Trust::Verified);
         let copy = context.customer.copy_for(&own, &[is_gold().fact]);
-        assert_eq!(copy, if trust == Trust::Failed { CopiedAttributes::default() } else { gold(disclosed == "Mia") });
+        let attributes = if trust == Trust::Failed { BTreeMap::new() } else { root[0].attributes.clone() };
+        assert_eq!(copy, CopiedAttributes { attributes, is_disclosed: trust == Trust::Verified });
     }
 }

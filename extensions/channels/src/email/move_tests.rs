@@ -197,7 +197,8 @@ fn target_keeps_the_emails_of_another_customer_erasable_however_old_they_are() {
     for n in 1..=chat::limits::ERASE_EVENTS_MAX as u64 {
         let act = proto::model::action::Act::Label { label: "busy".into(), on: n % 2 == 1 };
         let (device, cid) = ("api".into(), n.to_string().into());
-        let label = Command::Act { session: target, site: None, from: Party::System, device, n, cid, act };
+        let site = Some(desk.account.site);
+        let label = Command::Act { session: target, site, from: Party::System, device, n, cid, act };
         desk.host.apply(label).unwrap();
     }
     desk.host.apply(Command::Close { session: target, by: Party::System }).unwrap();
