@@ -194,7 +194,8 @@ export function ConversationPane({ session, target = null }: { session: string; 
 function senderKey({ view, items }: ConversationState): string | null {
   if (!view) return null
   const email = view.channel === 'email' && findLast(items, item => item.kind === 'message' && item.from === 'visitor')
-  return JSON.stringify([view.attributes.visitor, view.facts, view.link?.address, email ? email.seq : null])
+  const { attributes, facts, customer_name, link } = view
+  return JSON.stringify([attributes.visitor, facts, customer_name, link?.address, email ? email.seq : null])
 }
 
 function TeamTag({ session }: { session: string }) {

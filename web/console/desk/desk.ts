@@ -341,6 +341,11 @@ export class Desk extends Observable<DeskState> {
     this.#backgroundLoads--
   }
 
+  /** Reloads those of these conversations that are cached, after a change that the server does not push. */
+  reload(sessions: readonly string[]): void {
+    for (const session of sessions) void this.#conversations.get(session)?.refresh()
+  }
+
   /** Returns the cached row of a session, without a request. */
   rowOf(session: string): InboxRow | undefined {
     return this.#conversations.get(session)?.row

@@ -110,9 +110,9 @@ function addWaiting(site: FakeSite) {
   Object.assign(site.sessions.get('poles')?.view.attributes.conversation ?? {}, { $status: 'waiting' })
 }
 
-function addCustomer(site: FakeSite) {
+function addCustomer(site: FakeSite, email = DEE.address) {
   const attributes = { Company: 'Larch Outdoor School' }
-  const customer = { session: 'invoice', name: DEE.name, email: DEE.address, phone: '+1 202 555 0147', attributes }
+  const customer = { session: 'invoice', name: DEE.name, email, phone: '+1 202 555 0147', attributes }
   const others = [{ session: 'chat', channel: 'web', state: 'open', at_ms: Date.now() - 60_000 }]
   site.fixed.set('conversations/invoice/customer', { sender: 'unverified', scope: 'customer', customer, others })
 }
@@ -169,6 +169,13 @@ export const ticketStates: Record<string, State> = {
         'Hi Dee, you are right: we shipped one tent. I have canceled the second charge, and Pat has the invoice.'
       screen.desk.drafts.setText('invoice', 'reply', draft)
     },
+  },
+  'ticket-other-address': {
+    site(site) {
+      tickets(site)
+      addCustomer(site, 'dee.park@example.org')
+    },
+    act: screen => open(screen, 'invoice', '.side-conversation .is-email'),
   },
   'ticket-recipients': {
     site: tickets,

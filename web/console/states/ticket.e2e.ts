@@ -186,6 +186,12 @@ it('Change customer suggests the forwarded sender, and can keep the colleague in
   })
 })
 
+it("the panel says where replies go if that is not the customer's address", async () => {
+  const { page } = await screens.window(LAPTOP)
+  await screens.show(page, { state: 'ticket-other-address' })
+  await page.getByText(/^Replies to this ticket go to dee@/).waitFor()
+})
+
 it('a merge keeps the older ticket, unless the agent swaps them', async () => {
   const { page } = await screens.window(LAPTOP)
   await screens.show(page, { state: 'ticket-merge' })

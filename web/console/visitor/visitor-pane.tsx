@@ -32,6 +32,8 @@ export function VisitorPane({ session }: { session: string }) {
   // A resolved ticket is not its own previous conversation.
   const past = pastConversations(state.items).slice(isEmail && view.state === 'closed' ? 1 : 0)
   const linked = known?.scope === 'customer' ? known.customer : undefined
+  const address = isEmail ? view.link?.address : undefined
+  const hasOtherAddress = address && linked?.email && linked.email.toLowerCase() !== address.toLowerCase()
   const details = { view, online: online ?? null, conversation, linked }
   return (
     <aside class="visitor-panel" aria-label={t('visitor.title')}>
@@ -40,7 +42,10 @@ export function VisitorPane({ session }: { session: string }) {
         isOnline={Boolean(online)}
         customer={known?.customer ?? null}
         sender={known?.sender}
-        onChanged={() => void conversation.loadCustomer()}
+        onChanged={() => {
+          void conversation.loadCustomer()
+          screen.desk.reload(known?.others.map(other => other.session) ?? [])
+        }}
         corner={
           <button
             type="button"
@@ -65,6 +70,11 @@ export function VisitorPane({ session }: { session: string }) {
           </>
         }
       />
+      {hasOtherAddress && screen.can('changeCustomer') && (
+        <section class="customer-notice">
+          <p class="hint">{t('contact.other_address', { address })}</p>
+        </section>
+      )}
       {known && <CustomerNotice known={known} />}
       {online !== undefined && !view.link && <Pages online={online} />}
       <Details {...details} only={isEmail ? 'visitor' : undefined} />

@@ -20,6 +20,7 @@ export const visitorEn = {
   'contact.forbidden': "Your role doesn't allow this.",
   'contact.failed': 'The request was rejected:',
   'contact.linking': 'Customers are still being linked after an upgrade or a restore. Try again in a few minutes.',
+  'contact.other_address': 'Replies to this ticket go to {address}. For another address, select Change customer.',
   'contact.partial': "The customer's other details are temporarily unavailable.",
   'contact.suggestion': 'This may be {name}',
   'contact.suggestion_hint': "The details match, but that doesn't prove who is writing.",

@@ -20,6 +20,7 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'contact.forbidden': '你的角色无权执行此操作',
   'contact.failed': '请求被拒绝：',
   'contact.linking': '升级或恢复后仍在关联客户，请几分钟后重试',
+  'contact.other_address': '此工单的回复会发往 {address}。如需改用其他邮箱，请选择“更换客户”。',
   'contact.partial': '暂时无法读取该客户的其他资料。',
   'contact.suggestion': '可能是{name}',
   'contact.suggestion_hint': '资料相符，但不足以证明对方的身份。',
