@@ -811,6 +811,7 @@ export interface components {
         };
         Verdict: {
             advice: string[];
+            backups_failing?: boolean;
             causes: components["schemas"]["WarningView"][];
             nodes_down: string[];
             nodes_required: string[];

@@ -29,6 +29,12 @@ it('a healthy cluster is reported as operational', () => {
   })
 })
 
+it('a failing backup schedule is a warning', () => {
+  const cluster = new FakeCluster()
+  cluster.view.health.backups_failing = true
+  expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'warn', title: expect.stringContaining('backup') })
+})
+
 it('one node down is a warning that includes the failover time', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2', 90_000)

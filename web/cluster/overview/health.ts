@@ -73,6 +73,8 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   if (view.health.warnings.length > 0) {
     return { tone: 'warn', title: t('health.needs_attention'), text: t('health.up', { n: length }) }
   }
+  if (view.health.backups_failing)
+    return { tone: 'warn', title: t('health.backups_failing'), text: t('health.up', { n: length }) }
   return { tone: 'good', title: t('health.ok'), text: t('health.up', { n: length }) }
 }
 

@@ -32,6 +32,7 @@ export const clusterEn = {
     other: '{n} shards elected new leaders within {time}.',
   },
   'health.restart_soon': 'Restart {nodes} before another node goes down.',
+  'health.backups_failing': 'The scheduled backup has failed or is overdue. See Backups',
   'health.needs_attention': 'The cluster needs attention. Conversations are still available',
   'warning.clock_ahead':
     'The clock on {node} is {time} ahead of the other nodes, which affects message timestamps. Sync it with NTP.',

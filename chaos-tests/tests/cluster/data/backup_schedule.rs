@@ -39,6 +39,7 @@ async fn schedule_survives_its_leader_and_prunes_only_its_own_backups() -> anyho
     std::fs::write(&blocker, cluster::shard::now_ms().to_string())?;
     cluster.command(&["backup", "schedule", &location, "--every", "24h", "--keep", "2"], "").await?;
     let failed = wait_for(&cluster, 1, |view| view["has_failed"] == true).await?;
+    ensure!(cluster.status(1).await?.raw["health"]["backups_failing"] == true);
     let leader = cluster.status(1).await?.shards[0].leader.context("the meta group has no leader")?;
     cluster.process(leader).context("the leader is not running")?.kill();
     // A leader that dies while it prunes leaves this marker, which its successor must remove.
@@ -59,6 +60,11 @@ async fn schedule_survives_its_leader_and_prunes_only_its_own_backups() -> anyho
     cluster.offline(&["backup", "verify", &location], "").await?;
     let has_age = async || cluster.metric(1, "chat_backup_age_seconds").await.ok().filter(|age| *age > 0.0);
     wait::until("the age is exported", TIMEOUT, has_age).await?;
+
+    // An unmounted directory lacks this file.
+    std::fs::remove_file(dir.join("everdesk-schedule"))?;
+    let refusal = cluster.command(&change, "").await.err().context("the schedule was set on an empty mount point")?;
+    ensure!(format!("{refusal:#}").contains("mount it"), "{refusal:#}");
 
     let removed = cluster.command(&["backup", "schedule", "--remove"], "").await?;
     ensure!(removed.starts_with("No backups are scheduled"), "{removed}");

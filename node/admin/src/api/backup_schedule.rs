@@ -120,6 +120,10 @@ async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupSchedul
             "location must be outside the data directory, or a lost disk loses the backups too",
         ));
     }
+    // Otherwise a retry would mark an empty mount point as the location.
+    if schedule::current(&app.cluster).plan.is_some_and(|current| current.location == plan.location) {
+        Box::pin(shared::open(&plan.location)).await.map_err(refusal)?;
+    }
     Box::pin(check_shared(&app, &plan.location)).await?;
     propose(&app, MetaCommand::ChangeBackups { change: BackupChange::Plan { plan: Some(plan) } }).await?;
     show(app).await
@@ -180,6 +184,10 @@ impl PeerRequest for BackupProbeRequest {
 pub async fn find_probe(request: BackupProbeRequest) -> Option<String> {
     let found = Box::pin(shared::check_probe(&request.location, request.probe)).await;
     found.err().map(|error| report(&error))
+}
+
+pub(super) fn is_failing(app: &App) -> bool {
+    schedule::is_failing(&schedule::current(&app.cluster), now_ms())
 }
 
 /// The advice for the status. There is none while a schedule would be refused.

@@ -183,6 +183,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
         .collect();
     texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
     let mut health = assess(&nodes, &shards, causes, texts);
+    health.backups_failing = super::backup_schedule::is_failing(&app);
     let archive_advice = node_api::settings::site::archive_advice(&app);
     // A site's admins fix its mailboxes, so these do not affect the state.
     let mailboxes = mailboxes.into_iter().flat_map(|(_, sentences)| sentences);

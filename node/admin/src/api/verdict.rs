@@ -42,6 +42,9 @@ pub struct HealthAssessment {
     /// Shards that have a majority and are about to elect a leader.
     #[schema(value_type = Vec<String>, example = json!([]))]
     pub shards_electing: Vec<ShardId>,
+    /// Whether the last scheduled backup has failed, or the next one is overdue. It does not affect `state`.
+    #[schema(required = false)]
+    pub backups_failing: bool,
     /// Other problems that need attention. A warning about one node starts with that node's ID.
     pub warnings: Vec<String>,
     /// The warnings in structured form, for localization. Warnings from nodes that run an older version are omitted.
@@ -150,6 +153,7 @@ pub fn assess(
         nodes_required,
         shards_without_majority,
         shards_electing,
+        backups_failing: false,
         warnings,
         causes,
         advice,

@@ -67,7 +67,9 @@ pub async fn record_manual(node: &ClusterNode, job: &Job, error: Option<String>)
 pub fn summarize(error: &BackupError) -> String {
     let mut text = match error {
         BackupError::Location { what, path, cause, hint } => {
-            format!("cannot {what} {path} ({}; see the node's log){hint}", cause.kind())
+            let io = std::error::Error::source(&**cause).and_then(|source| source.downcast_ref::<std::io::Error>());
+            let kind = io.map_or_else(|| cause.kind().to_string(), |io| io.kind().to_string());
+            format!("cannot {what} {path} ({kind}; see the node's log){hint}")
         }
         other => other.to_string(),
     };
@@ -234,6 +236,15 @@ mod tests {
         let error = Some("the backup was interrupted on n2".to_owned());
         let finished = BackupChange::Finished { id: "old".into(), deleted: Vec::new(), error };
         assert_eq!(next_step(&row, 5), Step::Record(finished));
+    }
+
+    #[tokio::test]
+    async fn stored_error_names_the_problem_of_a_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        std::fs::create_dir_all(dir.path().join("probe-1/taken")).unwrap();
+        let text = summarize(&shared::write_probe(&place, 1).await.unwrap_err());
+        assert!(text.contains("(is a directory;"), "{text}");
     }
 
     #[test]

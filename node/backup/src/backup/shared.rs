@@ -39,11 +39,12 @@ pub async fn mark(place: &BackupLocation) -> Result<(), BackupError> {
 /// Opens the location of a schedule.
 /// # Errors
 /// `Invalid`: on this node, it is not the location that was marked. `Location`.
-pub(super) async fn open(location: &str) -> Result<BackupLocation, BackupError> {
+pub async fn open(location: &str) -> Result<BackupLocation, BackupError> {
     let place = BackupLocation::open(location, false)?;
     if Box::pin(place.size(MARKER)).await?.is_none() {
         return Err(BackupError::Invalid(format!(
-            "{location} has no file {MARKER}: mount it on every node, or run `everdesk backup schedule` again"
+            "{location} has no file {MARKER}: mount it on every node. If you have replaced it, remove the schedule and \
+             set it again"
         )));
     }
     Ok(place)
