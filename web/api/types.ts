@@ -43,7 +43,7 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted'>
+  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted' | 'customer_name'>
 
 /** Who writes in a conversation: the linked customer, or the session alone if `scope` says so. */
 export type ConversationCustomer = SiteResponse<'ConversationCustomer'>
