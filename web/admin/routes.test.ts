@@ -108,6 +108,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     '* /v1/whatsapp-numbers*',
   ],
   'the import command sends its batches': ['POST /v1/imports'],
+  'the export command reads in bulk': ['GET /v1/export/sessions'],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems read the event stream': ['GET /v1/events'],
   'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
