@@ -91,20 +91,32 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     // A delivery carries a signature, but not the secret.
     let mut senders = EgressClients::new(Redirects::AnyOrigin);
-    let (mut cleaned_up, mut lag_checked) = (None, Instant::now());
+    let mut cleaned_up = None;
+    let mut lag_checked = Instant::now();
     let wakeups = Arc::new(Wakeups::default());
     let mut feed_readers = None;
+    // The meta index and the epochs of the last check that left nothing to do. The tasks depend only on those.
+    let mut settled = None;
     while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
+        if lag_checked.elapsed() >= lag::CHECK_INTERVAL && !node_base::isolation::is_active() {
+            lag::check(&node, targets.values().map(|(target, _)| &**target));
+            lag_checked = Instant::now();
+        }
+        let inputs = (node.meta_index(), epochs(&node));
+        if settled.as_ref() == Some(&inputs) {
+            continue;
+        }
+        settled = None;
         let Some(known) = subscribers(&node, &plugins) else { continue };
         deliveries.keep(|id| known.contains_key(id));
         // Reading the shards' webhook state is expensive, so it is done only after a change.
-        let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
-        let now: CleanupKey = (known.keys().copied().collect(), epochs);
+        let now: CleanupKey = (known.keys().copied().collect(), inputs.1.clone());
         if cleaned_up.as_ref() != Some(&now) {
             cleaned_up = clean_up_deleted(&node, &plugins, &now.0).await.then_some(now);
         }
         targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
+        let active_count = known.values().filter(|known| known.is_active).count();
         for (id, Subscriber { row, site, is_active, plugin }) in known {
             if is_active && !targets.contains_key(&id) {
                 let new_breaker = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
@@ -130,11 +142,13 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
         for (target, tasks) in targets.values_mut() {
             tasks.update(&hub, target, |target, shard, epoch| delivery::run(shard, epoch, target));
         }
-        if lag_checked.elapsed() >= lag::CHECK_INTERVAL {
-            lag::check(&node, targets.values().map(|(target, _)| &**target));
-            lag_checked = Instant::now();
-        }
+        let is_complete = cleaned_up.is_some() && targets.len() == active_count && inputs.1 == epochs(&node);
+        settled = is_complete.then_some(inputs);
     }
+}
+
+fn epochs(node: &ClusterNode) -> Epochs {
+    node.router.led().map(|shard| (shard.id, shard.serving())).collect()
 }
 
 /// Returns how far a shard has delivered its events to a webhook. The result reflects every change that was
@@ -144,8 +158,9 @@ pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
     shard.read_or_halt(|state, rows| state.webhook(rows, webhook), reply).await
 }
 
-/// The existing webhooks, and the epochs of the shards that this node leads.
-type CleanupKey = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
+/// The shards that this node leads, each with the epoch in which it serves.
+type Epochs = BTreeMap<ShardId, Option<Epoch>>;
+type CleanupKey = (BTreeSet<WebhookId>, Epochs);
 
 /// Removes the state of deleted webhooks from the shards. Returns true if there was nothing to remove.
 async fn clean_up_deleted(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {

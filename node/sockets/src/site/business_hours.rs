@@ -102,8 +102,10 @@ pub async fn watch(handle: Weak<NodeHandle>) {
         let Some(node) = handle.node() else { continue };
         let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
         for site in sites {
-            let Some(shard) = node.router.local(node.router.shard_of(Target::Desk(site))) else { continue };
-            update_site(&shard, site);
+            let shard = node.router.local(node.router.shard_of(Target::Desk(site)));
+            if let Some(shard) = shard.filter(|shard| shard.serving().is_some()) {
+                update_site(&shard, site);
+            }
         }
     }
 }
@@ -111,7 +113,7 @@ pub async fn watch(handle: Weak<NodeHandle>) {
 fn update_site(shard: &Arc<Shard>, site: SiteId) {
     let Ok(Some((hours, stored))) = shard.peek(|state, rows| state.hours(rows, site)) else { return };
     let closed = closed_until(&hours, now_ms());
-    if closed != stored && shard.serving().is_some() {
+    if closed != stored {
         // The next check shows whether it was stored. A shard without a quorum must not delay the other sites.
         shard.propose(&Command::SetOpenState { site, closed }, ReplyTo::Nobody);
     }
