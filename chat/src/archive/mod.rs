@@ -376,7 +376,7 @@ impl Shard {
         let read = |session: &Session| {
             let (head, archived) = (session.log.head(), session.log.archived.last());
             let is_full = session.log.archived.ranges().len() >= ARCHIVE_RANGES_MAX / 2;
-            let is_kept = session.open.is_some() || session.has_people_of_sources();
+            let is_kept = session.open.is_some() || session.has_merged_participants();
             if is_kept || is_full || head == archived || head - archived > events_max as u64 {
                 return Ok(None);
             }

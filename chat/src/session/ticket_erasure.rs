@@ -54,7 +54,7 @@ impl Shard {
 
 impl Session {
     /// Whether the erasure of a merged source must change events here, which is impossible once they are archived.
-    pub(crate) fn has_people_of_sources(&self) -> bool {
+    pub(crate) fn has_merged_participants(&self) -> bool {
         self.merge_sources().iter().any(|source| !source.people.is_empty())
     }
 
