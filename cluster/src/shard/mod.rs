@@ -3,6 +3,7 @@
 
 mod archive;
 mod backpressure;
+mod cadence;
 mod command_queue;
 pub(crate) mod election;
 mod latency;

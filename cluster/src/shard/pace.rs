@@ -1,6 +1,6 @@
 //! Decides how long a busy shard gathers commands for its next log entry. Each entry costs every replica a sync and a
 //! fixed amount of work regardless of its size, so fewer and larger entries raise throughput and lower latency.
-//! Invariant: an isolated command never waits.
+//! Invariant: on a quiet node, an isolated command never waits.
 
 use super::round::{InFlightEntry, Round};
 use crate::raft::timers::next_multiple;
@@ -56,6 +56,13 @@ impl BatchPacer {
 
     /// Waits until the next entry is due. All shards of a node propose at the same moments.
     pub async fn next_entry(&self) {
+        if let Some(wait) = self.round.cadence.wait() {
+            let wait = self.round.delay_max.lock().map_or(wait, |limit| limit.min(wait));
+            if !wait.is_zero() {
+                tokio::time::sleep(wait).await;
+            }
+            return;
+        }
         let Some((commands, at)) = self.last else { return };
         let pause = pause(commands, at.elapsed());
         if pause.is_zero() {

@@ -157,6 +157,9 @@ async fn run(proposer: Arc<Proposer>) {
             if let Ok((_, Applied::Shard { took, .. })) = &result {
                 let now = Instant::now();
                 owner.round.latencies.record(replies.len(), now - oldest);
+                if urgent > 0 {
+                    owner.round.cadence.record(urgent as u32, now - oldest, now - started);
+                }
                 committed.record((now - started).saturating_sub(*took).as_secs_f64());
                 apply.record(took.as_secs_f64());
             }

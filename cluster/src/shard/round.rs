@@ -4,6 +4,7 @@
 //! Invariant: this only decides when to propose. Every caller that waits here sets a timeout.
 
 use super::backpressure::Backpressure;
+use super::cadence::Cadence;
 use super::latency::Latencies;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -21,6 +22,7 @@ pub struct Round {
     refilled: Notify,
     /// The operator's limit on the time that a shard gathers commands.
     pub(crate) delay_max: Mutex<Option<Duration>>,
+    pub(super) cadence: Cadence,
     pub(crate) latencies: Latencies,
     pub(crate) backpressure: Backpressure,
 }
