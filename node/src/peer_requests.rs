@@ -42,6 +42,7 @@ use node_services::health::peer_watch::ClockRequest;
 use node_services::plugins::FilterRequest;
 use node_sockets::calls::agents::{self, LoginsRequest, SeatRequest};
 use node_sockets::calls::ask::UNSUPPORTED_TEXT;
+use node_sockets::calls::confirmed_logins::ForgetLoginsRequest;
 use node_sockets::calls::inbound::{self, InboundRequest, ThreadPinsRequest};
 use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
@@ -130,6 +131,10 @@ handlers! {
     SeatRequest => |request| agents::seat(node, request.agent).await,
     OwnSeatRequest => |request| node_api::local_seat(node, request.agent).await,
     LoginsRequest => |request| agents::local_logins(node, request.agent).await,
+    ForgetLoginsRequest => |_| {
+        hub.confirmed_logins.forget(std::time::Instant::now());
+        Ok(())
+    },
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
     ListDigestRequest => |request| lists::digest(node, request).await,
     RuleDigestsRequest => |_| read(node, automation::local_digests).await,

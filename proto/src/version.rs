@@ -212,6 +212,8 @@ features! {
     BackupSchedule = 6,
     /// A bot's conversation gets a ticket number when a rule needs it.
     BotNumbers = 6,
+    /// A node remembers confirmed logins for a second. An older node would end a login without notifying it.
+    ConfirmedLogins = 6,
     /// Routing and bots see the customer's attributes, and never a page fact in their place.
     KnownCustomer = 6,
     /// Leaders move to the zone in the setting `leader_zone`. Older nodes would take their shards back.

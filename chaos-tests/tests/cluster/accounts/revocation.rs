@@ -141,6 +141,19 @@ async fn a_new_password_ends_earlier_logins_and_one_login_can_be_ended() -> anyh
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_node_refuses_a_token_as_soon_as_its_logout_returns() -> anyhow::Result<()> {
+    let desk = Desk::start(&[]).await?;
+    for node in 1..=3 {
+        ensure!(desk.status(node, &desk.owner).await? == 200);
+    }
+    desk.call_ok(&desk.owner, "DELETE", "/v1/me/logins/current", None).await?;
+    for node in 1..=3 {
+        ensure!(desk.status(node, &desk.owner).await? == 401, "node {node} still accepts the token");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn demotion_to_viewer_reassigns_conversations() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     let (new, visitor) = Person::visitor(&desk.cluster, 0).await?;

@@ -26,6 +26,7 @@ use node_services::passwords::{self, busy};
 use node_services::resources;
 use node_sockets::calls::agents::{Logins, LoginsRequest, name_of};
 use node_sockets::calls::ask::{ask, leader_of};
+use node_sockets::calls::confirmed_logins::forget_everywhere;
 use node_sockets::calls::meta::{propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, SiteChange, Target};
@@ -218,10 +219,22 @@ async fn list_logins(app: &App, agent: AgentId) -> Result<Logins, Problem> {
 pub async fn end_other_logins(app: &App, agent: AgentId, kept: Option<u64>) -> Result<(), Problem> {
     let logins = list_logins(app, agent).await?.logins;
     let names = logins.iter().filter_map(|view| u64::from_str_radix(&view.login, 16).ok());
-    for login in names.filter(|login| Some(*login) != kept) {
-        call_agent(app, agent, Command::Agent { agent, change: Box::new(AgentChange::LogOut { login }) }).await?;
+    log_out(app, agent, names.filter(|login| Some(*login) != kept)).await
+}
+
+/// Ends the logins with these names. When it succeeds, every node refuses them.
+async fn log_out(app: &App, agent: AgentId, logins: impl IntoIterator<Item = u64>) -> Result<(), Problem> {
+    let mut result = Ok(());
+    for login in logins {
+        let command = Command::Agent { agent, change: Box::new(AgentChange::LogOut { login }) };
+        result = call_agent(app, agent, command).await;
+        if result.is_err() {
+            break;
+        }
     }
-    Ok(())
+    // A call that failed may still have ended its login.
+    Box::pin(forget_everywhere(app)).await;
+    result
 }
 
 #[derive(Debug, Deserialize)]
@@ -241,8 +254,7 @@ pub async fn end_login(
         "current" => login_name(&caller.hash),
         name => u64::from_str_radix(name, 16).map_err(|_| Problem::not_found("no such login"))?,
     };
-    let command = Command::Agent { agent, change: Box::new(AgentChange::LogOut { login }) };
-    call_agent(&app, agent, command).await?;
+    log_out(&app, agent, [login]).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -13,7 +13,8 @@ use node_sockets::calls::shards::call_shard;
 use proto::client::limits::TOKEN_BYTES_MAX;
 use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
-use std::time::Duration;
+use proto::version::Feature;
+use std::time::{Duration, Instant};
 
 /// The maximum wait for this node to catch up with the meta group's credentials.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -81,11 +82,23 @@ pub async fn enrolling_caller_of(app: &Data<App>, token: &str) -> Result<Caller,
         state.agents.get(&agent).filter(|_| login.standing(state) != Standing::Ended).map(|row| (row.site, row.role))
     });
     let (site, role) = account.await?;
+    confirm_login(app, login).await?;
+    Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential: Credential::Login(login) })
+}
+
+/// Checks that the agent's shard still has the login.
+async fn confirm_login(app: &App, Login { agent, token, .. }: Login) -> Result<(), Problem> {
+    let requested_at = Instant::now();
+    if app.hub.confirmed_logins.contains(&token, requested_at) {
+        return Ok(());
+    }
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
-    match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {
+    match call_shard(app, shard, ShardCall::AgentToken { agent, token }).await {
         ShardReply::Done => {
-            let credential = Credential::Login(login);
-            Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential })
+            if app.cluster.has(Feature::ConfirmedLogins) {
+                app.hub.confirmed_logins.insert(token, requested_at);
+            }
+            Ok(())
         }
         ShardReply::Refused(_) => Err(invalid_token()),
         _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),

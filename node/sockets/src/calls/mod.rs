@@ -3,6 +3,7 @@
 pub mod agents;
 pub mod ask;
 pub mod client;
+pub mod confirmed_logins;
 pub mod conversation_actions;
 pub mod inbound;
 pub mod meta;

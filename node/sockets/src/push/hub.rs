@@ -2,6 +2,7 @@
 //! Invariant: a socket is registered here before its attach is sent, so that it misses no push.
 
 use super::admission::{Admission, HelloAdmission, SocketLimits};
+use crate::calls::confirmed_logins::ConfirmedLogins;
 use crate::connection::{HttpConnections, Socket, Who};
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
@@ -66,6 +67,7 @@ pub struct Hub {
     pub triggers: Triggers,
     pub notices: Notices,
     pub http_connections: HttpConnections,
+    pub confirmed_logins: ConfirmedLogins,
     pub rate_limits: RateLimits,
     pub storage_quotas: StorageQuotas,
     pub(super) maps: Mutex<Maps>,
@@ -98,6 +100,7 @@ impl Hub {
             triggers: Triggers::default(),
             notices: Notices::default(),
             http_connections: HttpConnections::default(),
+            confirmed_logins: ConfirmedLogins::default(),
             rate_limits: RateLimits::default(),
             storage_quotas: StorageQuotas::default(),
             maps: Mutex::default(),
