@@ -15,7 +15,7 @@ use crate::results::round;
 pub struct TargetArgs {
     /// Number of nodes to start.
     #[arg(long, default_value_t = 3)]
-    nodes: usize,
+    pub nodes: usize,
     /// Measure nodes that already run, given by their client addresses. Their CPU time and fsyncs are not measured.
     #[arg(long, value_delimiter = ',', value_name = "HOST:PORT")]
     external: Vec<String>,

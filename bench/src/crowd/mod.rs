@@ -17,6 +17,35 @@ use crate::results::{quantile_ms, round};
 /// Errors beyond this number are counted, but not printed.
 const PRINTED_ERRORS_MAX: u64 = 20;
 
+/// The work besides questions and answers, which a measurement can switch off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Activity {
+    Searches,
+    /// The reloads of lists, people and settings.
+    Reloads,
+    DeskPolls,
+    CountPolls,
+    LiveInbox,
+    Typing,
+    ReadMarks,
+    /// Closing conversations, assigning new ones, and loading them in the console.
+    Assignment,
+}
+
+impl Activity {
+    pub const ALL: [Activity; 8] = [
+        Activity::Searches,
+        Activity::Reloads,
+        Activity::DeskPolls,
+        Activity::CountPolls,
+        Activity::LiveInbox,
+        Activity::Typing,
+        Activity::ReadMarks,
+        Activity::Assignment,
+    ];
+}
+
 /// Response times by kind of question, and errors.
 #[derive(Default)]
 pub struct Outcomes {

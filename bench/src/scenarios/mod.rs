@@ -1,6 +1,7 @@
 //! Measures realistic workloads: thousands of connected visitors who chat with agents, send images, or ask a bot.
 //! Invariant: all visitors stay connected during the measurement, and errors during the warm-up also count.
 
+mod attribution;
 mod capacity;
 mod consoles;
 mod rules;
@@ -28,6 +29,8 @@ use crate::{bots, channels};
 const REFERENCE_CORES: usize = 4;
 /// Open files that are kept for agents, uploads and downloads.
 const SPARE_FILES: u64 = 2_000;
+/// The share of a node's open files that visitors may use. A node accepts sockets for about 70% of them.
+const VISITOR_FILES_PERCENT: u64 = 63;
 const CONNECT_CONCURRENCY: usize = 32;
 
 #[derive(Debug, clap::Args)]
@@ -41,17 +44,21 @@ pub struct ScenariosArgs {
     /// Mean seconds between an answer and the user's next question.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     think_secs: u64,
-    /// Measured seconds per scenario. Default: 60, or 30 with `--consoles`, or 10 per load with `--against`.
+    /// Measured seconds per scenario. Default: 60, or 30 with `--consoles`, 20 per step with `--attribute`, and 10 per
+    /// load with `--against`.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     secs: Option<u64>,
     /// Instead of the scenarios, compare the median acknowledgment with 100 and with 1,000 consoles.
     #[arg(long, conflicts_with_all = ["against", "visitors"])]
     consoles: bool,
+    /// Instead of the scenarios, switch off one activity after the other, and print the CPU time that each one took.
+    #[arg(long, conflicts_with_all = ["against", "visitors", "consoles", "compare_with"])]
+    attribute: bool,
     /// Instead of the scenarios, find the highest load with a mean response under 50 ms, for this build and for the
     /// `everdesk` at this path.
     #[arg(long, value_name = "PATH", conflicts_with = "visitors")]
     against: Option<PathBuf>,
-    /// Run each scenario also with the `everdesk` at this path, and print the ratios of the mean responses.
+    /// Run each scenario also with the `everdesk` at this path, and print the ratios of the responses and CPU time.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["against", "consoles"])]
     compare_with: Option<PathBuf>,
     #[command(flatten)]
@@ -75,32 +82,36 @@ pub async fn run(args: &ScenariosArgs) -> anyhow::Result<()> {
     if args.consoles {
         return Box::pin(consoles::run(&target, duration(30))).await;
     }
+    if args.attribute {
+        return Box::pin(attribution::run(&target, duration(20))).await;
+    }
     if let Some(other) = &args.against {
         return Box::pin(capacity::run(&target, other, duration(10))).await;
     }
     let mut errors = 0;
     for &scenario in &args.scenarios {
-        let ours = Box::pin(measure(args, &binary()?, scenario, duration(60))).await?;
+        let (ours, our_cpu_us) = Box::pin(measure(args, &binary()?, scenario, duration(60))).await?;
         errors += ours.errors.get();
         if let Some(other) = &args.compare_with {
-            let theirs = Box::pin(measure(args, other, scenario, duration(60))).await?;
-            let ratios = ours.mean_ratios(&theirs);
-            println!(
-                "{}",
-                json!({ "scenario": scenario, "mean_ratio": ratios, "errors_of_other": theirs.errors.get() })
-            );
+            let (theirs, their_cpu_us) = Box::pin(measure(args, other, scenario, duration(60))).await?;
+            let ratios = json!({
+                "scenario": scenario, "mean_ratio": ours.mean_ratios(&theirs),
+                "cpu_ratio": round(our_cpu_us / their_cpu_us, 2), "errors_of_other": theirs.errors.get(),
+            });
+            println!("{ratios}");
         }
     }
     ensure!(errors == 0, "the scenarios had {errors} errors");
     Ok(())
 }
 
+/// Also returns the nodes' CPU time per answer, in microseconds.
 async fn measure(
     args: &ScenariosArgs,
     build: &Path,
     scenario: Scenario,
     duration: Duration,
-) -> anyhow::Result<Rc<Outcomes>> {
+) -> anyhow::Result<(Rc<Outcomes>, f64)> {
     let (script, reference_users, reference_ms) = match scenario {
         Scenario::Text => (Script::text(), 50_000, 28),
         Scenario::Images => (Script::images(), 20_000, 142),
@@ -108,22 +119,24 @@ async fn measure(
     };
     let (count, users) = match args.visitors {
         Some(count) => (count as usize, count as usize),
-        None => scale(reference_users)?,
+        None => scale(reference_users, args.target.nodes)?,
     };
     let think = Duration::from_secs(args.think_secs).mul_f64(count as f64 / users as f64);
     let mut target = args.target.with_shedding();
     target.node_args.push("--trusted-proxy=127.0.0.0/8".to_owned());
     let mut cluster = Box::pin(target.start_build(build)).await?;
     let (script, outcomes) = (Rc::new(script), Rc::new(Outcomes::default()));
-    let agents = if matches!(scenario, Scenario::Bot) {
+    let consoles = if matches!(scenario, Scenario::Bot) {
         bots::add_bot(&cluster, BOT_ENTRIES).await?;
-        JoinSet::new()
+        None
     } else {
         let token = bots::add_site(&cluster, channels::SITE).await?;
-        Box::pin(console::start(&cluster, &token, count.div_ceil(console::CAPACITY) + 1, outcomes.clone())).await?
+        let size = count.div_ceil(console::CAPACITY) + 1;
+        Some(Box::pin(console::start(&cluster, &token, size, outcomes.clone())).await?)
     };
+    let agents = consoles.as_ref().map_or(0, console::Consoles::count);
     let visitors = connect_visitors(&cluster, count, &script, &outcomes).await?;
-    eprintln!("{count} visitors and {} agents are connected", agents.len());
+    eprintln!("{count} visitors and {agents} agents are connected");
 
     let (from, mut chats) = (Instant::now() + think, JoinSet::new());
     let until = from + duration;
@@ -134,14 +147,16 @@ async fn measure(
     let nodes = Resources::sample_nodes(&mut cluster).await?;
     chats.join_all().await;
     let (answered, errors) = (outcomes.answered(), outcomes.errors.get());
+    let cpu_us = cpu["nodes"].as_f64().unwrap_or(0.0) / 100.0 * duration.as_secs_f64() * 1e6 / answered as f64;
     let result = json!({
-        "scenario": scenario, "build": build, "visitors": count, "agents": agents.len(), "load_of_users": users,
+        "scenario": scenario, "build": build, "visitors": count, "agents": agents, "load_of_users": users,
         "think_secs": round(think.as_secs_f64(), 1), "answers_per_s": round(answered as f64 / duration.as_secs_f64(), 1),
         "response": outcomes.response_times(), "reference_mean_ms": reference_ms,
         "errors": errors, "disconnects": outcomes.disconnects.get(), "cpu_percent": cpu, "nodes": nodes,
+        "cpu_us_per_answer": round(cpu_us, 0),
     });
     println!("{result}");
-    Ok(outcomes)
+    Ok((outcomes, cpu_us))
 }
 
 async fn connect_visitors(
@@ -157,11 +172,12 @@ async fn connect_visitors(
 
 /// Scales a scenario to this machine's cores and open file limit.
 /// Returns the number of visitors to connect, and the number of users whose load they generate.
-fn scale(reference_users: usize) -> anyhow::Result<(usize, usize)> {
+fn scale(reference_users: usize, nodes: usize) -> anyhow::Result<(usize, usize)> {
     let users = reference_users * std::thread::available_parallelism()?.get() / REFERENCE_CORES;
     let (files, _) = rlimit::getrlimit(rlimit::Resource::NOFILE)?;
     ensure!(files >= 2 * SPARE_FILES, "the limit of {files} open files is too low: raise it, or pass --visitors");
-    Ok((users.max(reference_users).min((files - SPARE_FILES) as usize), users))
+    let visitors_max = (files - SPARE_FILES).min(files * VISITOR_FILES_PERCENT / 100 * nodes as u64);
+    Ok((users.max(reference_users).min(visitors_max as usize), users))
 }
 
 /// Asks questions until `until`, and measures those from `from` on. Returns the visitor to keep its connection open.

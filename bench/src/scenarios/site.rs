@@ -14,8 +14,9 @@ use tokio::time::{Instant, sleep_until};
 use super::{connect_visitors, cpu_percent, rules};
 use crate::bots::{add_site, request};
 use crate::channels::SITE;
+use crate::crowd::console::{self, Consoles};
 use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
-use crate::crowd::{Outcomes, console};
+use crate::crowd::{Activity, Outcomes};
 use crate::indexing::{ms_until_found, new_word};
 use crate::target::metric_sum;
 
@@ -32,7 +33,7 @@ const WARM_UP_MESSAGES_PER_S: f64 = 500.0;
 
 pub struct Site {
     /// This field precedes `cluster`, so that the consoles stop before the nodes do.
-    _consoles: JoinSet<()>,
+    consoles: Consoles,
     visitors: Vec<Visitor>,
     /// Sends the messages that are searched for.
     prober: Visitor,
@@ -67,7 +68,7 @@ impl Site {
         let mut visitors = connect_visitors(&cluster, visitors + 1, &script, &outcomes).await?;
         let prober = visitors.pop().context("no visitor is connected")?;
         eprintln!("{} visitors and {agents} consoles are connected", visitors.len());
-        let mut site = Site { _consoles: consoles, visitors, prober, cluster, token, outcomes };
+        let mut site = Site { consoles, visitors, prober, cluster, token, outcomes };
         let (now, period) = (Instant::now(), site.period(WARM_UP_MESSAGES_PER_S));
         site.visitors = site.spawn_chats(period, now + period, now + period).join_all().await;
         Ok(site)
@@ -92,6 +93,12 @@ impl Site {
         let inbox = request(&self.cluster.node(1).client, &self.token, "GET", &path, &Value::Null).await?;
         ensure!(inbox["lines"].as_array().is_some_and(|lines| !lines.is_empty()), "no automation rule has run");
         Ok(())
+    }
+
+    /// # Errors
+    /// A console has stopped.
+    pub async fn switch_off(&self, activity: Activity) -> anyhow::Result<()> {
+        self.consoles.switch_off(activity).await
     }
 
     /// The errors and lost connections since the start.
@@ -152,7 +159,7 @@ impl Site {
     }
 
     /// The time between two questions of one visitor. Each question leads to two messages.
-    fn period(&self, messages_per_s: f64) -> Duration {
+    pub fn period(&self, messages_per_s: f64) -> Duration {
         Duration::from_secs_f64(2.0 * self.visitors.len() as f64 / messages_per_s)
     }
 
@@ -162,6 +169,7 @@ impl Site {
         let mut chats = JoinSet::new();
         // Visitors close in rotation, because a random number of closes would add noise.
         let first = fastrand::usize(..QUESTIONS_PER_CONVERSATION);
+        let closes = self.consoles.is_on(Activity::Assignment);
         for (nth, mut visitor) in self.visitors.drain(..).enumerate() {
             let mut question_count = first + nth;
             let mut due = Instant::now() + period.mul_f64(fastrand::f64());
@@ -169,7 +177,7 @@ impl Site {
                 while due < until {
                     visitor.ask_at(due, due >= from).await;
                     question_count += 1;
-                    if question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
+                    if closes && question_count.is_multiple_of(QUESTIONS_PER_CONVERSATION) {
                         visitor.close().await;
                     }
                     due += period;

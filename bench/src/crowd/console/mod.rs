@@ -19,7 +19,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 
 use self::api::Api;
-use super::Outcomes;
+use super::{Activity, Outcomes};
 use crate::bots::request;
 use crate::channels::SITE;
 use crate::desk::PASSWORD;
@@ -35,13 +35,49 @@ const FRAMES_LEN_MAX: usize = 256;
 const PING_INTERVAL: Duration = Duration::from_secs(15);
 const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
+/// The consoles of a site. They work until this is dropped.
+pub struct Consoles {
+    team: Rc<Team>,
+    all: Vec<Rc<Console>>,
+    tasks: JoinSet<()>,
+}
+
+impl Consoles {
+    pub fn count(&self) -> usize {
+        self.all.len()
+    }
+
+    pub fn is_on(&self, activity: Activity) -> bool {
+        self.team.is_on(activity)
+    }
+
+    /// # Errors
+    /// A console has stopped.
+    pub async fn switch_off(&self, activity: Activity) -> anyhow::Result<()> {
+        self.team.switched_off.borrow_mut().push(activity);
+        if activity == Activity::LiveInbox {
+            for console in &self.all {
+                console.frames.send(("inbox", json!({ "on": false }))).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
 struct Team {
     size: usize,
+    switched_off: RefCell<Vec<Activity>>,
     /// Whether the server is older than 0.4.0. The console of those releases loads all data, and so does this one.
     is_legacy_server: bool,
     /// The seq of the last answered message of each session.
     answered: RefCell<HashMap<String, u64>>,
     outcomes: Rc<Outcomes>,
+}
+
+impl Team {
+    fn is_on(&self, activity: Activity) -> bool {
+        !self.switched_off.borrow().contains(&activity)
+    }
 }
 
 struct Console {
@@ -56,17 +92,23 @@ struct Console {
     last_question: RefCell<String>,
 }
 
-/// Signs in `size` agents with an administrator's token. They work until the result is dropped.
+/// Signs in `size` agents with an administrator's token.
 /// # Errors
 /// A node rejects an agent.
-pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<JoinSet<()>> {
+pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<Consoles> {
     let addr = &cluster.node(1).client;
     let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
     let is_legacy_server = counts["online_visitors"].is_null();
-    let team = Rc::new(Team { size, is_legacy_server, answered: RefCell::default(), outcomes });
+    let team = Rc::new(Team {
+        size,
+        switched_off: RefCell::default(),
+        is_legacy_server,
+        answered: RefCell::default(),
+        outcomes,
+    });
     let signing_in = stream::iter(0..size).map(|number| Box::pin(sign_in(addr, token, number)));
     let logins: Vec<(String, String)> = signing_in.buffered(SIGN_IN_CONCURRENCY).try_collect().await?;
-    let mut consoles = JoinSet::new();
+    let mut consoles = Consoles { team: team.clone(), all: Vec::new(), tasks: JoinSet::new() };
     for (number, (agent, token)) in logins.into_iter().enumerate() {
         let (frames, outgoing) = mpsc::channel(FRAMES_LEN_MAX);
         let console = Rc::new(Console {
@@ -80,7 +122,8 @@ pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Out
             last_question: RefCell::default(),
         });
         let socket = Box::pin(console.connect()).await?;
-        consoles.spawn_local(async move {
+        consoles.all.push(console.clone());
+        consoles.tasks.spawn_local(async move {
             tokio::join!(Box::pin(console.poll()), Box::pin(console.stay_connected(socket, outgoing)));
         });
     }
@@ -210,8 +253,12 @@ impl Console {
         self.team.answered.borrow_mut().insert(session.to_owned(), seq);
         let text = question["text"].as_str().unwrap_or_default();
         self.last_question.replace(text.to_owned());
-        self.frames.send(("cursor", json!({ "session": session, "received": seq, "read": seq }))).await?;
-        self.frames.send(("typing", json!({ "session": session, "on": true }))).await?;
+        if self.team.is_on(Activity::ReadMarks) {
+            self.frames.send(("cursor", json!({ "session": session, "received": seq, "read": seq }))).await?;
+        }
+        if self.team.is_on(Activity::Typing) {
+            self.frames.send(("typing", json!({ "session": session, "on": true }))).await?;
+        }
         for image in question["attachments"].as_array().into_iter().flatten() {
             self.api.get(image["url"].as_str().context("an attachment has no URL")?).await?;
         }

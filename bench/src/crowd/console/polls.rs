@@ -6,6 +6,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::Console;
+use crate::crowd::Activity::{self, CountPolls, DeskPolls, Reloads, Searches};
 
 /// The console's delay between a change and the refresh that follows it.
 const REFRESH_DELAY: Duration = Duration::from_millis(300);
@@ -20,17 +21,18 @@ impl Console {
     pub(super) async fn poll(&self) {
         let never = Notify::new();
         tokio::join!(
-            self.repeat(|| 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
-            self.repeat(|| 4.0, &self.own_changed, async |_| self.load_counts().await),
-            self.repeat(|| self.reload_secs(30.0), &never, async |_| self.load_lists().await),
-            self.repeat(|| self.reload_secs(60.0), &never, async |_| self.load_people().await),
-            self.repeat(|| 300.0, &never, async |_| self.search().await),
+            self.repeat(DeskPolls, || 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
+            self.repeat(CountPolls, || 4.0, &self.own_changed, async |_| self.load_counts().await),
+            self.repeat(Reloads, || self.reload_secs(30.0), &never, async |_| self.load_lists().await),
+            self.repeat(Reloads, || self.reload_secs(60.0), &never, async |_| self.load_people().await),
+            self.repeat(Searches, || 300.0, &never, async |_| self.search().await),
         );
     }
 
-    /// Calls `load` with true at each interval, and with false soon after `changed`.
+    /// Calls `load` with true at each interval, and with false soon after `changed`, until the activity is off.
     async fn repeat(
         &self,
+        activity: Activity,
         interval_secs: impl Fn() -> f64,
         changed: &Notify,
         load: impl AsyncFn(bool) -> anyhow::Result<()>,
@@ -40,6 +42,9 @@ impl Console {
             let is_poll = timeout_at(due, changed.notified()).await.is_err();
             if !is_poll {
                 sleep(REFRESH_DELAY).await;
+            }
+            if !self.team.is_on(activity) {
+                return;
             }
             if let Err(error) = Box::pin(load(is_poll)).await {
                 self.team.outcomes.record_error(&error);
