@@ -11,7 +11,7 @@ use harness::cluster::{Cluster, cpu_of};
 use harness::http::Connection;
 use serde_json::{Value, json};
 
-use crate::bots::add_site;
+use crate::bots::{add_site, request};
 use crate::directory::{cpu_in_period, median, settle};
 use crate::target::{Target, TargetArgs};
 
@@ -59,6 +59,9 @@ pub async fn run(args: &CustomersArgs) -> anyhow::Result<()> {
 
     write_history(dir.path(), small..large)?;
     run_command(&cluster, &token, "import", dir.path()).await?;
+    settle(&cluster, idle_cpu).await?;
+    // The counts of an open console make the nodes prepare searches.
+    request(&cluster.node(1).client, &token, "GET", "/v1/inbox/counts", &Value::Null).await?;
     settle(&cluster, idle_cpu).await?;
     let after = measure(&cluster, &token, small).await?;
     let mut is_flat = true;

@@ -31,8 +31,8 @@ use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
 use node_bots::desk_changes::{self, ChangedSitesRequest};
 use node_channels::mailer::presence::PresenceRequest;
-use node_helpdesk::customers::CustomersRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
+use node_helpdesk::customers::{CustomersRequest, prepare_searches};
 use node_helpdesk::routing::dry_run::DryRunRequest;
 use node_helpdesk::routing::seat::OwnSeatRequest;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
@@ -146,7 +146,10 @@ handlers! {
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
-    CountsRequest => |request| read(node, move |node| inbox::local_counts(node, &request)).await,
+    CountsRequest => |request| {
+        prepare_searches(hub, node, request.site);
+        read(node, move |node| inbox::local_counts(node, &request)).await
+    },
     LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
     TicketsRequest => |request| read(node, move |node| tickets::local(node, &request)).await,
     ChangesRequest => |request| read(node, move |node| Ok(inbox::local_changes(node, &[request])?.remove(0))).await,
