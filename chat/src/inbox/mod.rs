@@ -27,6 +27,7 @@ use proto::model::sla::SiteSla;
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use std::sync::OnceLock;
 use summaries::Scanner;
 
 /// Selects conversations. A filter that is empty or `None` matches everything.
@@ -200,6 +201,14 @@ pub struct InboxReader {
     stats: BTreeMap<SessionId, (StatsRow, Option<Tenure>)>,
 }
 
+#[derive(Clone, Copy)]
+struct OpenConversation<'a> {
+    session: SessionId,
+    entry: &'a InboxEntry,
+    /// `None` if the session has changed in memory.
+    cached_stats: Option<&'a OnceLock<StatsRow>>,
+}
+
 impl Shard {
     /// True if lists can be read: version 2 is active, and the index is complete.
     pub fn has_inbox(&self) -> bool {
@@ -228,16 +237,19 @@ impl Shard {
 
 impl InboxReader {
     /// Visits every conversation of a site that is not closed.
-    fn for_each_open(&self, rows: &dyn Rows, visit: &mut dyn FnMut(SessionId, &InboxEntry)) -> Result<(), ApplyError> {
+    fn for_each_open(
+        &self,
+        rows: &dyn Rows,
+        visit: &mut dyn FnMut(OpenConversation<'_>) -> Result<(), ApplyError>,
+    ) -> Result<(), ApplyError> {
         let unwritten = &self.conversations;
-        self.stored_open.for_each(rows, self.site, |session, entry| {
-            if !unwritten.contains_key(&session) {
-                visit(session, entry);
-            }
-        })?;
-        for (session, entry) in unwritten {
+        let stored = self.stored_open.of_site(rows, self.site)?;
+        for row in stored.iter().filter(|row| !unwritten.contains_key(&row.session)) {
+            visit(OpenConversation { session: row.session, entry: &row.entry, cached_stats: Some(&row.stats) })?;
+        }
+        for (&session, entry) in unwritten {
             if let Some(entry) = entry.as_ref().filter(|entry| entry.row.standing != Standing::Closed) {
-                visit(*session, entry);
+                visit(OpenConversation { session, entry, cached_stats: None })?;
             }
         }
         Ok(())
@@ -258,20 +270,13 @@ impl InboxReader {
         let unwritten = if filter.contacts { &self.contacts } else { &self.conversations };
         let mut positions: Vec<InboxPosition> = Vec::new();
         if filter.includes_open() {
-            let mut with_target = Vec::new();
-            self.for_each_open(rows, &mut |session, entry| {
-                if !filter.matches(entry) {
-                    return;
+            self.for_each_open(rows, &mut |open| {
+                if filter.matches(open.entry) {
+                    let due = if order == InboxOrder::Due { self.due_position(rows, open)? } else { None };
+                    positions.push(due.unwrap_or_else(|| order.position(open.session, &open.entry.row)));
                 }
-                if order == InboxOrder::Due && self.may_be_due(&entry.row) {
-                    with_target.push((session, entry.row.clone()));
-                } else {
-                    positions.push(order.position(session, &entry.row));
-                }
+                Ok(())
             })?;
-            for (session, row) in with_target {
-                positions.push(self.due_position(rows, session, &row)?);
-            }
         }
         let open = positions.len() as u64;
         let mut stopped = None;
@@ -294,9 +299,12 @@ impl InboxReader {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn open_sessions(&self, rows: &dyn Rows) -> Result<Vec<(SessionId, u64)>, ApplyError> {
-        let mut open = Vec::new();
-        self.for_each_open(rows, &mut |session, entry| open.push((session, entry.row.last_ms)))?;
-        Ok(open)
+        let mut found = Vec::new();
+        self.for_each_open(rows, &mut |open| {
+            found.push((open.session, open.entry.row.last_ms));
+            Ok(())
+        })?;
+        Ok(found)
     }
 
     /// Counts a site's open conversations by state, agent, team, channel and mailbox.
@@ -304,7 +312,7 @@ impl InboxReader {
     /// `ApplyError` when rows cannot be read.
     pub fn counts(&self, rows: &dyn Rows) -> Result<Vec<InboxCount>, ApplyError> {
         let mut counts = BTreeMap::new();
-        self.for_each_open(rows, &mut |_, entry| {
+        self.for_each_open(rows, &mut |OpenConversation { entry, .. }| {
             let InboxRow { standing, agent, team, channel, .. } = entry.row;
             let zero = || {
                 let mailbox = entry.mailbox.clone();
@@ -314,6 +322,7 @@ impl InboxReader {
             let counted = counts.entry(key).or_insert_with(zero);
             counted.count += 1;
             counted.waiting_for_customer += u64::from(entry.is_waiting_for_customer);
+            Ok(())
         })?;
         Ok(counts.into_values().collect())
     }

@@ -2,22 +2,34 @@
 //! Invariant: nothing is read for a site without an SLA.
 
 use super::entry::InboxEntry;
-use super::{InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
+use super::{InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader, OpenConversation};
 use crate::outcome::ApplyError;
 use crate::reports::tenure::{self, Tenure};
 use crate::state::rows::{InboxRow, Rows, StatsRow};
 use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
 use proto::ids::SessionId;
 use proto::peer::search::Standing;
+use std::sync::OnceLock;
 
 impl InboxReader {
     /// Returns the conversations of a site that are in this SLA state at `now_ms`.
     pub(crate) fn in_sla_state(
         &self,
         rows: &dyn Rows,
-        (state, now_ms): (SlaState, u64),
+        sla: (SlaState, u64),
     ) -> Result<Vec<(SessionId, InboxEntry, SlaClock)>, ApplyError> {
-        let Some(schedule) = self.sla.as_ref() else { return Ok(Vec::new()) };
+        let mut found = Vec::new();
+        self.for_each_late(rows, sla, &mut |open, clock| found.push((open.session, open.entry.clone(), clock)))?;
+        Ok(found)
+    }
+
+    fn for_each_late(
+        &self,
+        rows: &dyn Rows,
+        (state, now_ms): (SlaState, u64),
+        visit: &mut dyn FnMut(OpenConversation<'_>, SlaClock),
+    ) -> Result<(), ApplyError> {
+        let Some(schedule) = self.sla.as_ref() else { return Ok(()) };
         let is_late = |clock: &SlaClock| clock.is_in(state, now_ms);
         // No unanswered message is older than `waiting_since_ms`, so most rows are ruled out without another read.
         let may_be_late = |row: &InboxRow| match row.standing {
@@ -27,42 +39,37 @@ impl InboxReader {
                 schedule.clock(target, row.team, row.channel, row.waiting_since_ms).as_ref().is_some_and(is_late)
             }),
         };
-        let mut candidates = Vec::new();
-        self.for_each_open(rows, &mut |id, entry| {
-            if may_be_late(&entry.row) {
-                candidates.push((id, entry.clone()));
+        self.for_each_open(rows, &mut |open| {
+            if may_be_late(&open.entry.row)
+                && let Some(clock) = self.clock_of(rows, open)?.filter(is_late)
+            {
+                visit(open, clock);
             }
-        })?;
-        let mut found = Vec::new();
-        for (id, entry) in candidates {
-            let clock = self.clock_of(rows, id, &entry.row)?;
-            found.extend(clock.filter(is_late).map(|clock| (id, entry, clock)));
-        }
-        Ok(found)
-    }
-
-    /// False if the row alone shows that no reply is due.
-    pub(super) fn may_be_due(&self, row: &InboxRow) -> bool {
-        self.sla.is_some() && (row.waiting_since_ms > 0 || row.standing == Standing::Snoozed)
-    }
-
-    /// The position of an open conversation in [`InboxOrder::Due`].
-    pub(super) fn due_position(
-        &self,
-        rows: &dyn Rows,
-        session: SessionId,
-        row: &InboxRow,
-    ) -> Result<InboxPosition, ApplyError> {
-        Ok(match self.clock_of(rows, session, row)? {
-            Some(clock) => InboxPosition { group: 0, ms: clock.due_ms, session },
-            None => InboxOrder::Due.position(session, row),
+            Ok(())
         })
     }
 
-    fn clock_of(&self, rows: &dyn Rows, id: SessionId, row: &InboxRow) -> Result<Option<SlaClock>, ApplyError> {
+    /// The position of an open conversation in [`InboxOrder::Due`], or `None` if no reply is due.
+    pub(super) fn due_position(
+        &self,
+        rows: &dyn Rows,
+        open: OpenConversation<'_>,
+    ) -> Result<Option<InboxPosition>, ApplyError> {
+        let row = &open.entry.row;
+        if row.waiting_since_ms == 0 && row.standing != Standing::Snoozed {
+            return Ok(None);
+        }
+        Ok(self.clock_of(rows, open)?.map(|clock| InboxPosition { group: 0, ms: clock.due_ms, session: open.session }))
+    }
+
+    fn clock_of(&self, rows: &dyn Rows, open: OpenConversation<'_>) -> Result<Option<SlaClock>, ApplyError> {
         let Some(schedule) = self.sla.as_ref() else { return Ok(None) };
-        let (stats, _) = self.stats_of(rows, id)?;
-        Ok(stats.sla_clock(schedule, row.team, row.channel))
+        let clock = |stats: &StatsRow| stats.sla_clock(schedule, open.entry.row.team, open.entry.row.channel);
+        if let Some(stats) = open.cached_stats.and_then(OnceLock::get) {
+            return Ok(clock(stats));
+        }
+        let (stats, _) = self.stats_of(rows, open.session)?;
+        Ok(clock(open.cached_stats.map_or(&stats, |cached| cached.get_or_init(|| stats))))
     }
 
     /// The counters of a session. Only for a site with an SLA.
@@ -82,13 +89,17 @@ impl InboxReader {
         after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
-        let late = if filter.includes_open() { self.in_sla_state(rows, sla)? } else { Vec::new() };
-        let late = late.iter().filter(|(_, entry, _)| filter.matches(entry));
-        let positions = late.map(|(id, entry, clock)| match order {
-            InboxOrder::Due => InboxPosition { group: 0, ms: clock.due_ms, session: *id },
-            _ => order.position(*id, &entry.row),
-        });
-        let mut positions: Vec<InboxPosition> = positions.collect();
+        let mut positions: Vec<InboxPosition> = Vec::new();
+        if filter.includes_open() {
+            self.for_each_late(rows, sla, &mut |OpenConversation { session, entry, .. }, clock| {
+                if filter.matches(entry) {
+                    positions.push(match order {
+                        InboxOrder::Due => InboxPosition { group: 0, ms: clock.due_ms, session },
+                        _ => order.position(session, &entry.row),
+                    });
+                }
+            })?;
+        }
         let open = positions.len() as u64;
         positions.retain(|position| after.is_none_or(|after| *position > after));
         positions.sort_unstable();
@@ -101,8 +112,11 @@ impl InboxReader {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn sla_counts(&self, rows: &dyn Rows, now_ms: u64) -> Result<SlaCounts, ApplyError> {
-        let late = self.in_sla_state(rows, (SlaState::AtRisk, now_ms))?;
-        let breached = late.iter().filter(|(_, _, clock)| clock.is_in(SlaState::Breached, now_ms)).count();
-        Ok(SlaCounts { at_risk: late.len() as u64, breached: breached as u64 })
+        let mut counts = SlaCounts::default();
+        self.for_each_late(rows, (SlaState::AtRisk, now_ms), &mut |_, clock| {
+            counts.at_risk += 1;
+            counts.breached += u64::from(clock.is_in(SlaState::Breached, now_ms));
+        })?;
+        Ok(counts)
     }
 }

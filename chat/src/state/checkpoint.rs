@@ -19,7 +19,7 @@ impl Shard {
     pub fn begin_checkpoint(&mut self) -> Changes {
         assert!(!self.writing, "one checkpoint at a time");
         self.writing = true;
-        self.read_cache.open_rows = OpenRows::default();
+        self.read_cache.open_rows = self.read_cache.open_rows.renewed(std::iter::empty());
         let mut checkpoint =
             Checkpoint { version: self.work.version, clock_ms: self.work.clock_ms, ..Checkpoint::default() };
         self.save(&mut checkpoint);
@@ -52,10 +52,12 @@ impl Shard {
     pub fn end_checkpoint(&mut self, written: bool) {
         assert!(self.writing, "begin_checkpoint comes first");
         self.writing = false;
-        self.read_cache.open_rows = OpenRows::default();
+        let sessions = self.sessions.unwritten().map(|(id, session)| (session.site, *id));
+        self.read_cache.open_rows = self.read_cache.open_rows.renewed(sessions);
         self.read_cache.summaries.end_checkpoint();
         // A backfill adds rows that are not among the checkpoint's changes.
         if self.inbox_index.is_writing() || self.contact_index.is_writing() {
+            self.read_cache.open_rows = OpenRows::default();
             self.read_cache.summaries = Summaries::default();
         }
         self.saved(written);
@@ -93,7 +95,7 @@ impl Shard {
     /// Evicts all objects that no command has used since the tick `last_used`. Changed objects are kept.
     pub fn evict_unused(&mut self, last_used: u64) {
         self.read_cache.lists.evict_names();
-        self.read_cache.open_rows = OpenRows::default();
+        self.read_cache.open_rows = self.read_cache.open_rows.without_unused();
         // A lane must know which of its conversations are no longer in memory.
         let desks = &mut self.desks;
         self.queue.drop_unused(last_used, |(site, lane, ticket)| {

@@ -311,7 +311,12 @@ fn open_rows_are_scanned_once_and_stay_correct_across_checkpoints() {
     world.rows.write(changes);
     check(&world, 5);
     world.shard.end_checkpoint(true);
-    assert_eq!([count(&world, SITE), count(&world, SITE)], [(3, 1), (3, 0)]);
+    assert_eq!([count(&world, SITE), count(&world, SITE)], [(3, 2), (3, 0)]);
+    // An eviction drops the rows only if nobody has read them since the one before.
+    for (evictions, reads) in [(1, 0), (2, 1)] {
+        (0..evictions).for_each(|_| world.shard.evict_unused(0));
+        assert_eq!(count(&world, SITE), (3, reads));
+    }
 }
 
 #[test]

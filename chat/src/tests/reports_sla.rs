@@ -136,6 +136,24 @@ fn sla_clock_stops_outside_business_hours() {
 }
 
 #[test]
+fn counting_a_late_backlog_reads_only_what_a_checkpoint_wrote() {
+    let mut world = site(4);
+    world.play(false, [(1, set_sla(None))]);
+    world.play(false, (1..=20).map(|id| (1, say(id, VISITOR, 1, "hi"))));
+    world.checkpoint();
+    let breached_and_reads = |world: &World| {
+        let before = world.rows.reads.get();
+        let counts = world.shard.inbox_reader(SITE).sla_counts(&world.rows, 60 * MINUTE_MS).unwrap();
+        (counts.breached, world.rows.reads.get() - before)
+    };
+    assert_eq!([breached_and_reads(&world), breached_and_reads(&world)], [(20, 21), (20, 0)]);
+    world.play(false, [(2, close(1, VISITOR)), (59, say(1, VISITOR, 2, "again")), (59, say(2, VISITOR, 2, "hello?"))]);
+    world.checkpoint();
+    // The new conversation is not late, so only the other one needs its counters.
+    assert_eq!([breached_and_reads(&world), breached_and_reads(&world)], [(19, 3), (19, 0)]);
+}
+
+#[test]
 fn sla_of_a_routed_team_applies_in_the_queue() {
     let mut world = site(4);
     let team = Some(TeamRules { name: "vip".into(), ..TeamRules::default() });
