@@ -40,7 +40,7 @@ pub struct CustomersArgs {
 /// # Errors
 /// The cluster does not start, a request finds too little, or a ratio misses its target.
 pub async fn run(args: &CustomersArgs) -> anyhow::Result<()> {
-    let cluster = Target::start_cluster(&args.target).await?;
+    let mut cluster = Target::start_cluster(&args.target).await?;
     let dir = tempfile::tempdir()?;
     let token = add_site(&cluster, "shop").await?;
     let idle_cpu = cpu_in_period(&cluster).await;
@@ -55,14 +55,13 @@ pub async fn run(args: &CustomersArgs) -> anyhow::Result<()> {
     println!(
         "nodes' CPU for {small} customers: import {import_s:.1} s, export {export_s:.1} s, ratio {export_ratio:.2}"
     );
+    restart(&mut cluster, &token, idle_cpu).await?;
     let before = measure(&cluster, &token, small).await?;
 
     write_history(dir.path(), small..large)?;
     run_command(&cluster, &token, "import", dir.path()).await?;
     settle(&cluster, idle_cpu).await?;
-    // The counts of an open console make the nodes prepare searches.
-    request(&cluster.node(1).client, &token, "GET", "/v1/inbox/counts", &Value::Null).await?;
-    settle(&cluster, idle_cpu).await?;
+    restart(&mut cluster, &token, idle_cpu).await?;
     let after = measure(&cluster, &token, small).await?;
     let mut is_flat = true;
     for ((what, _, small_ms), (_, first_ms, large_ms)) in before.into_iter().zip(after) {
@@ -74,6 +73,19 @@ pub async fn run(args: &CustomersArgs) -> anyhow::Result<()> {
     ensure!(is_flat, "each ratio of requests must be at most {RATIO_MAX}");
     ensure!(export_ratio <= EXPORT_RATIO_MAX, "the export ratio must be at most {EXPORT_RATIO_MAX}");
     Ok(())
+}
+
+/// Empties the caches, which the export has filled with the smaller site, and waits until searches are warmed up.
+async fn restart(cluster: &mut Cluster, token: &str, idle_cpu: Duration) -> anyhow::Result<()> {
+    let numbers: Vec<u64> = cluster.nodes().iter().map(|node| node.number).collect();
+    for number in &numbers {
+        cluster.kill(*number);
+    }
+    cluster.restart(&numbers).await?;
+    cluster.wait_settled().await?;
+    // The counts of an open console start the warm-up.
+    request(&cluster.node(1).client, token, "GET", "/v1/inbox/counts", &Value::Null).await?;
+    settle(cluster, idle_cpu).await
 }
 
 /// Returns the CPU seconds that the nodes use while the command runs.

@@ -32,7 +32,7 @@ use node_base::telemetry::warnings;
 use node_bots::desk_changes::{self, ChangedSitesRequest};
 use node_channels::mailer::presence::PresenceRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
-use node_helpdesk::customers::{CustomersRequest, prepare_searches};
+use node_helpdesk::customers::{CustomersRequest, warm_up_searches};
 use node_helpdesk::routing::dry_run::DryRunRequest;
 use node_helpdesk::routing::seat::OwnSeatRequest;
 use node_services::appearance::last_known::{self, LastAppearanceRequest};
@@ -147,7 +147,7 @@ handlers! {
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
     CountsRequest => |request| {
-        prepare_searches(hub, node, request.site);
+        warm_up_searches(hub, node, request.site);
         read(node, move |node| inbox::local_counts(node, &request)).await
     },
     LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,

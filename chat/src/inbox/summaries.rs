@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The most rows in one summary.
-const ROWS_MAX: usize = 512;
+/// The most rows in one summary. A search checks every summary, and with larger ones it reads more rows per match.
+const ROWS_MAX: usize = 1_024;
 /// Fewer rows are summarized only to close the gap between two summaries. Otherwise new rows would get many tiny ones.
 const ROWS_MIN: usize = 128;
 /// The memory for one shard's summaries, which is enough for about 700,000 rows. Further rows are read each time.

@@ -19,6 +19,9 @@ const BITS_PER_HASH: usize = 4;
 const GRAM_BYTES: [usize; 3] = [6, 4, 3];
 /// A field has only one value, so it needs several hashes to rule out as many runs as a name does.
 const HASHES_PER_FIELD: u64 = 6;
+/// This many hashes usually rule out all runs. Each word is a cache miss, and without a check between them the
+/// processor waits for all of them at once.
+const HASHES_PER_CHECK: usize = 4;
 
 /// What a row contains, or what a filter requires.
 #[derive(Default)]
@@ -88,7 +91,7 @@ impl Summary {
         let mut words = vec![0; mean * BITS_PER_HASH + 1];
         for (bit, run) in hashes.iter().enumerate() {
             for hash in &run.0 {
-                let at = *hash as usize % words.len();
+                let at = word_of(*hash, words.len());
                 words[at] |= 1 << bit;
             }
         }
@@ -97,9 +100,11 @@ impl Summary {
 
     /// Has a bit for each run whose rows may have all these hashes.
     pub(super) fn candidate_runs(&self, wanted: &Hashes) -> u64 {
-        // Each word is a cache miss, and a few usually rule out all runs.
-        let narrow = |bits: u64, hash: &u32| Some(bits & self.words[*hash as usize % self.words.len()]);
-        wanted.0.iter().try_fold(u64::MAX, |bits, hash| narrow(bits, hash).filter(|bits| *bits != 0)).unwrap_or(0)
+        let narrow = |bits: u64, hash: &u32| bits & self.words[word_of(*hash, self.words.len())];
+        let mut groups = wanted.0.chunks(HASHES_PER_CHECK);
+        groups
+            .try_fold(u64::MAX, |bits, group| Some(group.iter().fold(bits, narrow)).filter(|bits| *bits != 0))
+            .unwrap_or(0)
     }
 
     /// The ranges of keys whose rows may have all these hashes, in order.
@@ -119,4 +124,9 @@ impl Summary {
     pub(super) fn bytes(&self) -> usize {
         size_of::<Summary>() + size_of_val(&*self.runs) + size_of_val(&*self.words)
     }
+}
+
+/// Maps a hash to an index below `words` without a division.
+fn word_of(hash: u32, words: usize) -> usize {
+    ((u64::from(hash) * words as u64) >> u32::BITS) as usize
 }

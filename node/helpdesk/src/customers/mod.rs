@@ -8,14 +8,14 @@ mod details;
 pub mod directory;
 pub mod invitations;
 pub mod online;
-mod search_preparation;
+mod search_warm_up;
 pub mod visitors;
 
 pub use changes::change_details;
 pub use changes::{CustomerBody, ImportBody, Imported, MergeBody, NewCustomer, add, import, merge, update};
 pub use details::checked_detail;
 pub use details::derive_visitor_id;
-pub use search_preparation::prepare_searches;
+pub use search_warm_up::warm_up_searches;
 
 use crate::conversations::inbox;
 use crate::tenant::Tenant;

@@ -1,6 +1,6 @@
 //! Builds the summaries that searches by name use (ADR 0057) while a site has an open console. Otherwise an agent's
 //! first search on a new leader, or after an import, would wait for a scan of all customers.
-//! Invariant: a node prepares one site at a time, and repeating that for a site takes at most 1% of the time.
+//! Invariant: a node warms up one site at a time, and repeating that for a site takes at most 1% of the time.
 
 use cluster::node::ClusterNode;
 use node_base::node_handle::NodeHandle;
@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-/// The shortest pause between two preparations of a site.
+/// The shortest pause between two warm-ups of a site.
 const PAUSE_MIN: Duration = Duration::from_secs(60);
-/// A longer preparation is followed by a pause of this many times its duration.
+/// A longer warm-up is followed by a pause of this many times its duration.
 const PAUSE_FACTOR: u32 = 100;
 /// No customer has this name, so a search for it passes all rows.
 const UNUSED_NAME: &str = "qzxjvkwqjzxqvkjw";
@@ -48,8 +48,8 @@ impl Schedule {
     }
 }
 
-/// Starts a preparation in the background, if one is due. Call it for a request that open consoles repeat.
-pub fn prepare_searches(handle: &NodeHandle, node: &Arc<ClusterNode>, site: SiteId) {
+/// Starts a warm-up in the background, if one is due. Call it for a request that open consoles repeat.
+pub fn warm_up_searches(handle: &NodeHandle, node: &Arc<ClusterNode>, site: SiteId) {
     let Ok(mut schedule) = SCHEDULE.try_lock() else { return };
     let began = Instant::now();
     let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
@@ -59,6 +59,7 @@ pub fn prepare_searches(handle: &NodeHandle, node: &Arc<ClusterNode>, site: Site
     let node = node.clone();
     handle.spawn(async move {
         search_all(node, site).await;
+        metrics::histogram!("chat_search_warm_up_seconds").record(began.elapsed());
         schedule.record(site, began.elapsed(), Instant::now());
     });
 }
@@ -89,7 +90,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn site_is_prepared_again_after_its_pause_or_a_leader_change() {
+    fn site_is_warmed_up_again_after_its_pause_or_a_leader_change() {
         let mut schedule = Schedule::new();
         let start = Instant::now();
         let leading = |epoch| vec![(ShardId(1), Some(Epoch(epoch)))];
