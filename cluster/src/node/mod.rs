@@ -21,6 +21,8 @@ mod members;
 mod meta_calls;
 mod origin;
 mod quiet;
+#[cfg(test)]
+mod read_tests;
 mod readiness;
 mod reconciler;
 #[cfg(test)]

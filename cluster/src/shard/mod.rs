@@ -3,7 +3,7 @@
 
 mod archive;
 mod backpressure;
-mod cadence;
+mod batch_interval;
 mod command_queue;
 pub(crate) mod election;
 mod latency;
@@ -81,10 +81,11 @@ impl Shard {
         };
         let shard = Arc::new_cyclic(|me: &Weak<Shard>| {
             machine.attach(me.clone());
+            let reads = read_barrier::ReadBarrier::start(group.clone(), round.clone(), spawn);
             Shard {
                 id: group.shard,
-                proposer: Proposer::start(group.clone(), me.clone(), round, spawn),
-                reads: read_barrier::ReadBarrier::start(group.clone(), spawn),
+                proposer: Proposer::start(group.clone(), me.clone(), round, reads.clone(), spawn),
+                reads,
                 outbox: outbox::Outbox::start(me.clone(), router, tasks),
                 group: group.clone(),
                 machine,

@@ -56,8 +56,7 @@ impl BatchPacer {
 
     /// Waits until the next entry is due. All shards of a node propose at the same moments.
     pub async fn next_entry(&self) {
-        if let Some(wait) = self.round.cadence.wait() {
-            let wait = self.round.delay_max.lock().map_or(wait, |limit| limit.min(wait));
+        if let Some(wait) = self.round.interval_wait() {
             if !wait.is_zero() {
                 tokio::time::sleep(wait).await;
             }

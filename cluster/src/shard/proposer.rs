@@ -6,6 +6,7 @@ use super::super::config::{ENTRIES_IN_FLIGHT_MAX, OVERLOADED_RETRY_MS, PROPOSALS
 use super::Shard;
 use super::command_queue::{CommandQueue, Waiting};
 use super::pace::BatchPacer;
+use super::read_barrier::ReadBarrier;
 use super::round::Round;
 use crate::raft::Group;
 use crate::raft::group::ProposeError;
@@ -49,10 +50,11 @@ impl Proposer {
         group: Arc<Group>,
         shard: Weak<Shard>,
         round: Arc<Round>,
+        reads: Arc<ReadBarrier>,
         spawn: impl FnOnce(BoxFuture<'static, ()>),
     ) -> Arc<Self> {
         let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new(), round });
-        spawn(Box::pin(run(proposer.clone())));
+        spawn(Box::pin(run(proposer.clone(), reads)));
         proposer
     }
 
@@ -120,7 +122,7 @@ impl Proposer {
     }
 }
 
-async fn run(proposer: Arc<Proposer>) {
+async fn run(proposer: Arc<Proposer>, reads: Arc<ReadBarrier>) {
     let mut pace = BatchPacer::new(proposer.round.clone());
     let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
     let proposed = metrics::histogram!("chat_stage_propose_seconds");
@@ -139,6 +141,8 @@ async fn run(proposer: Arc<Proposer>) {
         pace.next_entry().await;
         // The epoch may have ended meanwhile, in which case these commands were already answered.
         let Some((epoch, body, taken)) = proposer.take() else { continue };
+        // Once this entry is applied, so is every write that was acknowledged before these reads began.
+        let confirmed_reads = proposer.round.interval_wait().map(|_| reads.take()).unwrap_or_default();
         let urgent = taken.iter().filter(|waiting| waiting.is_urgent).count();
         let in_round = pace.proposed(urgent + (taken.len() - urgent) / NON_URGENT_PER_COMMAND);
         let started = Instant::now();
@@ -155,10 +159,11 @@ async fn run(proposer: Arc<Proposer>) {
         let done = move |result| {
             drop((permit, in_round));
             if let Ok((_, Applied::Shard { took, .. })) = &result {
+                confirmed_reads.pass();
                 let now = Instant::now();
                 owner.round.latencies.record(replies.len(), now - oldest);
                 if urgent > 0 {
-                    owner.round.cadence.record(urgent as u32, now - oldest, now - started);
+                    owner.round.batch_interval.record(urgent as u32, now - oldest, now - started);
                 }
                 committed.record((now - started).saturating_sub(*took).as_secs_f64());
                 apply.record(took.as_secs_f64());

@@ -4,7 +4,7 @@
 //! Invariant: this only decides when to propose. Every caller that waits here sets a timeout.
 
 use super::backpressure::Backpressure;
-use super::cadence::Cadence;
+use super::batch_interval::BatchInterval;
 use super::latency::Latencies;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub struct Round {
     refilled: Notify,
     /// The operator's limit on the time that a shard gathers commands.
     pub(crate) delay_max: Mutex<Option<Duration>>,
-    pub(super) cadence: Cadence,
+    pub(crate) batch_interval: BatchInterval,
     pub(crate) latencies: Latencies,
     pub(crate) backpressure: Backpressure,
 }
@@ -42,6 +42,12 @@ impl Round {
             self.refilled.notify_waiters();
         }
         InFlightEntry { round: self.clone(), commands, _entry: self.entries.subscribe() }
+    }
+
+    /// The time until the batch interval ends, within the operator's limit. `None` if the node has no interval.
+    pub(super) fn interval_wait(&self) -> Option<Duration> {
+        let wait = self.batch_interval.wait()?;
+        Some(self.delay_max.lock().map_or(wait, |limit| limit.min(wait)))
     }
 
     /// Records that a shard has queued a command.

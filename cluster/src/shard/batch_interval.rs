@@ -1,6 +1,6 @@
 //! Lets shards propose at common moments while many senders each write a little. Most entries would then hold one
 //! command, and cost each replica a frame, a sync and several wake-ups of its own.
-//! Invariant: a quiet node has no cadence, and neither has one whose only sender waits for each acknowledgment.
+//! Invariant: a quiet node has no interval, and neither has one whose only sender waits for each acknowledgment.
 
 use parking_lot::Mutex;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -17,7 +17,7 @@ const COMMANDS_PER_ENTRY_MAX: u32 = 6;
 
 /// Shared by the shards of a node. It counts only urgent commands.
 #[derive(Debug, Default)]
-pub struct Cadence(Mutex<State>);
+pub struct BatchInterval(Mutex<State>);
 
 #[derive(Debug, Default)]
 struct State {
@@ -36,7 +36,7 @@ struct Window {
     commit_time: Duration,
 }
 
-impl Cadence {
+impl BatchInterval {
     /// Records an entry that is done. Its first command was queued `waited` ago, and it was proposed `took` ago.
     pub fn record(&self, commands: u32, waited: Duration, took: Duration) {
         let now = Instant::now();
@@ -52,7 +52,7 @@ impl Cadence {
         }
     }
 
-    /// How long a shard waits before it proposes. `None` if the node has no cadence.
+    /// How long a shard waits before it proposes. `None` if the node has no interval.
     pub fn wait(&self) -> Option<Duration> {
         let (interval, _) = self.0.lock().chosen.filter(|(_, at)| at.elapsed() < WINDOW * 2)?;
         // Nodes whose clocks agree propose together, so that a follower syncs the entries of all leaders at once.
@@ -83,17 +83,17 @@ mod tests {
     }
 
     /// Completes an entry every `every_ms` for a second. Each took `took_ms` from the queue to its answers.
-    async fn after_traffic(commands: u32, every_ms: u64, took_ms: u64) -> Cadence {
-        let cadence = Cadence::default();
+    async fn after_traffic(commands: u32, every_ms: u64, took_ms: u64) -> BatchInterval {
+        let batching = BatchInterval::default();
         for _ in 0..1_000 / every_ms {
             tokio::time::sleep(ms(every_ms)).await;
-            cadence.record(commands, ms(took_ms), ms(took_ms));
+            batching.record(commands, ms(took_ms), ms(took_ms));
         }
-        cadence
+        batching
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_many_small_overlapping_entries_get_a_cadence() {
+    async fn only_many_small_overlapping_entries_get_an_interval() {
         for (case, commands, every_ms, took_ms, interval_ms) in [
             ("a crowd", 1, 2, 3, Some(8)),
             ("a crowd on faster nodes", 1, 1, 2, Some(4)),
@@ -107,11 +107,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn cadence_ends_when_the_node_becomes_quiet() {
-        let cadence = after_traffic(1, 2, 3).await;
-        assert!(cadence.wait().is_some_and(|wait| wait <= ms(8)));
+    async fn interval_ends_when_the_node_becomes_quiet() {
+        let batching = after_traffic(1, 2, 3).await;
+        assert!(batching.wait().is_some_and(|wait| wait <= ms(8)));
         tokio::time::sleep(WINDOW * 2).await;
-        assert_eq!(cadence.wait(), None);
+        assert_eq!(batching.wait(), None);
     }
 
     #[test]
