@@ -336,7 +336,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'settings.log_filter': '所有节点的日志过滤规则，例如 info 或 node=debug,info',
   'settings.peer_cipher': '节点间连接的加密算法：aes 或 sm4。更改后会重新建立连接',
   'settings.load_shedding': '降级级别：auto 表示自动，也可固定为 0、1、2 或 3',
-  'settings.shed_latency_ms': '提交延迟（p90）超过此值时进入第 {level} 级降级（毫秒）',
+  'settings.shed_latency_ms': '提交延迟（p90）与工作线程等待时间之和超过此值时进入第 {level} 级降级（毫秒）',
   'settings.shed_memory_percent': '内存使用率超过此值时进入第 {level} 级降级（百分比）',
   'settings.batch_delay_ms_max': '繁忙分片合并写入消息时的最长等待时间（毫秒）',
   'settings.message_bytes_max': '单条消息文本的大小上限（字节）',

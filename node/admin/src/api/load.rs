@@ -29,7 +29,8 @@ pub struct NodeLoad {
     pub node: NodeId,
     /// The load shedding level, from 0 to 3.
     pub level: u8,
-    /// The last second's p90 from queue to commit, without network round trips. 0 below 100 commands per second.
+    /// The last second's wait for an HTTP worker, plus its p90 from queue to commit without network round trips. That
+    /// p90 counts as 0 below 100 commands per second.
     pub latency_ms: u64,
     /// Memory in use, in percent of the node's limit.
     pub memory_percent: u64,

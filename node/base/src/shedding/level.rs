@@ -15,7 +15,8 @@ const FALL_WINDOW: usize = 30;
 /// The load of one second.
 #[derive(Debug, Clone, Copy)]
 pub struct Sample {
-    /// The p90 from queue to commit, without network round trips. 0 on a node with little load.
+    /// The wait for an HTTP worker, plus the p90 from queue to commit without network round trips. That p90 counts as 0
+    /// on a node with little load.
     pub latency_ms: u64,
     pub memory_percent: u64,
 }
@@ -38,6 +39,12 @@ impl Sample {
         // A command waits one round trip for the entry before it, and one for its own.
         let latency = if commands < BUSY_COMMANDS_MIN { Duration::ZERO } else { p90.saturating_sub(2 * round_trip) };
         Sample { latency_ms: latency.as_millis() as u64, memory_percent }
+    }
+
+    /// Adds the time that a message waits for an HTTP worker.
+    #[must_use]
+    pub fn with_worker_wait(self, wait: Duration) -> Sample {
+        Sample { latency_ms: self.latency_ms + wait.as_millis() as u64, ..self }
     }
 
     fn level(self, limits: &Thresholds) -> u8 {
@@ -110,6 +117,12 @@ mod tests {
     #[test]
     fn idle_node_with_a_slow_disk_sheds_nothing() {
         assert_eq!(levels(&[sample(20, 900, 0); 10]), [0; 10]);
+    }
+
+    #[test]
+    fn overloaded_workers_shed_also_on_a_node_that_leads_nothing() {
+        assert_eq!(levels(&[busy(70).with_worker_wait(Duration::from_millis(40)); 3]), [0, 0, 1]);
+        assert_eq!(levels(&[sample(0, 0, 0).with_worker_wait(Duration::from_millis(300)); 3]), [0, 0, 2]);
     }
 
     #[test]

@@ -4,6 +4,7 @@
 pub mod level;
 pub mod message_size;
 pub mod settings;
+pub mod worker_wait;
 
 pub use settings::{MODES, SETTINGS};
 
@@ -13,7 +14,7 @@ use proto::client::{ErrorCode, ErrorInfo};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
-/// From level 1, typing indicators and queue positions update at most this often.
+/// From level 1, typing indicators, queue positions and counts update at most this often.
 pub const UPDATE_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 const OVERLOADED: &str = "the server is overloaded: try again in a moment";
@@ -23,7 +24,7 @@ static LEVEL: AtomicU8 = AtomicU8::new(0);
 /// Optional work that a node can shed.
 #[derive(Debug, Clone, Copy)]
 pub enum Work {
-    /// Typing indicators and queue positions at their full rate, and streamed bot answers.
+    /// Typing indicators, queue positions, counts and live lists at their full rate, and streamed bot answers.
     LiveUpdates,
     Llm,
     Triggers,

@@ -53,7 +53,7 @@ pub fn thresholds(node: &ClusterNode) -> Thresholds {
 }
 
 const fn latency(name: &'static str, default: &'static str) -> Setting {
-    let about = "Commit latency (p90) above which this load shedding level begins, in milliseconds.";
+    let about = "Commit latency (p90) plus worker wait above which this load shedding level begins, in milliseconds.";
     Setting { name, kind: Kind::Number { least: 25, most: 10_000 }, default: Some(default), about }
 }
 

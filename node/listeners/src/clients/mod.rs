@@ -20,6 +20,7 @@ use actix_web::{App as HttpApp, Error};
 use futures_util::FutureExt;
 use futures_util::future::Abortable;
 use node_base::http::scheme::Scheme;
+use node_base::shedding::worker_wait;
 use node_bots::Bots;
 use node_services::app::App;
 use node_services::http::body_budget::limit_body;
@@ -67,6 +68,8 @@ pub fn start(
         server = https.start(server, Listener { scheme: Scheme::Https, ..listener.clone() })?;
     }
     let server = server.listen("clients", plain, move || {
+        // Each worker calls this once.
+        tokio::spawn(worker_wait::probe());
         let accept = fn_service(|client: TcpStream| async move {
             configure(&client);
             let peer = client.peer_addr().ok();

@@ -5,7 +5,7 @@ use crate::health::{memory, peer_watch};
 use actix_web::web::{self, Data};
 use node_base::settings::number;
 use node_base::shedding::level::{Level, Sample};
-use node_base::shedding::{message_size, set_level, settings};
+use node_base::shedding::{message_size, set_level, settings, worker_wait};
 use parking_lot::Mutex;
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ pub async fn watch(app: Data<App>, flag: String) {
     loop {
         let memory_percent = web::block(memory::used_percent).await.unwrap_or(0);
         let sample = Sample::new(node.take_commit_latency(), peer_watch::round_trip(), memory_percent);
+        let sample = sample.with_worker_wait(worker_wait::take());
         *LAST_SAMPLE.lock() = sample;
         metrics::gauge!("chat_load_latency_seconds").set(sample.latency_ms as f64 / 1e3);
         metrics::gauge!("chat_load_memory_ratio").set(memory_percent as f64 / 100.0);
