@@ -72,7 +72,7 @@ declare module './frames.ts' {
     accept: { session: string; offer: number }
     decline: { session: string; offer: number }
     watch: { session: string; on: boolean; seq?: number }
-    inbox: { on: boolean; lists?: readonly ListFilter[] }
+    inbox: { on: boolean; lists?: readonly ListFilter[]; overview?: boolean }
   }
   interface ServerFrame {
     seat?: Seat

@@ -7,6 +7,7 @@ pub mod content;
 pub mod conversations;
 pub mod customers;
 pub mod names;
+pub mod overview;
 pub mod reports;
 pub mod routing;
 mod site_cache;

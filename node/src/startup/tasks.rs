@@ -125,6 +125,7 @@ pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shed
     spawn(supervise("alerts", app.clone(), node_admin::alerts::watch));
     spawn(supervise("removed-agents", app.clone(), node_api::members::leftovers::watch));
     spawn(supervise("directory", app.clone(), node_helpdesk::customers::directory::tasks::watch));
+    spawn(supervise("overview", app.clone(), node_helpdesk::overview::watch));
     spawn(supervise("log-filter", app.clone(), api::settings::watch_log_filter));
     let with_dir = (app.clone(), data_dir);
     spawn(supervise("setup-link", with_dir.clone(), |(app, dir)| revoke_after_first_owner(app, dir)));

@@ -1,10 +1,11 @@
-// Polls the sidebar's counts: conversations by state, team and saved view, and online visitors.
+// The sidebar's counts: conversations by state, team and saved view, and online visitors. They are polled unless the
+// node pushes them.
 
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
-import { MAX_AGE_MS, pollInterval, reloadInterval } from './poll-interval.ts'
+import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { isCounted, isSearch, queryOf, type SavedView } from './views.ts'
 
 /** A `partial` count is a lower bound. A `stale` count is the last known one, because the latest request failed. */
@@ -43,6 +44,7 @@ export class Counts {
   #views: readonly SavedView[] = []
   #refreshedAt = 0
   #changedAt = Number.NEGATIVE_INFINITY
+  #pushedAt = Number.NEGATIVE_INFINITY
   #savedAt = 0
   #dueAt = Number.POSITIVE_INFINITY
   #timer: ReturnType<typeof setTimeout> | undefined
@@ -72,13 +74,20 @@ export class Counts {
     void this.#countSaved().then(saved => this.#update({ saved }))
   }
 
+  /** Shows the counts that the node has pushed. Null means that it has none, or that the socket is disconnected. */
+  applyPush(site: CountsView | null): void {
+    this.#pushedAt = site ? Date.now() : Number.NEGATIVE_INFINITY
+    if (site) this.#show(++this.#requestId, site, site.online_visitors ?? null)
+    this.refreshSoon()
+  }
+
   /** Schedules a refresh. Later calls never postpone it, so a steady stream of changes cannot freeze the counts. */
   refreshSoon(): void {
     this.#changedAt = Date.now()
     this.#schedule(Math.max(DELAY_MS, this.#refreshedAt + POLL_MS_MIN - Date.now()))
   }
 
-  /** Shows the result of the agent's own action, without the usual pause between two refreshes. */
+  /** Unless the counts are pushed, shows the result of the agent's own action without the usual pause. */
   refreshAfterOwnChange(): void {
     this.#changedAt = Date.now()
     this.#dueAt = Number.POSITIVE_INFINITY
@@ -96,6 +105,12 @@ export class Counts {
   async #refresh() {
     this.#refreshedAt = Date.now()
     this.#dueAt = Number.POSITIVE_INFINITY
+    if (Date.now() - this.#pushedAt >= PUSH_TIMEOUT_MS) await this.#load()
+    this.#update({ saved: await this.#countSaved() })
+    this.#schedule(pollInterval(this.isPollingOnly || this.#state.siteAccuracy !== 'exact' ? POLL_MS_MIN : POLL_MS))
+  }
+
+  async #load() {
     const requestId = ++this.#requestId
     // The response must be newer than the last change. A change that is too recent for that gets another refresh.
     const quiet_ms = Date.now() - this.#changedAt
@@ -106,6 +121,10 @@ export class Counts {
     const online =
       site?.online_visitors ??
       (await this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null))
+    this.#show(requestId, site, online)
+  }
+
+  #show(requestId: number, site: CountsView | null, online: { count: number; partial: boolean } | null) {
     if (requestId < this.#shownId) return
     this.#shownId = requestId
     const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
@@ -113,8 +132,6 @@ export class Counts {
     if (siteAccuracy !== this.#state.siteAccuracy) this.#savedAt = 0
     const onlineVisitors = online ? countOf(online.count, online.partial) : markStale(this.#state.onlineVisitors)
     this.#update({ ...(site && { site }), siteAccuracy, onlineVisitors })
-    this.#update({ saved: await this.#countSaved() })
-    this.#schedule(pollInterval(this.isPollingOnly || siteAccuracy !== 'exact' ? POLL_MS_MIN : POLL_MS))
   }
 
   async #countSaved(): Promise<CountsState['saved']> {

@@ -8,6 +8,7 @@ import { isTemporary, SiteApi } from '../../api/site-api.ts'
 import type {
   AttributeView,
   ConversationView,
+  CountsView,
   DeskView,
   LabelView,
   Person,
@@ -33,7 +34,7 @@ import { Drafts } from './drafts.ts'
 import { DeskEncryption } from './encryption.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { isClaimable, isTicket } from './ownership.ts'
-import { MAX_AGE_MS, pollInterval, reloadInterval } from './poll-interval.ts'
+import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
 import { limitResume } from './resume.ts'
 import { hasTargets, type SlaSettings } from './sla.ts'
@@ -54,6 +55,14 @@ const REFRESH_DELAY_MS = 300
 /** For this long after an undo or an invitation, an offer of that conversation is accepted automatically. */
 const AUTO_ACCEPT_AFTER_UNDO_MS = 20_000
 const AUTO_ACCEPT_AFTER_INVITE_MS = 600_000
+
+declare module '../../protocol/agent-frames.ts' {
+  /** With `overview`, a push can have the site's counts or its desk instead. Null if the node could not read them. */
+  interface InboxChanges {
+    counts?: CountsView | null
+    desk?: DeskView | null
+  }
+}
 
 export interface DeskState {
   connection: 'connecting' | 'online' | 'offline'
@@ -136,6 +145,7 @@ export class Desk extends Observable<DeskState> {
   #peopleLoadedAt = 0
   #seatWatchers = 0
   #siteRequests = { started: 0, shown: 0 }
+  #sitePushedAt = Number.NEGATIVE_INFINITY
   #isLoggingOut = false
   #stopNetwork = () => {}
 
@@ -168,7 +178,10 @@ export class Desk extends Observable<DeskState> {
       decrypt: frame => decryptFrame(frame, this.encryption.decrypt),
       onUnauthorized: () => void this.#endUnlessRenewed(),
       onStatus: connection => {
-        if (connection !== 'online') this.#subscriber?.setLive(false)
+        if (connection !== 'online') {
+          this.#subscriber?.setLive(false)
+          this.#applyPushedSite(null)
+        }
         this.#set({ connection })
       },
     })
@@ -383,14 +396,15 @@ export class Desk extends Observable<DeskState> {
   /** Subscribes to inbox changes. Older nodes without the inbox API reject the request. */
   #requestInbox() {
     const onResponse = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
-    if (this.#subscriber) this.#connection.request('inbox', { on: true, lists: this.#subscriber.lists() }, onResponse)
+    const lists = this.#subscriber?.lists()
+    if (lists) this.#connection.request('inbox', { on: true, lists, overview: true }, onResponse)
   }
 
   /** Subscribes to the subscriber's current lists. `onDone` runs once their changes are being pushed. */
   updateInboxLists(onDone: () => void): void {
     const lists = this.#subscriber?.lists()
     const onResponse = ({ ok }: ServerFrame) => (ok === undefined ? this.#subscriber?.setLive(false) : onDone())
-    if (lists) this.#connection.request('inbox', { on: true, lists }, onResponse)
+    if (lists) this.#connection.request('inbox', { on: true, lists, overview: true }, onResponse)
   }
 
   // --- The site and its people
@@ -404,20 +418,31 @@ export class Desk extends Observable<DeskState> {
 
   /** Only a poll accepts a cached response, which may predate the agent's last action. */
   async #loadSite(isPoll: boolean) {
+    if (isPoll && this.#seatWatchers === 0 && Date.now() - this.#sitePushedAt < PUSH_TIMEOUT_MS) return
     const request = ++this.#siteRequests.started
     const needsAll = this.#seatWatchers > 0 || this.#state.people.length <= PRELOADED_SEATS_MAX
     const path = `desk?seats=${needsAll ? 'all' : 'mine'}${isPoll ? `&max_age_ms=${MAX_AGE_MS}` : ''}`
     const site = await this.api.get<DeskView>(path).catch(() => null)
     if (!site || request < this.#siteRequests.shown) return
     this.#siteRequests.shown = request
+    // The node does not push a desk that has changed back since this response, so polls resume until its next push.
+    this.#sitePushedAt = Number.NEGATIVE_INFINITY
+    this.#set({ site })
+  }
+
+  /** On a large site, a push has only this agent's seat, so it must not replace the seats that are being watched. */
+  #applyPushedSite(site: DeskView | null) {
+    this.#sitePushedAt = site ? Date.now() : Number.NEGATIVE_INFINITY
+    if (!site || this.#seatWatchers > 0) return
+    this.#siteRequests.shown = ++this.#siteRequests.started
     this.#set({ site })
   }
 
   /** Loads the teams, seats, queue length and people, and schedules the next poll. */
   async refresh(isPoll = false): Promise<void> {
     clearTimeout(this.#refreshTimer)
-    void this.encryption.refresh()
     const isPeopleDue = Date.now() - this.#peopleLoadedAt > reloadInterval(PEOPLE_EVERY_MS, this.#state.people.length)
+    if (isPeopleDue || !isPoll || this.encryption.state.status !== 'none') void this.encryption.refresh()
     const [, people, labelList, attributeList, account, sla] = await Promise.all([
       this.#loadSite(isPoll),
       isPeopleDue ? fetchPeople(this.api).catch(() => null) : null,
@@ -645,7 +670,10 @@ export class Desk extends Observable<DeskState> {
       if (conversation && head > (conversation.head ?? 0)) this.#loadInBackground(conversation)
     }
     if (seat) this.#applySeat(seat)
-    if (inbox) this.#subscriber?.onChanges(inbox)
+    // A row can show a new SLA before the settings are reloaded.
+    if (!this.#state.hasSla && inbox?.lines.some(({ sla }) => sla)) this.#set({ hasSla: true })
+    if (inbox?.desk !== undefined) this.#applyPushedSite(inbox.desk)
+    else if (inbox) this.#subscriber?.onChanges(inbox)
   }
 
   #handleEvent(event: SessionEvent) {

@@ -1,6 +1,7 @@
 // Tests that a console on a large site loads only what it shows, also with nodes that ignore the options for that.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
+import { inboxCounts } from '../testing/fake-inbox.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
 import { Lists } from './lists.ts'
@@ -46,6 +47,53 @@ test('polls request small cached responses, and do not reload the people or the 
   expect(new Set(queries('desk'))).toEqual(new Set(['?seats=mine&max_age_ms=1000']))
   expect(new Set(queries('inbox/counts'))).toEqual(new Set(['?summary=true&max_age_ms=1000']))
   expect(['agents', 'inbox', 'visitors/online'].flatMap(queries)).toEqual([])
+})
+
+/** Pushes the counts, and a desk with only the agent's own seat. */
+function pushOverview(waiting: number) {
+  const counts = { ...inboxCounts([]), waiting, partial: false, online_visitors: { count: 7, partial: false } }
+  site.push({ inbox: { lines: [], counts } })
+  site.push({ inbox: { lines: [], desk: { ...site.desk, seats: site.desk.seats.slice(0, 1), queued: waiting } } })
+}
+
+test('with a pushed overview, an idle console requests only what the benchmark imitates', async () => {
+  await open()
+  for (let waiting = 1; waiting <= 12; waiting++) {
+    pushOverview(waiting)
+    await advanceTime(30_000)
+    expect([lists.state.viewCounts.site?.waiting, desk.state.site?.queued]).toEqual([waiting, waiting])
+  }
+  expect(lists.state.viewCounts.onlineVisitors).toEqual({ value: 7, accuracy: 'exact' })
+  // See bench/src/crowd/console/polls.rs.
+  const paths = new Set(site.urls.map(({ pathname }) => pathname.replace('/v1/', '')))
+  expect(paths).toEqual(new Set(['inbox', 'agents', 'labels', 'attributes', 'me', 'sla', 'end-to-end']))
+})
+
+test.each([
+  ['pushes stop', () => advanceTime(56_000)],
+  [
+    'the node cannot read them',
+    () => {
+      site.push({ inbox: { lines: [], counts: null } })
+      site.push({ inbox: { lines: [], desk: null } })
+    },
+  ],
+])('counts and desk are polled again when %s', async (_, cause) => {
+  await open()
+  pushOverview(3)
+  await cause()
+  await advanceTime(5000)
+  expect([lists.state.viewCounts.site?.waiting, desk.state.site?.queued]).toEqual([0, 0])
+})
+
+test('a pushed desk does not replace the seats that are shown', async () => {
+  await open()
+  desk.watchSeats()
+  await advanceTime(10)
+  pushOverview(3)
+  await advanceTime(5000)
+  expect(desk.state.site?.seats).toHaveLength(1000)
+  expect(queries('desk')).toEqual(['?seats=all', '?seats=all&max_age_ms=1000'])
 })
 
 test('all seats are loaded only while something shows them', async () => {

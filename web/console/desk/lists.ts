@@ -146,7 +146,7 @@ export class Lists extends Observable<ListState> {
     this.#rowLoader = new RowLoader(desk.api, () => this.#changed())
     this.#teams = new SessionTeams(desk.api, () => this.#changed())
     this.#counts = new Counts(desk.api, viewCounts => {
-      // The counts are polled more often than a live list, so they notice an outage first.
+      // The counts are refreshed more often than a live list is reloaded, so they notice an outage first.
       const isNewOutage = viewCounts.siteAccuracy === 'partial' && this.#state.viewCounts.siteAccuracy !== 'partial'
       this.#state = { ...this.#state, viewCounts }
       this.#changed()
@@ -326,7 +326,8 @@ export class Lists extends Observable<ListState> {
   }
 
   #handleChanges(changes: InboxChanges) {
-    const { lines, gone = [], moved = [], replying } = changes
+    const { lines, gone = [], moved = [], replying, counts } = changes
+    if (counts !== undefined) return this.#counts.applyPush(counts)
     if (replying) return this.#setReplying(replying)
     this.#teams.applyChanges(changes)
     for (const inbox of this.#allInboxes) {
@@ -379,6 +380,7 @@ export class Lists extends Observable<ListState> {
     if (!isLive && !this.#isLive) return
     this.#isLive = isLive
     this.#counts.isPollingOnly = !isLive
+    if (!isLive) this.#counts.applyPush(null)
     this.#counts.refreshSoon()
     // Reload the list, because changes from before the subscription are never pushed.
     void this.#refresh()

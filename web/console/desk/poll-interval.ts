@@ -6,6 +6,8 @@ export const pollInterval = (every_ms: number) =>
 
 /** The maximum age of a cached response that a poll accepts. */
 export const MAX_AGE_MS = 1000
+/** Nodes repeat unchanged counts and desks within 40 seconds. After this time without a push, they are polled again. */
+export const PUSH_TIMEOUT_MS = 45_000
 const AGENTS_AT_FULL_RATE = 200
 
 /**

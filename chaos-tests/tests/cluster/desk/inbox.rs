@@ -2,6 +2,7 @@
 //! a node is killed.
 
 use crate::support::*;
+use harness::socket::{Incoming, Socket};
 use proto::client::{Act, InboxLine};
 use proto::ids::SessionId;
 
@@ -173,7 +174,6 @@ async fn polls_get_compact_responses_and_uncached_reads_are_fresh() -> anyhow::R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn socket_gets_only_ids_for_conversations_outside_its_lists() -> anyhow::Result<()> {
-    use harness::socket::{Incoming, Socket};
     let cluster = Cluster::start(1).await?;
     let (_, token) = add_account(&cluster, SITE, "sue", "supervisor").await?;
     let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
@@ -202,7 +202,6 @@ async fn socket_gets_only_ids_for_conversations_outside_its_lists() -> anyhow::R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sites_that_share_a_node_get_only_their_own_changes() -> anyhow::Result<()> {
-    use harness::socket::{Incoming, Socket};
     let cluster = Cluster::start(1).await?;
     let addr = &cluster.node(1).client;
     admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
@@ -230,6 +229,58 @@ async fn sites_that_share_a_node_get_only_their_own_changes() -> anyhow::Result<
             ensure!(pushed.iter().all(|session| own.contains(session)), "{site}: {pushed:?}");
         }
     }
+    Ok(())
+}
+
+/// Reads pushes until the last counts and the last desk both have this many waiting conversations, and returns them.
+async fn pushed_overview(socket: &mut Socket, waiting: u64) -> anyhow::Result<[Value; 2]> {
+    let mut parts = [Value::Null, Value::Null];
+    let reading = async {
+        while parts[0]["waiting"] != waiting || parts[1]["queued"] != waiting {
+            let Incoming::Frame(frame) = socket.next(DEFAULT_TIMEOUT).await? else { anyhow::bail!("no push") };
+            for (part, name) in parts.iter_mut().zip(["counts", "desk"]) {
+                if let Some(pushed) = frame["inbox"].get(name) {
+                    part.clone_from(pushed);
+                }
+            }
+        }
+        Ok(())
+    };
+    tokio::time::timeout(DEFAULT_TIMEOUT, reading).await.with_context(|| format!("{parts:?}"))??;
+    Ok(parts)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn overview_is_pushed_to_its_own_site_and_warms_up_searches() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
+    let follow = async |site: &str, name: &str, overview: bool| {
+        let (_, token) = add_account(&cluster, site, name, "admin").await?;
+        let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
+        socket.send(&json!({ "id": 2, "seat": { "state": "busy" } })).await?;
+        socket.send(&json!({ "id": 3, "inbox": { "lists": [], "overview": overview } })).await?;
+        anyhow::Ok((socket, token))
+    };
+    let (mut sue, token) = follow(SITE, "sue", true).await?;
+    let (mut stranger, _) = follow("shop", "sam", true).await?;
+    let (mut released, _) = follow(SITE, "rae", false).await?;
+    pushed_overview(&mut sue, 0).await?;
+
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "Hello").await?;
+    let [counts, desk] = pushed_overview(&mut sue, 1).await?;
+    ensure!(counts == call_ok(&cluster, &token, "GET", "/v1/inbox/counts?summary=true", None).await?, "{counts}");
+    ensure!(desk == call_ok(&cluster, &token, "GET", "/v1/desk", None).await?, "{desk}");
+
+    let ping = json!({ "id": 4, "ping": {} });
+    let mut pushes = Vec::new();
+    stranger.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await?;
+    let waiting: Vec<_> = pushes.iter().filter_map(|push| push["inbox"]["counts"]["waiting"].as_u64()).collect();
+    ensure!(waiting == [0], "{pushes:?}");
+    pushes.clear();
+    released.ask(&ping, DEFAULT_TIMEOUT, &mut pushes).await?;
+    ensure!(pushes.iter().all(|push| push["inbox"].get("counts").or(push["inbox"].get("desk")).is_none()));
+    ensure!(cluster.metric(1, "chat_search_warm_up_seconds_count").await? >= 1.0);
     Ok(())
 }
 

@@ -19,6 +19,7 @@ use proto::ids::{AgentId, SiteId, TeamId};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
 static FULL: SiteCache<InboxCounts> = SiteCache::new();
@@ -97,18 +98,29 @@ pub struct MailboxCount {
     pub waiting: u64,
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
-    let (age, is_summary) = (max_age(query.max_age_ms)?, query.summary.unwrap_or(false));
-    let counting = Box::pin(count(&app, CountsRequest { site, without_agents: is_summary }));
-    if !is_summary {
-        let counts = FULL.get(site, age, counting).await?;
-        return Ok(Json(InboxCounts::clone(&counts)));
+impl InboxCounts {
+    /// Whether every shard and node was counted.
+    pub(crate) fn is_complete(&self) -> bool {
+        !self.partial && self.online_visitors.is_none_or(|online| !online.partial)
     }
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
+    let age = max_age(query.max_age_ms)?;
+    if query.summary == Some(true) {
+        return summary(&app, site, age).await.map(Json);
+    }
+    let counts = FULL.get(site, age, Box::pin(count(&app, CountsRequest { site, without_agents: false }))).await?;
+    Ok(Json(InboxCounts::clone(&counts)))
+}
+
+/// The counts that a console shows. They may be up to `age` old.
+pub(crate) async fn summary(app: &App, site: SiteId, age: Option<Duration>) -> Result<InboxCounts, Problem> {
+    let counting = Box::pin(count(app, CountsRequest { site, without_agents: true }));
     let visitors =
-        ONLINE.get(site, age.map(|_| AGE_MAX), Box::pin(async { Ok::<_, Problem>(online::count(&app, site).await) }));
+        ONLINE.get(site, age.map(|_| AGE_MAX), Box::pin(async { Ok::<_, Problem>(online::count(app, site).await) }));
     let (counts, visitors) = join(SUMMARIES.get(site, age, counting), visitors).await;
-    let (counts, visitors) = (counts?, visitors?);
-    Ok(Json(InboxCounts { online_visitors: Some(*visitors), ..InboxCounts::clone(&counts) }))
+    Ok(InboxCounts { online_visitors: Some(*visitors?), ..InboxCounts::clone(&*counts?) })
 }
 
 async fn count(app: &App, request: CountsRequest) -> Result<InboxCounts, Problem> {

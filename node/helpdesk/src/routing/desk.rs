@@ -110,15 +110,13 @@ pub async fn poll(app: Data<App>, caller: ReqData<Caller>, query: Query<DeskQuer
     // A shared answer needs every seat.
     let only_seat = me.filter(|_| is_filtered && age.is_none());
     let desk = DESKS.get(site, age, Box::pin(read_desk(&app, site, only_seat))).await?;
-    Ok(Json(DeskView {
-        site,
-        teams: desk.teams.clone(),
-        seats: desk.seats.iter().filter(|seat| !is_filtered || Some(seat.agent) == me).cloned().collect(),
-        rules: desk.rules.clone(),
-        queued: desk.queued,
-        aside: desk.aside,
-        closed_until_ms: desk.closed_until_ms,
-    }))
+    Ok(Json(with_seats(&desk, |agent| !is_filtered || Some(agent) == me)))
+}
+
+/// Copies a desk with only some of its seats.
+pub(crate) fn with_seats(desk: &DeskView, is_wanted: impl Fn(AgentId) -> bool) -> DeskView {
+    let seats = desk.seats.iter().filter(|seat| is_wanted(seat.agent)).cloned().collect();
+    DeskView { teams: desk.teams.clone(), seats, rules: desk.rules.clone(), ..*desk }
 }
 
 pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery>) -> Answer<QueueView> {

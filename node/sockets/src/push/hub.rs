@@ -72,7 +72,7 @@ pub struct Hub {
     pub storage_quotas: StorageQuotas,
     pub(super) maps: Mutex<Maps>,
     pub(super) places: QueuePositionTracker,
-    pub(crate) inboxes: InboxFollowers,
+    pub inboxes: InboxFollowers,
     /// By socket number. Numbers only grow, so pages of a list stay in order.
     all: Mutex<BTreeMap<u64, Weak<Socket>>>,
     last_socket: AtomicU64,
@@ -347,7 +347,7 @@ impl Hub {
         self.maps.lock().sessions.contains_key(&session)
     }
 
-    pub(super) fn sockets_of(&self, session: SessionId) -> Sockets {
+    pub fn sockets_of(&self, session: SessionId) -> Sockets {
         self.maps.lock().sessions.get(&session).cloned().unwrap_or_default()
     }
 

@@ -3,24 +3,28 @@
 //! Invariant: a node polls once for all its sites and agents. After a gap, sockets with lists must reload them.
 
 use super::hub::Hub;
-use super::inbox_filter::{LastPushed, ListFilter};
+use super::inbox_filter::{InboxOptions, LastPushed, ListFilter};
 use super::replying::{Replying, ReplyingFrames};
 use crate::calls::ask::{ask_node_within, members};
 use crate::connection::{Socket, Who};
 use crate::reads::inbox::{Changes, ChangesRequest, LINES_MAX, SiteChangesRequest};
 use cluster::node::ClusterNode;
 use futures_util::future::join_all;
+use node_base::shedding::{self, Work};
 use node_base::supervisor::next_turn;
 use parking_lot::Mutex;
 use proto::client::{Encoded, Format, Inbox, Reply, ServerFrame};
-use proto::ids::{NodeId, ShardId, SiteId};
+use proto::ids::{AgentId, NodeId, ShardId, SiteId};
 use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 
 /// Time between two checks for changes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// The same while the node sheds load.
+const SHED_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A node that does not respond within this time is asked again in the next check.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Tells a socket with lists that it may have missed changes.
@@ -32,6 +36,14 @@ struct Follower {
     site: SiteId,
     /// `None` receives every entry.
     lists: Option<Arc<[ListFilter]>>,
+    wants_overview: bool,
+}
+
+/// A socket that receives its site's counts and desk.
+#[derive(Clone)]
+pub struct OverviewFollower {
+    pub socket: Arc<Socket>,
+    pub agent: AgentId,
 }
 
 /// For each shard, the position up to which a site's changes were read, and the leader that reported it.
@@ -64,12 +76,39 @@ impl Positions {
 pub struct InboxFollowers {
     sockets: Mutex<BTreeMap<u64, Follower>>,
     seen: Mutex<BTreeMap<SiteId, Positions>>,
+    /// The sites whose counts may have changed, or that have a new follower.
+    changed: Mutex<BTreeSet<SiteId>>,
+    on_change: Notify,
 }
 
 impl InboxFollowers {
-    pub(crate) fn add(&self, socket: &Arc<Socket>, site: SiteId, lists: Option<Vec<ListFilter>>) {
-        let follower = Follower { socket: Arc::downgrade(socket), site, lists: lists.map(Arc::from) };
+    pub(crate) fn add(&self, socket: &Arc<Socket>, site: SiteId, options: InboxOptions) {
+        let lists = options.lists.map(Arc::from);
+        let follower = Follower { socket: Arc::downgrade(socket), site, lists, wants_overview: options.overview };
         self.sockets.lock().insert(socket.number, follower);
+    }
+
+    /// Waits up to `timeout` for a change, and returns the sites that have changed since the last call.
+    pub async fn changed_sites(&self, timeout: Duration) -> BTreeSet<SiteId> {
+        // An error only means that the timeout has elapsed.
+        let _ = tokio::time::timeout(timeout, self.on_change.notified()).await;
+        std::mem::take(&mut self.changed.lock())
+    }
+
+    pub fn overview_followers(&self) -> BTreeMap<SiteId, Vec<OverviewFollower>> {
+        let mut by_site: BTreeMap<SiteId, Vec<OverviewFollower>> = BTreeMap::new();
+        let sockets = self.sockets.lock();
+        for socket in sockets.values().filter(|each| each.wants_overview).filter_map(|each| each.socket.upgrade()) {
+            if let Some(Who::Agent { agent, site }) = socket.with(|state| state.who.filter(|_| !state.closed)) {
+                by_site.entry(site).or_default().push(OverviewFollower { socket, agent });
+            }
+        }
+        by_site
+    }
+
+    fn mark_changed(&self, site: SiteId) {
+        self.changed.lock().insert(site);
+        self.on_change.notify_one();
     }
 
     pub(crate) fn remove(&self, socket: &Socket) {
@@ -92,6 +131,10 @@ impl InboxFollowers {
     }
 }
 
+fn check_interval() -> Duration {
+    if shedding::is_shed(Work::LiveUpdates) { SHED_CHECK_INTERVAL } else { CHECK_INTERVAL }
+}
+
 fn is_open_for_agent(socket: &Socket) -> bool {
     socket.with(|state| matches!(state.who, Some(Who::Agent { .. })) && !state.closed)
 }
@@ -101,7 +144,7 @@ impl Hub {
     pub fn watch_inboxes(self: &Arc<Self>) {
         self.supervise("live-inbox", Arc::downgrade(self), |hub| async move {
             let mut pushed: BTreeMap<SiteId, (LastPushed, ReplyingFrames)> = BTreeMap::new();
-            while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
+            while let Some(hub) = next_turn(&hub, check_interval()).await {
                 let sites = hub.inboxes.sites();
                 hub.inboxes.seen.lock().retain(|site, _| sites.contains(site));
                 pushed.retain(|site, _| sites.contains(site));
@@ -111,7 +154,9 @@ impl Hub {
                     if let Some(frame) = replying_frames.frame(&replying, Instant::now()) {
                         send_to_lists(&hub.inboxes.of_site(site), &frame);
                     }
-                    if changes.lines.is_empty() && changes.gone.is_empty() && !has_gap && !last.has_delayed_frames() {
+                    if !changes.lines.is_empty() || !changes.gone.is_empty() || has_gap {
+                        hub.inboxes.mark_changed(site);
+                    } else if !last.has_delayed_frames() {
                         continue;
                     }
                     // Sockets may have subscribed, or changed their lists, while the changes were read.
@@ -136,6 +181,7 @@ impl Hub {
             // Without start positions, the leaders return only their current feed positions.
             self.inbox_changes(vec![ChangesRequest { site, after: BTreeMap::new() }]).await;
         }
+        self.inboxes.mark_changed(site);
     }
 
     /// Asks every node for the changes, and records the new positions.

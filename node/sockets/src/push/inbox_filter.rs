@@ -28,27 +28,36 @@ pub struct ListFilter {
     team: Option<TeamId>,
 }
 
-impl ListFilter {
-    /// Reads `lists` from an `inbox` frame in JSON. It is not part of `InboxWatch`, because that type is frozen.
+/// The fields of an `inbox` frame in JSON that are not part of `InboxWatch`, because that type is frozen.
+#[derive(Debug, Default, Deserialize)]
+pub struct InboxOptions {
+    /// `None` receives every entry.
+    pub lists: Option<Vec<ListFilter>>,
+    /// Whether the socket also receives the site's counts and desk.
+    #[serde(default)]
+    pub overview: bool,
+}
+
+impl InboxOptions {
     /// # Errors
-    /// The message for the client if `lists` is invalid.
-    pub fn parse_all(frame: &[u8]) -> Result<Option<Vec<ListFilter>>, &'static str> {
+    /// The message for the client if a field is invalid.
+    pub fn parse(frame: &[u8]) -> Result<InboxOptions, &'static str> {
         #[derive(Deserialize)]
         struct Frame {
-            inbox: Body,
-        }
-        #[derive(Deserialize)]
-        struct Body {
-            lists: Option<Vec<ListFilter>>,
+            inbox: InboxOptions,
         }
         let is_small =
             |lists: &[ListFilter]| lists.len() <= LISTS_MAX && lists.iter().all(|list| list.states.len() <= STATES_MAX);
         match serde_json::from_slice::<Frame>(frame) {
-            Ok(frame) if frame.inbox.lists.as_deref().is_none_or(is_small) => Ok(frame.inbox.lists),
-            _ => Err("inbox.lists: expected up to 8 objects with optional states, agent and team"),
+            Ok(frame) if frame.inbox.lists.as_deref().is_none_or(is_small) => Ok(frame.inbox),
+            _ => {
+                Err("inbox.lists must be up to 8 objects with optional states, agent and team, and overview a boolean")
+            }
         }
     }
+}
 
+impl ListFilter {
     fn matches(&self, (_, state, agent, team): Membership) -> bool {
         (self.states.is_empty() || self.states.contains(&state))
             && self.agent.is_none_or(|wanted| agent == Some(wanted))
@@ -164,7 +173,8 @@ mod tests {
     }
 
     fn parse(lists: &Value) -> Result<Option<Vec<ListFilter>>, &'static str> {
-        ListFilter::parse_all(json!({ "id": 1, "inbox": { "on": true, "lists": lists } }).to_string().as_bytes())
+        let frame = json!({ "id": 1, "inbox": { "on": true, "lists": lists } }).to_string();
+        InboxOptions::parse(frame.as_bytes()).map(|options| options.lists)
     }
 
     #[test]
@@ -213,7 +223,7 @@ mod tests {
 
     #[test]
     fn lists_are_optional_and_invalid_ones_are_refused() {
-        assert!(ListFilter::parse_all(br#"{"id":1,"inbox":{}}"#).unwrap().is_none());
+        assert!(InboxOptions::parse(br#"{"id":1,"inbox":{}}"#).unwrap().lists.is_none());
         for wrong in [json!(7), json!([{ "agent": "x" }]), json!([{ "states": ["x"] }]), json!(vec![json!({}); 9])] {
             assert!(parse(&wrong).is_err(), "{wrong}");
         }

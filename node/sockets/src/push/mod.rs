@@ -19,5 +19,6 @@ mod visitors;
 pub use accounts::watch_accounts;
 pub use admission::SocketLimits;
 pub use hub::{Hub, SOCKETS_MAX};
+pub use inbox::OverviewFollower;
 pub use retry::Missed;
 pub use subscriptions::Subscribers;

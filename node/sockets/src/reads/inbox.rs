@@ -27,8 +27,9 @@ use utoipa::ToSchema;
 pub const LINES_MAX: usize = 200;
 /// The maximum number of slices of closed conversations that one response scans per shard.
 const SLICES_MAX: usize = 50;
-/// The maximum number of events per shard that one check for changes reads.
-const EVENTS_MAX: usize = 1_000;
+/// The maximum number of events per shard that one check for changes reads. A node that sheds load checks only every two
+/// seconds, and must still keep up.
+const EVENTS_MAX: usize = 4_000;
 
 /// The sort order of a conversation list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,7 +3,7 @@
 
 use super::forbidden;
 use crate::connection::{Socket, Who};
-use crate::push::inbox_filter::ListFilter;
+use crate::push::inbox_filter::InboxOptions;
 use proto::client::{ErrorCode, ErrorInfo, Format, Reply, ServerFrame};
 use std::sync::Arc;
 
@@ -13,9 +13,10 @@ pub(super) fn follow(socket: &Arc<Socket>, who: Who, id: u64, on: bool, frame: &
         socket.hub.inboxes.remove(socket);
         return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
     }
-    let lists = if socket.format() == Format::Json { ListFilter::parse_all(frame) } else { Ok(None) };
-    match lists {
-        Ok(lists) => socket.hub.inboxes.add(socket, site, lists),
+    let options =
+        if socket.format() == Format::Json { InboxOptions::parse(frame) } else { Ok(InboxOptions::default()) };
+    match options {
+        Ok(options) => socket.hub.inboxes.add(socket, site, options),
         Err(message) => return socket.error(Some(id), ErrorInfo::new(ErrorCode::BadRequest, message)),
     }
     let socket = socket.clone();
