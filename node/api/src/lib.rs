@@ -74,14 +74,23 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect
 
 /// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
 /// regular expression match, so these come first, in this order. No other route may match them.
-const FREQUENT_PATHS: [&str; 7] = [
+const FREQUENT_PATHS: [&str; 16] = [
     "/v1/inbox",
     "/v1/inbox/counts",
     "/v1/me/seat",
     "/v1/desk",
     "/v1/tickets",
+    "/v1/inbox/lines",
+    "/v1/visitors/online",
     "/v1/conversations/{session}/events",
     "/v1/conversations/{session}",
+    "/v1/conversations/{session}/customer",
+    "/v1/agents",
+    "/v1/attributes",
+    "/v1/end-to-end",
+    "/v1/labels",
+    "/v1/me",
+    "/v1/sla",
 ];
 
 type Table = Vec<Route<Access>>;

@@ -4,7 +4,7 @@ import { clock } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
 import { formatFutureTime, formatWait } from '../format-time.ts'
-import { useNow, useScreen } from '../use-screen.ts'
+import { useDesk, useNow, useScreen } from '../use-screen.ts'
 import { usePartWords } from './part-words.ts'
 
 const TICK_MS = 1000
@@ -20,9 +20,10 @@ interface SlaTagProps {
 /** The time that is left for the next reply, if the site has an SLA. */
 export function SlaTag({ state: { session, view }, showsDeadline = false }: SlaTagProps) {
   const { api } = useScreen().desk
+  const { hasSla } = useDesk()
   const [sla, setSla] = useState<LineView['sla']>()
   const reloadedAt = useNow(RELOAD_MS)
-  const canBeDue = view !== null && view.state !== 'closed' && view.state !== 'bot'
+  const canBeDue = hasSla && view !== null && view.state !== 'closed' && view.state !== 'bot'
   // Fetch the deadline here, because the open conversation may not be in the current list.
   useEffect(() => {
     if (!canBeDue) return setSla(undefined)

@@ -110,6 +110,8 @@ export class Conversation extends Observable<ConversationState> {
   #typingTimer: ReturnType<typeof setTimeout> | undefined
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #refreshing: Promise<void> | null = null
+  /** The seq of the last event that needs a new view, and the head of the last view that was fetched. */
+  #heads = { needed: 0, fetched: 0 }
   #isOutdated = false
   #typedAt = 0
   #fileUrlsLoadedAt = Date.now()
@@ -268,6 +270,7 @@ export class Conversation extends Observable<ConversationState> {
       try {
         const isFirst = !this.#view
         const view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
+        this.#heads.fetched = view.head
         // The socket may already have delivered events that are newer than the response.
         this.#view = this.#log.events.filter(({ seq }) => seq > view.head).reduce(applyEvent, view)
         if (isFirst) this.wake()
@@ -374,6 +377,14 @@ export class Conversation extends Observable<ConversationState> {
     this.#refreshTimer = setTimeout(() => void this.refresh(), wait)
   }
 
+  /** The first events of a conversation arrive while its view is loading, and that view usually includes them. */
+  #refreshUnlessFetched(seq: number) {
+    this.#heads.needed = Math.max(this.#heads.needed, seq)
+    void (this.#refreshing ?? Promise.resolve()).then(() => {
+      if (this.#heads.fetched < this.#heads.needed && !this.#isNotFound) this.#refreshLater()
+    })
+  }
+
   async loadEarlier(): Promise<void> {
     const { first } = this.#log
     if (first <= 1) return
@@ -416,7 +427,8 @@ export class Conversation extends Observable<ConversationState> {
     const isContiguous = this.#log.push(event)
     if (isContiguous && this.#view) this.#view = applyEvent(this.#view, event)
     const changesLimits = this.#view?.link && (event.delivery || event.from?.kind === 'visitor')
-    if (!isContiguous || needsRefresh(event) || changesLimits || !this.#view) this.#refreshLater()
+    if (!isContiguous || changesLimits || (this.#view && needsRefresh(event))) this.#refreshLater()
+    else if (!this.#view) this.#refreshUnlessFetched(event.seq)
     this.#changed()
   }
 
@@ -551,8 +563,11 @@ export class Conversation extends Observable<ConversationState> {
   markRead(): void {
     const { cursor } = this.#log
     if (!cursor || !this.isMine || this.#myRead >= cursor) return
+    // Nobody waits for the agent to read their own reply.
+    const last = this.#log.get(cursor)
+    const isOwnReply = this.#myRead === cursor - 1 && last?.kind === 'message' && last.from?.id === this.#options.me
     this.#myRead = cursor
-    this.#options.request('cursor', { session: this.session, received: cursor, read: cursor })
+    if (!isOwnReply) this.#options.request('cursor', { session: this.session, received: cursor, read: cursor })
     this.#changed()
   }
 

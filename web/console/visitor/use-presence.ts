@@ -3,8 +3,6 @@ import type { OnlineView } from '../../api/types.ts'
 import { useScreen } from '../use-screen.ts'
 
 const POLL_MS = 10_000
-/** How many pages of online visitors are searched for the session. */
-const PAGES_MAX = 5
 
 /** Returns the visitor's current visit, null if they are offline, or undefined while that is unknown. */
 export function usePresence(session: string): OnlineView | null | undefined {
@@ -13,19 +11,10 @@ export function usePresence(session: string): OnlineView | null | undefined {
   useEffect(() => {
     let isCurrent = true
     const poll = async () => {
-      let next: string | null = ''
-      let isPartial = false
-      for (let page = 0; next !== null && page < PAGES_MAX && isCurrent; page++) {
-        const response: { visitors: OnlineView[]; next: string | null; partial: boolean } = await api.get(
-          `visitors/online?limit=200${next && `&after=${next}`}`,
-        )
-        const found = response.visitors.find(each => each.session === session)
-        if (found && isCurrent) return setOnline(found)
-        isPartial ||= response.partial
-        next = response.next
-      }
+      const path = `visitors/online?sessions=${session}`
+      const { visitors, partial } = await api.get<{ visitors: OnlineView[]; partial: boolean }>(path)
       // The visitor may be connected to a node that did not respond.
-      if (isCurrent) setOnline(isPartial ? undefined : null)
+      if (isCurrent) setOnline(visitors.find(each => each.session === session) ?? (partial ? undefined : null))
     }
     const pollIfVisible = () => {
       if (!document.hidden) poll().catch(() => {})

@@ -15,7 +15,7 @@ use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
 use proto::log::command::Target;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::UNIX_EPOCH;
 use utoipa::{IntoParams, ToSchema};
 use woothee::parser::Parser;
@@ -183,7 +183,7 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
     let limit = request.limit.min(LIMIT_MAX + 1);
     let (mut sessions, mut page) = (Vec::new(), BTreeMap::<SessionId, OnlineVisitor>::new());
-    hub.each_socket(|socket| {
+    let mut visit = |socket: &Socket| {
         let Some(session) = session_of(socket, request.site).filter(|session| request.wants(*session)) else { return };
         sessions.push(session);
         // Describing a visitor is expensive, so those who cannot be on the page are only counted.
@@ -197,7 +197,13 @@ pub fn on_this_node(hub: &Hub, request: &OnlineRequest) -> OnlineResponse {
         if page.len() > limit {
             page.pop_last();
         }
-    });
+    };
+    if request.sessions.is_empty() {
+        hub.each_socket(|socket| visit(socket));
+    }
+    for session in request.sessions.iter().collect::<BTreeSet<_>>() {
+        hub.sockets_of(*session).iter().for_each(|socket| visit(socket));
+    }
     sessions.sort_unstable();
     sessions.dedup();
     OnlineResponse { visitors: page.into_values().collect(), count: sessions.len() as u64 }
