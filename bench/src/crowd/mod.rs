@@ -24,11 +24,13 @@ pub enum Activity {
     Searches,
     /// The reloads of lists, people and settings.
     Reloads,
-    DeskPolls,
-    CountPolls,
+    /// The counts and the desk, whether they are pushed or polled.
+    Overview,
     LiveInbox,
     Typing,
     ReadMarks,
+    /// What the console shows beside the messages: the customer, their presence, the ticket and the deadline.
+    Details,
     /// Closing conversations, assigning new ones, and loading them in the console.
     Assignment,
 }
@@ -37,13 +39,22 @@ impl Activity {
     pub const ALL: [Activity; 8] = [
         Activity::Searches,
         Activity::Reloads,
-        Activity::DeskPolls,
-        Activity::CountPolls,
+        Activity::Overview,
         Activity::LiveInbox,
         Activity::Typing,
         Activity::ReadMarks,
+        Activity::Details,
         Activity::Assignment,
     ];
+}
+
+/// Parts of a response time. Each is `None` if it has no samples.
+#[derive(Debug, Clone, serde::Serialize)]
+pub struct Waits {
+    /// Until a visitor's question is acknowledged.
+    pub median_ack_ms: Option<f64>,
+    /// Until one of a console's connections is free for a request.
+    pub mean_connection_wait_ms: Option<f64>,
 }
 
 /// Response times by kind of question, and errors.
@@ -54,6 +65,10 @@ pub struct Outcomes {
     acks_us: RefCell<Vec<u64>>,
     /// Whether `acks_us` is filled. This is off by default, because a long run would collect too many samples.
     keeps_acks: bool,
+    /// How long the consoles' requests have waited for a free connection, and their number.
+    connection_waits: Cell<(Duration, u32)>,
+    /// The consoles' requests by route and their frames by verb. They are counted only once this is set.
+    pub requests: RefCell<Option<BTreeMap<String, u64>>>,
     pub errors: Cell<u64>,
     pub disconnects: Cell<u64>,
 }
@@ -81,13 +96,30 @@ impl Outcomes {
         self.acks_us.borrow_mut().push(took.as_micros() as u64);
     }
 
-    /// Returns the mean response time and the median time to an ack, in milliseconds, and clears all samples.
-    /// Each value is `None` if it has no samples.
-    pub fn take_times_ms(&self) -> (Option<f64>, Option<f64>) {
+    pub fn record_request(&self, name: impl FnOnce() -> String) {
+        if let Some(requests) = self.requests.borrow_mut().as_mut() {
+            *requests.entry(name()).or_default() += 1;
+        }
+    }
+
+    pub fn record_connection_wait(&self, waited: Duration) {
+        self.connection_waits.update(|(total, count)| (total + waited, count + 1));
+    }
+
+    /// Returns where the time has gone since the last call, and clears those samples.
+    pub fn take_waits(&self) -> Waits {
         let mut acks_us = self.acks_us.take();
         acks_us.sort_unstable();
-        let mean_ms = self.times_us.take().get("all").map(|times| round(times.mean() / 1e3, 1));
-        (mean_ms, acks_us.get(acks_us.len() / 2).map(|us| round(*us as f64 / 1e3, 2)))
+        let (total, count) = self.connection_waits.take();
+        Waits {
+            median_ack_ms: acks_us.get(acks_us.len() / 2).map(|us| round(*us as f64 / 1e3, 2)),
+            mean_connection_wait_ms: total.checked_div(count).map(|mean| round(mean.as_secs_f64() * 1e3, 1)),
+        }
+    }
+
+    /// Returns the mean and the p99 of the response times in milliseconds, if there are any, and clears them.
+    pub fn take_times_ms(&self) -> Option<(f64, f64)> {
+        self.times_us.take().get("all").map(|times| (round(times.mean() / 1e3, 1), quantile_ms(times, 0.99)))
     }
 
     pub fn answered(&self) -> u64 {

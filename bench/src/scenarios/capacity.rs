@@ -1,4 +1,5 @@
-//! Finds the highest load with a mean response under 50 ms, for two builds in turn.
+//! Finds the highest load with a mean response under 50 ms, for two builds in turn, and compares their p99 above the
+//! other build's limit.
 //! Invariant: a load passes only if it causes no errors and no load shedding.
 //! For this build, the search index must also keep up.
 
@@ -21,26 +22,37 @@ const FIRST_MESSAGES_PER_S: f64 = 500.0;
 const LOADS_MAX: usize = 8;
 /// The search ends when the lowest failed load is less than this multiple of the highest passed one.
 const PRECISION: f64 = 1.1;
+/// Both builds are also measured at this multiple of the other build's highest load.
+const OVERLOAD_FACTOR: f64 = 1.3;
 
-/// Prints one line of JSON per load, and one with the result.
+/// Prints one line of JSON per load, and two with the results.
 /// # Errors
 /// A cluster does not start, or a build fails at every load.
 pub async fn run(target: &TargetArgs, other: &Path, duration: Duration) -> anyhow::Result<()> {
-    let ours = Box::pin(highest_load(target, &binary()?, true, duration)).await?;
-    let theirs = Box::pin(highest_load(target, other, false, duration)).await?;
-    let ratio = ours.as_ref().zip(theirs.as_ref()).map(|(a, b)| round(a.messages_per_s / b.messages_per_s, 2));
+    let mut site = Box::pin(start(target, other)).await?;
+    let theirs = Box::pin(highest_load(&mut site, false, duration)).await?;
+    let overload = (theirs.messages_per_s * OVERLOAD_FACTOR).round();
+    Box::pin(site.recover(false)).await;
+    let their_overload = Box::pin(site.measure(overload, duration)).await?;
+    drop(site);
+
+    let mut site = Box::pin(start(target, &binary()?)).await?;
+    let ours = Box::pin(highest_load(&mut site, true, duration)).await?;
+    Box::pin(site.recover(true)).await;
+    let our_overload = Box::pin(site.measure(overload, duration)).await?;
+
+    let ratio = round(ours.messages_per_s / theirs.messages_per_s, 2);
     println!("{}", json!({ "this": ours, "other": theirs, "ratio": ratio }));
-    ratio.map(drop).context("a build failed at every load")
+    let p99_ratio = our_overload.p99_response_ms.zip(their_overload.p99_response_ms).map(|(a, b)| round(a / b, 2));
+    println!("{}", json!({ "this": our_overload, "other": their_overload, "p99_ratio": p99_ratio }));
+    Ok(())
 }
 
-async fn highest_load(
-    target: &TargetArgs,
-    build: &Path,
-    is_this_build: bool,
-    duration: Duration,
-) -> anyhow::Result<Option<Measurement>> {
-    let cluster = Box::pin(target.start_build(build)).await?;
-    let mut site = Box::pin(Site::start(cluster, AGENTS, VISITORS)).await?;
+async fn start(target: &TargetArgs, build: &Path) -> anyhow::Result<Site> {
+    Box::pin(Site::start(Box::pin(target.start_build(build)).await?, AGENTS, VISITORS)).await
+}
+
+async fn highest_load(site: &mut Site, is_this_build: bool, duration: Duration) -> anyhow::Result<Measurement> {
     let (mut best, mut failed) = (None::<Measurement>, None);
     for _ in 0..LOADS_MAX {
         let Some(load) = next_load(best.as_ref().map(|best| best.messages_per_s), failed) else { break };
@@ -57,7 +69,7 @@ async fn highest_load(
             failed = Some(load);
         }
     }
-    Ok(best)
+    best.context("a build failed at every load")
 }
 
 /// Doubles or halves the load until one has passed and one has failed, and then bisects.

@@ -26,7 +26,7 @@ pub async fn run(target: &TargetArgs, duration: Duration) -> anyhow::Result<()> 
         let mut site = Box::pin(Site::start(cluster, agents, agents * VISITORS_PER_AGENT)).await?;
         let measured = Box::pin(site.measure(agents as f64 * MESSAGES_PER_S_PER_AGENT, duration)).await?;
         println!("{}", json!({ "consoles": agents, "measured": measured }));
-        medians_ms.push(measured.median_ack_ms.context("no question was acknowledged")?);
+        medians_ms.push(measured.waits.median_ack_ms.context("no question was acknowledged")?);
         is_clean &= site.errors() == 0 && !measured.has_shed;
     }
     let ratio = round(medians_ms[1] / medians_ms[0], 2);

@@ -4,8 +4,11 @@
 mod attribution;
 mod capacity;
 mod consoles;
+mod idle_consoles;
+mod requests;
 mod rules;
 pub mod site;
+mod tickets;
 
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -44,8 +47,8 @@ pub struct ScenariosArgs {
     /// Mean seconds between an answer and the user's next question.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     think_secs: u64,
-    /// Measured seconds per scenario. Default: 60, or 30 with `--consoles`, 20 per step with `--attribute`, and 10 per
-    /// load with `--against`.
+    /// Measured seconds per scenario. Default: 60, or 30 with `--consoles` and `--idle-consoles`, 30 per load with
+    /// `--against`, and 20 per step with `--attribute`.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     secs: Option<u64>,
     /// Instead of the scenarios, compare the median acknowledgment with 100 and with 1,000 consoles.
@@ -61,6 +64,12 @@ pub struct ScenariosArgs {
     /// Run each scenario also with the `everdesk` at this path, and print the ratios of the responses and CPU time.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["against", "consoles"])]
     compare_with: Option<PathBuf>,
+    /// Instead of the scenarios, compare the CPU time for 1,000 idle consoles with that of `--compare-with`.
+    #[arg(long, requires = "compare_with", conflicts_with = "visitors")]
+    idle_consoles: bool,
+    /// Instead of the scenarios, count the requests of one console during one conversation.
+    #[arg(long, conflicts_with_all = ["against", "visitors", "consoles", "attribute", "compare_with"])]
+    requests: bool,
     #[command(flatten)]
     target: TargetArgs,
 }
@@ -71,6 +80,16 @@ enum Scenario {
     Text,
     Images,
     Bot,
+    /// Like `text`, beside a backlog of 10,000 tickets, automation rules and an SLA.
+    Tickets,
+}
+
+/// The result of one scenario with one build.
+struct Run {
+    outcomes: Rc<Outcomes>,
+    cpu_us_per_answer: f64,
+    /// The memory of the largest node.
+    memory_mib: u64,
 }
 
 /// Prints one line of JSON per scenario.
@@ -86,17 +105,25 @@ pub async fn run(args: &ScenariosArgs) -> anyhow::Result<()> {
         return Box::pin(attribution::run(&target, duration(20))).await;
     }
     if let Some(other) = &args.against {
-        return Box::pin(capacity::run(&target, other, duration(10))).await;
+        return Box::pin(capacity::run(&target, other, duration(30))).await;
+    }
+    if let Some(other) = args.compare_with.as_ref().filter(|_| args.idle_consoles) {
+        return Box::pin(idle_consoles::run(&target, other, duration(30))).await;
+    }
+    if args.requests {
+        return Box::pin(requests::run(&target)).await;
     }
     let mut errors = 0;
     for &scenario in &args.scenarios {
-        let (ours, our_cpu_us) = Box::pin(measure(args, &binary()?, scenario, duration(60))).await?;
-        errors += ours.errors.get();
+        let ours = Box::pin(measure(args, &binary()?, scenario, duration(60))).await?;
+        errors += ours.outcomes.errors.get();
         if let Some(other) = &args.compare_with {
-            let (theirs, their_cpu_us) = Box::pin(measure(args, other, scenario, duration(60))).await?;
+            let theirs = Box::pin(measure(args, other, scenario, duration(60))).await?;
             let ratios = json!({
-                "scenario": scenario, "mean_ratio": ours.mean_ratios(&theirs),
-                "cpu_ratio": round(our_cpu_us / their_cpu_us, 2), "errors_of_other": theirs.errors.get(),
+                "scenario": scenario, "mean_ratio": ours.outcomes.mean_ratios(&theirs.outcomes),
+                "cpu_ratio": round(ours.cpu_us_per_answer / theirs.cpu_us_per_answer, 2),
+                "memory_ratio": round(ours.memory_mib as f64 / theirs.memory_mib as f64, 2),
+                "errors_of_other": theirs.outcomes.errors.get(),
             });
             println!("{ratios}");
         }
@@ -105,15 +132,9 @@ pub async fn run(args: &ScenariosArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Also returns the nodes' CPU time per answer, in microseconds.
-async fn measure(
-    args: &ScenariosArgs,
-    build: &Path,
-    scenario: Scenario,
-    duration: Duration,
-) -> anyhow::Result<(Rc<Outcomes>, f64)> {
+async fn measure(args: &ScenariosArgs, build: &Path, scenario: Scenario, duration: Duration) -> anyhow::Result<Run> {
     let (script, reference_users, reference_ms) = match scenario {
-        Scenario::Text => (Script::text(), 50_000, 28),
+        Scenario::Text | Scenario::Tickets => (Script::text(), 50_000, 28),
         Scenario::Images => (Script::images(), 20_000, 142),
         Scenario::Bot => (Script::bot(), 30_000, 67),
     };
@@ -125,12 +146,15 @@ async fn measure(
     let mut target = args.target.with_shedding();
     target.node_args.push("--trusted-proxy=127.0.0.0/8".to_owned());
     let mut cluster = Box::pin(target.start_build(build)).await?;
-    let (script, outcomes) = (Rc::new(script), Rc::new(Outcomes::default()));
+    let (script, outcomes) = (Rc::new(script), Rc::new(Outcomes::with_acks()));
     let consoles = if matches!(scenario, Scenario::Bot) {
         bots::add_bot(&cluster, BOT_ENTRIES).await?;
         None
     } else {
         let token = bots::add_site(&cluster, channels::SITE).await?;
+        if matches!(scenario, Scenario::Tickets) {
+            Box::pin(tickets::add_backlog(&cluster, &token)).await?;
+        }
         let size = count.div_ceil(console::CAPACITY) + 1;
         Some(Box::pin(console::start(&cluster, &token, size, outcomes.clone())).await?)
     };
@@ -143,6 +167,9 @@ async fn measure(
     for visitor in visitors {
         chats.spawn_local(chat(visitor, think, from, until));
     }
+    sleep_until(from).await;
+    consoles.iter().for_each(console::Consoles::end_warm_up);
+    outcomes.take_waits();
     let cpu = cpu_percent(&cluster, from, until).await;
     let nodes = Resources::sample_nodes(&mut cluster).await?;
     chats.join_all().await;
@@ -151,12 +178,13 @@ async fn measure(
     let result = json!({
         "scenario": scenario, "build": build, "visitors": count, "agents": agents, "load_of_users": users,
         "think_secs": round(think.as_secs_f64(), 1), "answers_per_s": round(answered as f64 / duration.as_secs_f64(), 1),
-        "response": outcomes.response_times(), "reference_mean_ms": reference_ms,
+        "response": outcomes.response_times(), "waits": outcomes.take_waits(), "reference_mean_ms": reference_ms,
         "errors": errors, "disconnects": outcomes.disconnects.get(), "cpu_percent": cpu, "nodes": nodes,
         "cpu_us_per_answer": round(cpu_us, 0),
     });
     println!("{result}");
-    Ok((outcomes, cpu_us))
+    let memory_mib = nodes.iter().map(|node| node.memory_mib).max().unwrap_or(0);
+    Ok(Run { outcomes, cpu_us_per_answer: cpu_us, memory_mib })
 }
 
 async fn connect_visitors(

@@ -16,7 +16,7 @@ use crate::bots::{add_site, request};
 use crate::channels::SITE;
 use crate::crowd::console::{self, Consoles};
 use crate::crowd::visitor::{QUESTIONS_PER_CONVERSATION, Script, Visitor};
-use crate::crowd::{Activity, Outcomes};
+use crate::crowd::{Activity, Outcomes, Waits};
 use crate::indexing::{ms_until_found, new_word};
 use crate::target::metric_sum;
 
@@ -48,7 +48,9 @@ pub struct Measurement {
     /// The message rate, counting both questions and answers.
     pub messages_per_s: f64,
     pub mean_response_ms: Option<f64>,
-    pub median_ack_ms: Option<f64>,
+    pub p99_response_ms: Option<f64>,
+    #[serde(flatten)]
+    pub waits: Waits,
     /// `None` if search did not find a message within [`SEARCH_DELAY_MAX`].
     pub search_delay_ms: Option<u64>,
     /// The number of errors, including lost connections.
@@ -71,6 +73,7 @@ impl Site {
         let mut site = Site { consoles, visitors, prober, cluster, token, outcomes };
         let (now, period) = (Instant::now(), site.period(WARM_UP_MESSAGES_PER_S));
         site.visitors = site.spawn_chats(period, now + period, now + period).join_all().await;
+        site.consoles.end_warm_up();
         Ok(site)
     }
 
@@ -78,10 +81,7 @@ impl Site {
     /// # Errors
     /// A node refuses a rule.
     pub async fn add_rules(&self, count: usize) -> anyhow::Result<()> {
-        for number in 0..count {
-            let path = format!("/v1/automations/rule-{number}");
-            request(&self.cluster.node(1).client, &self.token, "PUT", &path, &rules::rule(number)).await?;
-        }
+        rules::add(&self.cluster, &self.token, count).await?;
         wait::pause(RULES_DELAY).await;
         Ok(())
     }
@@ -110,6 +110,7 @@ impl Site {
     /// A node does not report its metrics.
     pub async fn measure(&mut self, messages_per_s: f64, duration: Duration) -> anyhow::Result<Measurement> {
         let (errors, refused) = (self.errors(), metric_sum(&self.cluster, "chat_load_shedding_refused_total").await?);
+        self.outcomes.take_waits();
         let from = Instant::now() + LEAD_IN;
         let until = from + duration;
         let chats = self.spawn_chats(self.period(messages_per_s), from, until);
@@ -120,13 +121,14 @@ impl Site {
             Box::pin(self.watch_shedding(from, until)),
         );
         self.visitors = chats.join_all().await;
-        let (mean_response_ms, median_ack_ms) = self.outcomes.take_times_ms();
+        let (mean_response_ms, p99_response_ms) = self.outcomes.take_times_ms().unzip();
         let has_shed = has_shed? || metric_sum(&self.cluster, "chat_load_shedding_refused_total").await? > refused;
         let errors = self.errors() - errors;
         Ok(Measurement {
             messages_per_s,
             mean_response_ms,
-            median_ack_ms,
+            p99_response_ms,
+            waits: self.outcomes.take_waits(),
             search_delay_ms,
             errors,
             has_shed,

@@ -1,11 +1,17 @@
 //! One agent's HTTP requests, over a few keep-alive connections like those of a browser.
 
 use std::cell::RefCell;
+use std::rc::Rc;
+use std::str::FromStr;
+use std::time::Instant;
 
 use anyhow::ensure;
 use harness::http::Connection;
+use proto::ids::SessionId;
 use serde_json::Value;
 use tokio::sync::Semaphore;
+
+use crate::crowd::Outcomes;
 
 /// A browser's limit for one host.
 const CONNECTIONS_MAX: usize = 6;
@@ -15,11 +21,12 @@ pub struct Api {
     pub token: String,
     idle: RefCell<Vec<Connection>>,
     slots: Semaphore,
+    outcomes: Rc<Outcomes>,
 }
 
 impl Api {
-    pub fn new(addr: String, token: String) -> Api {
-        Api { addr, token, idle: RefCell::default(), slots: Semaphore::new(CONNECTIONS_MAX) }
+    pub fn new(addr: String, token: String, outcomes: Rc<Outcomes>) -> Api {
+        Api { addr, token, idle: RefCell::default(), slots: Semaphore::new(CONNECTIONS_MAX), outcomes }
     }
 
     /// Returns the body unparsed, because the load generator shares the machine with the nodes.
@@ -31,12 +38,15 @@ impl Api {
         Ok(serde_json::from_slice(&self.get(path).await?)?)
     }
 
-    pub async fn post(&self, path: &str, key: &str, body: &Value) -> anyhow::Result<()> {
-        self.request("POST", path, Some(key), body.to_string().as_bytes()).await.map(drop)
+    pub async fn post(&self, path: &str, key: &str, body: &Value) -> anyhow::Result<Value> {
+        Ok(serde_json::from_slice(&self.request("POST", path, Some(key), body.to_string().as_bytes()).await?)?)
     }
 
     async fn request(&self, method: &str, path: &str, key: Option<&str>, body: &[u8]) -> anyhow::Result<Vec<u8>> {
+        self.outcomes.record_request(|| format!("{method} {}", route_of(path)));
+        let queued = Instant::now();
         let _slot = self.slots.acquire().await?;
+        self.outcomes.record_connection_wait(queued.elapsed());
         let bearer = format!("Bearer {}", self.token);
         let mut headers = vec![("Authorization", bearer.as_str())];
         if let Some(key) = key {
@@ -60,4 +70,11 @@ impl Api {
             return Ok(answer.body);
         }
     }
+}
+
+/// Removes the query, and replaces a session ID with its placeholder.
+fn route_of(path: &str) -> String {
+    let segments = path.split('?').next().unwrap_or(path).split('/');
+    let name = |segment| if SessionId::from_str(segment).is_ok() { "{session}" } else { segment };
+    segments.map(name).collect::<Vec<_>>().join("/")
 }

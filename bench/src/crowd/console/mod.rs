@@ -1,10 +1,11 @@
-//! Agents who work as in the console: they poll, follow the live inbox, and read, type and answer every message at once.
+//! Agents who work as in the console: they follow the live inbox, and read, type and answer every message at once.
 //! Invariant: a message is answered once, although later agents also receive it.
 
 mod api;
+mod pane;
 mod polls;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
@@ -19,6 +20,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
 
 use self::api::Api;
+use self::polls::Pushes;
 use super::{Activity, Outcomes};
 use crate::bots::request;
 use crate::channels::SITE;
@@ -51,13 +53,19 @@ impl Consoles {
         self.team.is_on(activity)
     }
 
+    /// Until this is called, consoles load only what they need to answer. All first conversations begin within seconds,
+    /// which is far faster than agents open them.
+    pub fn end_warm_up(&self) {
+        self.team.is_warming_up.set(false);
+    }
+
     /// # Errors
     /// A console has stopped.
     pub async fn switch_off(&self, activity: Activity) -> anyhow::Result<()> {
         self.team.switched_off.borrow_mut().push(activity);
-        if activity == Activity::LiveInbox {
+        if matches!(activity, Activity::Overview | Activity::LiveInbox) {
             for console in &self.all {
-                console.frames.send(("inbox", json!({ "on": false }))).await?;
+                console.frames.send(("inbox", console.subscription())).await?;
             }
         }
         Ok(())
@@ -67,8 +75,10 @@ impl Consoles {
 struct Team {
     size: usize,
     switched_off: RefCell<Vec<Activity>>,
-    /// Whether the server is older than 0.4.0. The console of those releases loads all data, and so does this one.
-    is_legacy_server: bool,
+    is_warming_up: Cell<bool>,
+    /// Whether the server is release 0.4.0, whose console requests more than the current one.
+    is_released: bool,
+    has_sla: bool,
     /// The seq of the last answered message of each session.
     answered: RefCell<HashMap<String, u64>>,
     outcomes: Rc<Outcomes>,
@@ -89,6 +99,11 @@ struct Console {
     frames: mpsc::Sender<(&'static str, Value)>,
     seat_changed: Notify,
     own_changed: Notify,
+    /// Wakes the request for ticket numbers.
+    rows_changed: Notify,
+    pushes: Pushes,
+    /// The session that the agent has opened last.
+    shown: RefCell<String>,
     last_question: RefCell<String>,
 }
 
@@ -98,11 +113,13 @@ struct Console {
 pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Outcomes>) -> anyhow::Result<Consoles> {
     let addr = &cluster.node(1).client;
     let counts = request(addr, token, "GET", "/v1/inbox/counts?summary=true", &Value::Null).await?;
-    let is_legacy_server = counts["online_visitors"].is_null();
+    let sla = request(addr, token, "GET", "/v1/sla", &Value::Null).await?;
     let team = Rc::new(Team {
         size,
         switched_off: RefCell::default(),
-        is_legacy_server,
+        is_warming_up: Cell::new(true),
+        is_released: counts["mailboxes"].is_null(),
+        has_sla: !sla["first_response_seconds"].is_null(),
         answered: RefCell::default(),
         outcomes,
     });
@@ -113,12 +130,15 @@ pub async fn start(cluster: &Cluster, token: &str, size: usize, outcomes: Rc<Out
         let (frames, outgoing) = mpsc::channel(FRAMES_LEN_MAX);
         let console = Rc::new(Console {
             team: team.clone(),
-            api: Api::new(cluster.clients_from(number).swap_remove(0), token),
+            api: Api::new(cluster.clients_from(number).swap_remove(0), token, team.outcomes.clone()),
             agent,
             shows_queue: number.is_multiple_of(QUEUE_EVERY),
             frames,
             seat_changed: Notify::new(),
             own_changed: Notify::new(),
+            rows_changed: Notify::new(),
+            pushes: Pushes::default(),
+            shown: RefCell::default(),
             last_question: RefCell::default(),
         });
         let socket = Box::pin(console.connect()).await?;
@@ -135,19 +155,24 @@ async fn sign_in(addr: &str, token: &str, number: usize) -> anyhow::Result<(Stri
     let name = format!("agent-{number}");
     request(addr, token, "POST", "/v1/agents", &json!({ "name": name, "password": PASSWORD })).await?;
     let login = http::login(addr, SITE, &name, PASSWORD).await?;
-    request(addr, token, "PUT", &format!("/v1/seats/{}", login.agent), &json!({ "capacity": CAPACITY })).await?;
+    let seat = json!({ "capacity": CAPACITY, "channels": [{ "channel": "email", "capacity": 0 }] });
+    request(addr, token, "PUT", &format!("/v1/seats/{}", login.agent), &seat).await?;
     Ok((login.agent.to_string(), login.token))
 }
 
 impl Console {
     async fn connect(&self) -> anyhow::Result<Socket> {
         let mut socket = Socket::hello(&self.api.addr, &self.api.token, None).await?;
-        let mut lists = vec![json!({ "agent": self.agent })];
-        lists.extend(self.shows_queue.then(|| json!({ "states": ["waiting"] })));
-        // Older builds ignore the lists.
-        socket.send(&json!({ "id": 2, "inbox": { "on": true, "lists": lists } })).await?;
+        socket.send(&json!({ "id": 2, "inbox": self.subscription() })).await?;
         socket.send(&json!({ "id": 3, "seat": { "state": "online" } })).await?;
         Ok(socket)
+    }
+
+    fn subscription(&self) -> Value {
+        let mut lists = vec![json!({ "agent": self.agent })];
+        lists.extend(self.shows_queue.then(|| json!({ "states": ["waiting"] })));
+        // A build that does not push the overview ignores that field.
+        json!({ "on": self.team.is_on(Activity::LiveInbox), "lists": lists, "overview": self.team.is_on(Activity::Overview) })
     }
 
     async fn stay_connected(self: &Rc<Self>, first: Socket, mut outgoing: mpsc::Receiver<(&'static str, Value)>) {
@@ -178,9 +203,10 @@ impl Console {
             let (verb, body) = tokio::select! {
                 text = socket.next_text() => {
                     let Some(text) = text else { bail!("a node closed a console's socket") };
-                    // Parsing the live inbox of an older build would take most of the load generator's core.
-                    if !text.starts_with(r#"{"inbox""#) {
-                        self.handle(serde_json::from_str(&text)?, &mut loaded, &mut tasks);
+                    // Parsing the live inbox would take much of the load generator's core.
+                    match text.strip_prefix(r#"{"inbox":"#) {
+                        Some(push) => self.pushes.record(push),
+                        None => self.handle(serde_json::from_str(&text)?, &mut loaded, &mut tasks),
                     }
                     continue;
                 }
@@ -188,6 +214,7 @@ impl Console {
                 _ = pings.tick() => ("ping", json!({})),
             };
             id += 1;
+            self.team.outcomes.record_request(|| format!("frame {verb}"));
             socket.send(&json!({ "id": id, verb: body })).await?;
         }
     }
@@ -209,25 +236,30 @@ impl Console {
             return;
         }
         let (is_assigned, is_closed) = (event["kind"] == "assigned", event["kind"] == "closed");
-        if (is_assigned || is_closed) && !self.team.is_legacy_server {
+        if is_assigned || is_closed {
             self.own_changed.notify_one();
+            self.rows_changed.notify_one();
         }
         if is_closed {
             loaded.remove(&session);
-            return;
+            return self.spawn(tasks, async move |console| console.reload(&session).await);
         }
         let is_new = loaded.insert(session.clone());
-        let needs_history = is_assigned || (is_new && !is_question(&event));
-        if !needs_history && !is_question(&event) {
-            return;
+        if is_assigned || (is_new && !is_question(&event)) {
+            self.spawn(tasks, async move |console| console.open(&session).await);
+        } else if is_question(&event) {
+            self.spawn(tasks, async move |console| console.answer(&session, &event).await);
         }
+    }
+
+    fn spawn(
+        self: &Rc<Self>,
+        tasks: &mut JoinSet<()>,
+        work: impl AsyncFnOnce(&Console) -> anyhow::Result<()> + 'static,
+    ) {
         let console = self.clone();
         tasks.spawn_local(async move {
-            let done = match needs_history {
-                true => Box::pin(console.open(&session)).await,
-                false => Box::pin(console.answer(&session, &event)).await,
-            };
-            if let Err(error) = done {
+            if let Err(error) = Box::pin(work(&console)).await {
                 console.team.outcomes.record_error(&error);
             }
         });
@@ -240,7 +272,10 @@ impl Console {
         let view = self.api.get_json(&format!("/v1/conversations/{session}")).await?;
         let question = history["events"].as_array().into_iter().flatten().rfind(|event| is_question(event));
         match question {
-            Some(question) if view["agent"] == self.agent => self.answer(session, question).await,
+            Some(question) if view["agent"] == self.agent => {
+                tokio::try_join!(Box::pin(self.answer(session, question)), Box::pin(self.load_details(session)))
+                    .map(drop)
+            }
             _ => Ok(()),
         }
     }
@@ -253,9 +288,8 @@ impl Console {
         self.team.answered.borrow_mut().insert(session.to_owned(), seq);
         let text = question["text"].as_str().unwrap_or_default();
         self.last_question.replace(text.to_owned());
-        if self.team.is_on(Activity::ReadMarks) {
-            self.frames.send(("cursor", json!({ "session": session, "received": seq, "read": seq }))).await?;
-        }
+        self.shown.replace(session.to_owned());
+        self.mark_read(session, seq).await?;
         if self.team.is_on(Activity::Typing) {
             self.frames.send(("typing", json!({ "session": session, "on": true }))).await?;
         }
@@ -263,7 +297,20 @@ impl Console {
             self.api.get(image["url"].as_str().context("an attachment has no URL")?).await?;
         }
         let path = format!("/v1/conversations/{session}/events");
-        self.api.post(&path, &format!("{session}-{seq}"), &json!({ "text": text })).await
+        let key = format!("{session}-{seq}");
+        let reply = json!({ "text": text });
+        let (sent, ()) = tokio::try_join!(self.api.post(&path, &key, &reply), self.load_deadline(session))?;
+        if self.team.is_released {
+            self.mark_read(session, sent["seq"].as_u64().context("a reply has no seq")?).await?;
+        }
+        self.load_deadline(session).await
+    }
+
+    async fn mark_read(&self, session: &str, seq: u64) -> anyhow::Result<()> {
+        if self.team.is_on(Activity::ReadMarks) {
+            self.frames.send(("cursor", json!({ "session": session, "received": seq, "read": seq }))).await?;
+        }
+        Ok(())
     }
 }
 

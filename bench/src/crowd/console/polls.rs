@@ -1,12 +1,13 @@
 //! The requests that a console makes by itself. They imitate the measured version's `web/console/desk/`.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::Console;
-use crate::crowd::Activity::{self, CountPolls, DeskPolls, Reloads, Searches};
+use crate::crowd::Activity::{self, Details, Overview, Reloads, Searches};
 
 /// The console's delay between a change and the refresh that follows it.
 const REFRESH_DELAY: Duration = Duration::from_millis(300);
@@ -16,13 +17,49 @@ const PRELOADED_SEATS_MAX: usize = 20;
 /// The number of rows that the console loads for a list.
 const LIST_ROWS: usize = 100;
 
+/// After this time without a push, the console polls the counts or the desk again.
+const PUSH_TIMEOUT: Duration = Duration::from_secs(45);
+/// The shortest time between two requests for ticket numbers.
+const TICKETS_PAUSE_SECS: f64 = 5.0;
+
+/// What the socket has pushed, which decides what the console polls.
+#[derive(Default)]
+pub(super) struct Pushes {
+    counts_at: Cell<Option<Instant>>,
+    desk_at: Cell<Option<Instant>>,
+    /// Whether a conversation has changed since the counts were last due.
+    has_changes: Cell<bool>,
+}
+
+impl Pushes {
+    /// `push` is the text of an `inbox` frame's body.
+    pub fn record(&self, push: &str) {
+        let readable_at = |part: &str| part.starts_with('{').then(Instant::now);
+        if let Some(counts) = push.strip_prefix(r#"{"lines":[],"counts":"#) {
+            self.counts_at.set(readable_at(counts));
+        } else if let Some(desk) = push.strip_prefix(r#"{"lines":[],"desk":"#) {
+            self.desk_at.set(readable_at(desk));
+        } else {
+            self.has_changes.set(true);
+        }
+    }
+}
+
+fn is_pushed(at: &Cell<Option<Instant>>) -> bool {
+    at.get().is_some_and(|at| at.elapsed() < PUSH_TIMEOUT)
+}
+
 impl Console {
     /// Runs until it is dropped.
     pub(super) async fn poll(&self) {
         let never = Notify::new();
+        let counts_secs = || if self.pushes.has_changes.take() { 4.0 } else { 15.0 };
+        let keys_secs = || if self.team.is_released { 60.0 } else { self.reload_secs(60.0) };
         tokio::join!(
-            self.repeat(DeskPolls, || 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
-            self.repeat(CountPolls, || 4.0, &self.own_changed, async |_| self.load_counts().await),
+            self.repeat(Overview, || 5.0, &self.seat_changed, async |is_poll| self.load_desk(is_poll).await),
+            self.repeat(Overview, counts_secs, &self.own_changed, async |_| self.load_counts().await),
+            self.repeat(Reloads, keys_secs, &never, async |_| self.api.get("/v1/end-to-end").await.map(drop)),
+            self.load_tickets(),
             self.repeat(Reloads, || self.reload_secs(30.0), &never, async |_| self.load_lists().await),
             self.repeat(Reloads, || self.reload_secs(60.0), &never, async |_| self.load_people().await),
             self.repeat(Searches, || 300.0, &never, async |_| self.search().await),
@@ -54,34 +91,46 @@ impl Console {
     }
 
     fn reload_secs(&self, secs: f64) -> f64 {
-        if self.team.is_legacy_server { secs } else { secs * (self.team.size as f64 / AGENTS_AT_FULL_RATE).max(1.0) }
+        secs * (self.team.size as f64 / AGENTS_AT_FULL_RATE).max(1.0)
     }
 
     async fn load_desk(&self, is_poll: bool) -> anyhow::Result<()> {
+        if is_poll && is_pushed(&self.pushes.desk_at) {
+            return Ok(());
+        }
+        self.pushes.desk_at.set(None);
         let seats = if self.team.size > PRELOADED_SEATS_MAX { "mine" } else { "all" };
-        let path = match (self.team.is_legacy_server, is_poll) {
-            (true, _) => "/v1/desk".to_owned(),
-            (false, true) => format!("/v1/desk?seats={seats}&max_age_ms=1000"),
-            (false, false) => format!("/v1/desk?seats={seats}"),
-        };
-        self.api.get(&path).await.map(drop)
+        let max_age = if is_poll { "&max_age_ms=1000" } else { "" };
+        self.api.get(&format!("/v1/desk?seats={seats}{max_age}")).await.map(drop)
     }
 
     async fn load_counts(&self) -> anyhow::Result<()> {
-        if !self.team.is_legacy_server {
-            // This is the smallest `max_age_ms` that the console sends.
-            return self.api.get("/v1/inbox/counts?summary=true&max_age_ms=300").await.map(drop);
+        if is_pushed(&self.pushes.counts_at) {
+            return Ok(());
         }
-        self.api.get("/v1/inbox/counts").await?;
-        self.api.get("/v1/visitors/online?limit=1").await.map(drop)
+        let max_age_ms = if self.pushes.has_changes.get() { 300 } else { 1_000 };
+        self.api.get(&format!("/v1/inbox/counts?summary=true&max_age_ms={max_age_ms}")).await.map(drop)
+    }
+
+    /// Loads the ticket of the last conversation, soon after one has begun or ended.
+    async fn load_tickets(&self) {
+        while self.team.is_on(Details) {
+            self.rows_changed.notified().await;
+            sleep(REFRESH_DELAY).await;
+            let session = self.shown.borrow().clone();
+            if !session.is_empty()
+                && let Err(error) = Box::pin(self.api.get(&format!("/v1/tickets?sessions={session}"))).await
+            {
+                self.team.outcomes.record_error(&error);
+            }
+            sleep(Duration::from_secs_f64(self.reload_secs(TICKETS_PAUSE_SECS))).await;
+        }
     }
 
     async fn load_lists(&self) -> anyhow::Result<()> {
         self.load_list(&format!("state=open&agent={}", self.agent)).await?;
         if self.shows_queue {
             self.load_list("state=waiting&sort=wait").await?;
-        } else if self.team.is_legacy_server {
-            self.load_list(&format!("state=closed&agent={}", self.agent)).await?;
         }
         Ok(())
     }
