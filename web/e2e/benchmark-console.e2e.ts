@@ -52,7 +52,9 @@ async function answerCustomer(page: Page, name: string, questions: number): Prom
       .waitFor()
     await replyField(page).pressSequentially(`Answer ${nth}`)
     await page.keyboard.press('Enter')
-    await until('the answer arrives', WITHIN_MS, () => chat.state.items.some(({ text }) => text === `Answer ${nth}`))
+    await until('the answer arrives', WITHIN_MS, () =>
+      chat.state.items.some(item => 'text' in item && item.text === `Answer ${nth}`),
+    )
   }
   await site.api('POST', `conversations/${session}/close`, {})
   await page.waitForTimeout(SETTLE_MS)

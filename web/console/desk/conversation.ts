@@ -565,7 +565,8 @@ export class Conversation extends Observable<ConversationState> {
     if (!cursor || !this.isMine || this.#myRead >= cursor) return
     // Nobody waits for the agent to read their own reply.
     const last = this.#log.get(cursor)
-    const isOwnReply = this.#myRead === cursor - 1 && last?.kind === 'message' && last.from?.id === this.#options.me
+    const isOwn = last?.kind === 'message' && last.from?.kind === 'agent' && last.from.id === this.#options.me
+    const isOwnReply = isOwn && this.#myRead === cursor - 1
     this.#myRead = cursor
     if (!isOwnReply) this.#options.request('cursor', { session: this.session, received: cursor, read: cursor })
     this.#changed()

@@ -32,7 +32,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn wait_is_the_time_by_which_the_probe_runs_late() {
-        tokio::spawn(probe());
+        let mut tasks = tokio::task::JoinSet::new();
+        tasks.spawn(probe());
         tokio::task::yield_now().await;
         tokio::time::advance(PROBE_INTERVAL + Duration::from_millis(300)).await;
         tokio::time::sleep(Duration::from_millis(10)).await;

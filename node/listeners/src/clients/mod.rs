@@ -32,6 +32,7 @@ use proto::client::limits::WRITE_STALL_TIMEOUT;
 use std::net::{SocketAddr, TcpListener};
 use std::rc::Rc;
 use std::time::Duration;
+use tokio::task::JoinSet;
 use upgraded::Connection;
 
 /// How long the last response may take to reach a client whose connection is closing.
@@ -68,12 +69,15 @@ pub fn start(
         server = https.start(server, Listener { scheme: Scheme::Https, ..listener.clone() })?;
     }
     let server = server.listen("clients", plain, move || {
-        // Each worker calls this once.
-        tokio::spawn(worker_wait::probe());
-        let accept = fn_service(|client: TcpStream| async move {
+        // Each worker calls this once, and its service owns the probe.
+        let mut probe = JoinSet::new();
+        probe.spawn(worker_wait::probe());
+        let probe = Rc::new(probe);
+        let accept = fn_service(move |client: TcpStream| {
+            let _owned = &probe;
             configure(&client);
             let peer = client.peer_addr().ok();
-            Ok::<_, DispatchError>((client, Protocol::Http1, peer))
+            std::future::ready(Ok::<_, DispatchError>((client, Protocol::Http1, peer)))
         });
         accept.and_then(http1::<TcpStream>(listener.clone()))
     })?;
