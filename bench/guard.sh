@@ -4,9 +4,9 @@
 set -euo pipefail
 
 # Move this only to a build that is faster at every level, so that small regressions cannot add up.
-baseline=130bfd1d
+baseline=47a5408d
 # The baseline for the realistic workload of `--work`.
-work_baseline=7bf60333
+work_baseline=251cf97cb
 
 case " ${*:2} " in *" --work "*) baseline=$work_baseline ;; esac
 
