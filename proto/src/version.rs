@@ -240,8 +240,9 @@ features! {
     TicketMoves = 6,
     /// A conversation knows whose turn it is.
     Turns = 6,
-    /// A bot can replace its text `unchanged`.
-    UnchangedText = 6,
+    /// A flow's prompt can have a type, and a bot can replace the texts `unchanged`, `waiting`, `no_value` and
+    /// `unconfirmed`.
+    TypedFlows = 6,
 }
 
 /// The versions that a build supports, both ends included.

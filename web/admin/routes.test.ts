@@ -41,7 +41,10 @@ const PAGES: Record<string, readonly string[]> = {
     'DELETE /v1/knowledge-sources/{name}',
   ],
   'bots/review': ['GET /v1/reviews', 'POST /v1/reviews/dismiss'],
-  'bots/actions': ['GET /v1/bot-actions', 'PUT /v1/bot-actions/{name}', 'DELETE /v1/bot-actions/{name}'],
+  'bots/actions': [
+    ...['GET /v1/bot-actions', 'PUT /v1/bot-actions/{name}', 'DELETE /v1/bot-actions/{name}'],
+    'POST /v1/bot-actions/{name}/test',
+  ],
   'bots/llms': [
     ...['GET /v1/connectors', 'PUT /v1/connectors/{name}', 'DELETE /v1/connectors/{name}'],
     'POST /v1/connectors/{name}/test',

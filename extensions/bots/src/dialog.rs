@@ -8,6 +8,8 @@ use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotRecord, Step};
 use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
 
+/// The start of the client ID of the note that precedes a confirmed request.
+pub const ACTION_NOTE_PREFIX: &str = "action-";
 /// The words for the position of each choice.
 const ORDINALS: [[&str; 5]; 6] = [
     ["1", "1st", "one", "first", "一"],
@@ -31,6 +33,8 @@ pub struct Dialog {
     pub flow_question: Option<Message>,
     /// Whether the visitor has edited or recalled a line of that flow after the bot had read it.
     pub is_flow_amended: bool,
+    /// Whether the request of the open confirmation may have been sent. The bot's note about it has no result yet.
+    pub may_have_run: bool,
     /// The visitor's messages that the bot could not answer since then, oldest first.
     pub unanswered: Vec<Message>,
     /// Whether the bot has failed to answer a question since its last answer.
@@ -100,6 +104,11 @@ impl Dialog {
                         EventBody::Message { from: Party::Bot(_), text, .. } => sent = (text.as_str(), &[]),
                         EventBody::Act { from: Party::Bot(_), act: Act::Ask { text, choices }, .. } => {
                             sent = (text.as_str(), choices.as_slice());
+                        }
+                        EventBody::Act { from: Party::Bot(_), cid, act: Act::Note { .. }, .. }
+                            if cid.as_str().starts_with(ACTION_NOTE_PREFIX) =>
+                        {
+                            dialog.may_have_run = dialog.step() == Some(&DialogStep::Confirm);
                         }
                         EventBody::Act {
                             from,
@@ -186,6 +195,7 @@ impl Dialog {
     /// `lines` are the visitor's lines that the turn responds to.
     fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
         self.is_flow_amended = false;
+        self.may_have_run = false;
         self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
         let is_same_flow = self.last_turn.as_ref().is_some_and(|last| last.record.entries == record.entries);
         let flow_question = self.flow_question.take().filter(|_| is_same_flow);

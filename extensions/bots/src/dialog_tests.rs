@@ -22,12 +22,16 @@ fn shop() -> Shop {
     Shop { threshold: 1.0, ..Shop::with(&entries) }
 }
 
-struct Chat<'a> {
+pub(crate) struct Chat<'a> {
     shop: &'a Shop,
     events: Vec<Event>,
 }
 
-impl Chat<'_> {
+impl<'a> Chat<'a> {
+    pub(crate) fn new(shop: &'a Shop) -> Chat<'a> {
+        Chat { shop, events: Vec::new() }
+    }
+
     fn append(&mut self, body: EventBody) -> u64 {
         let seq = self.events.len() as u64 + 1;
         self.events.push(Event { seq, ts_ms: seq, body });
@@ -35,13 +39,27 @@ impl Chat<'_> {
     }
 
     /// Sends lines together. They are separated by `|`.
-    fn say(&mut self, lines: &str) -> Response {
+    pub(crate) fn say(&mut self, lines: &str) -> Response {
         let mut messages = Vec::new();
         for line in lines.split('|') {
             let (from, device, cid, text) = (Party::Visitor, "".into(), "".into(), line.to_owned().into());
             let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() };
             messages.push(Message::new(self.append(body), line));
         }
+        self.answer(messages)
+    }
+
+    /// Runs the bot again for the lines that its last response did not cover.
+    pub(crate) fn answer_rest(&mut self) -> Response {
+        let answered = Dialog::from_events(&self.events).last_turn.unwrap().record.question_seq;
+        let message = |event: &Event| match &event.body {
+            EventBody::Message { text, .. } if event.seq > answered => Some(Message::new(event.seq, text)),
+            _ => None,
+        };
+        self.answer(self.events.iter().filter_map(message).collect())
+    }
+
+    fn answer(&mut self, messages: Vec<Message>) -> Response {
         let dialog = Dialog::from_events(&self.events);
         let response = self.shop.respond(&Question { messages, dialog, browser_language: "de-at".into() });
         let Response { answer, dialog, .. } = response.clone();
@@ -59,7 +77,8 @@ impl Chat<'_> {
 
 /// Each row has the visitor's lines, and the start of the bot's response. Returns the last response.
 pub(crate) fn play(shop: &Shop, rows: &[(&str, &str)]) -> Response {
-    let (mut chat, mut last) = (Chat { shop, events: Vec::new() }, Response::default());
+    let mut chat = Chat::new(shop);
+    let mut last = Response::default();
     for (lines, expected) in rows {
         last = chat.say(lines);
         let text = &last.answer.text;
@@ -267,6 +286,21 @@ fn edited_or_recalled_value_cannot_be_confirmed() {
         assert_eq!(chat.say("1235").answer.text, "Which size?");
     }
     assert!(shop.calls.lock().unwrap().is_empty());
+}
+
+#[test]
+fn request_that_may_have_run_is_not_called_unchanged() {
+    let shop = crate::flow_tests::shop("POST");
+    for (lines, expected) in [("Confirm|agent please", "I'll pass"), ("cancel", "I'll pass"), ("Confirm", "1234 is")] {
+        let mut chat = Chat::new(&shop);
+        chat.say("Find parcel 1234");
+        chat.say("Large");
+        let act = Act::Note { text: "It may have run.".into(), mentions: Vec::new() };
+        let cid = crate::ACTION_NOTE_PREFIX.into();
+        chat.append(EventBody::Act { from: Party::Bot(BotId(1)), device: "".into(), n: 0, cid, act });
+        let text = chat.say(lines).answer.text;
+        assert!(text.starts_with(expected), "{lines}: {text}");
+    }
 }
 
 #[test]

@@ -2,10 +2,10 @@
 //! Invariant: an action runs only for a verified visitor, and one that changes something only after its button. Each
 //! message of a flow stores all values so far, so the confirmed values are those of the confirmation's event.
 
-use crate::pipeline::{Message, Response, Services, Turn, attribute};
+use crate::pipeline::{Response, Services, Turn, attribute};
 use crate::{ActionRequest, BotMessage, HttpAction, Method, TextName};
-use knowledge::detect::{self, LineClass};
-use knowledge::{Entry, Prompt};
+use knowledge::detect;
+use knowledge::{Entry, Prompt, ValueType};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
@@ -15,23 +15,19 @@ use serde_json::Value;
 use std::cell::RefCell;
 
 /// A person is offered after this many invalid values.
-const FAILURES_MAX: u8 = 2;
-const CANCEL_LINES: [&str; 11] = [
-    "cancel",
-    "stop",
-    "never mind",
-    "nevermind",
-    "i changed my mind",
-    "changed my mind",
-    "取 消",
-    "算 了",
-    "退 出",
-    "不 取 消 了",
-    "forget it",
-];
+pub(crate) const FAILURES_MAX: u8 = 2;
 /// With one of these words, the reply to a prompt may correct an earlier value instead.
 const CORRECTION_WORDS: [&str; 10] =
     ["sorry", "wrong", "actually", "meant", "mean", "typo", "oops", "correction", "错", "改"];
+const CHINESE_LABELS: [(&str, &str); 7] = [
+    ("name", "姓名"),
+    ("address", "地址"),
+    ("date", "日期"),
+    ("amount", "金额"),
+    ("reason", "原因"),
+    ("size", "尺码"),
+    ("quantity", "数量"),
+];
 const NEEDS_SIGN_IN: &str = "its action needs a signed-in visitor, and this channel has only identity.subject";
 const UNVERIFIED_SENDER: &str = "its action needs a verified visitor, and this channel does not verify senders";
 
@@ -57,23 +53,52 @@ pub enum Origin {
 }
 
 /// An entry with the values that the visitor has given so far.
-struct Flow<'a> {
-    name: &'a str,
-    entry: &'a Entry,
-    values: Vec<(String, String)>,
+pub(crate) struct Flow<'a> {
+    pub name: &'a str,
+    pub entry: &'a Entry,
+    pub values: Vec<(String, String)>,
 }
 
-impl Flow<'_> {
+impl<'a> Flow<'a> {
+    /// Takes the entry's values from the attributes that a message has stored.
+    pub fn new(name: &'a str, entry: &'a Entry, stored: &[(String, String)]) -> Flow<'a> {
+        let is_asked = |(name, _): &&(String, String)| entry.ask.iter().any(|prompt| prompt.attribute == *name);
+        Flow { name, entry, values: stored.iter().filter(is_asked).cloned().collect() }
+    }
+
     fn value(&self, attribute: &str) -> Option<&str> {
         self.values.iter().find(|(name, _)| name == attribute).map(|(_, value)| value.as_str())
     }
 
-    fn next_prompt(&self) -> Option<&Prompt> {
+    pub fn next_prompt(&self) -> Option<&'a Prompt> {
         self.entry.ask.iter().find(|prompt| self.value(&prompt.attribute).is_none())
     }
 
+    /// Forgets the values that can have a typing mistake, and returns the first of their prompts. Choices stay, and so
+    /// does any other text if there is a number or an address.
+    pub fn forget_typed_values(&mut self) -> Option<&'a Prompt> {
+        let has_code = self.entry.ask.iter().any(|prompt| prompt.choices.is_empty() && !prompt.takes_any_text());
+        let is_typed = |prompt: &&Prompt| prompt.choices.is_empty() && !(has_code && prompt.takes_any_text());
+        for prompt in self.entry.ask.iter().filter(is_typed) {
+            self.values.retain(|(name, _)| *name != prompt.attribute);
+        }
+        self.next_prompt()
+    }
+
+    /// Adds a line to the last value, as the second line of an address. Returns false if that value is not free text.
+    pub fn extend_last_value(&mut self, line: &str) -> bool {
+        let Some((name, value)) = self.values.last_mut() else { return false };
+        let prompt = self.entry.ask.iter().find(|prompt| prompt.attribute == *name);
+        let is_correction = has_correction_word(line);
+        let Some(both) = prompt.and_then(|prompt| prompt.continued(value, line)).filter(|_| !is_correction) else {
+            return false;
+        };
+        *value = both;
+        true
+    }
+
     /// Applies a line's correction, if it corrects exactly one value.
-    fn correct(&mut self, line: &str) -> bool {
+    pub fn correct(&mut self, line: &str) -> bool {
         let mut found = self.values.iter_mut().filter_map(|(name, value)| {
             let prompt = self.entry.ask.iter().find(|prompt| prompt.attribute == *name)?;
             Some((prompt.correction(value, line)?, value))
@@ -84,10 +109,17 @@ impl Flow<'_> {
     }
 
     /// Whether a line may be about an earlier value, and not the reply to the open prompt.
-    fn may_be_corrected_by(&self, line: &str) -> bool {
+    pub fn may_be_corrected_by(&self, line: &str) -> bool {
         let Some(prompt) = self.next_prompt() else { return true };
-        detect::words(line).iter().any(|word| CORRECTION_WORDS.contains(&word.as_str()))
-            && (prompt.is_free_text() || prompt.value_in_reply(line).is_none())
+        has_correction_word(line) && (prompt.is_free_text() || prompt.value_in_reply(line).is_none())
+    }
+
+    /// Whether a line may say that a value is wrong, as "can you make it small?" does.
+    pub fn is_doubted_by(&self, line: &str) -> bool {
+        let offers_other = |prompt: &Prompt| {
+            self.value(&prompt.attribute).is_some_and(|value| prompt.correction(value, line).is_some())
+        };
+        has_correction_word(line) || line.contains(char::is_numeric) || self.entry.ask.iter().any(offers_other)
     }
 
     /// Names the entry, and stores the values.
@@ -115,7 +147,9 @@ impl<S: Services> Turn<'_, S> {
         let Some((name, entry)) = self.flow_entry(names) else {
             return self.ask_for_feedback(self.send_entries(names, response));
         };
-        let entities = detect::entities(question, self.bot.patterns);
+        let wanted = knowledge::without_rejected(question);
+        let mut entities = detect::entities(question, self.bot.patterns);
+        entities.retain(|(_, value)| wanted.contains(value.as_str()));
         let find = |prompt: &Prompt| {
             let mut named = suggested.iter().chain(&entities).filter(|(name, _)| *name == prompt.attribute);
             let value = named.find_map(|(_, value)| prompt.value_in_reply(value));
@@ -130,85 +164,16 @@ impl<S: Services> Turn<'_, S> {
         Some((name.as_str(), self.entry(name).filter(|entry| entry.is_flow())?))
     }
 
-    /// Takes a line as the reply to the open prompt or confirmation. `None`: there is none, or the visitor has left it.
-    pub(crate) async fn resume(&self, line: &Message, response: &Response) -> Option<Response> {
-        let last = self.dialog.last_turn.as_ref().filter(|last| last.step != DialogStep::Plain)?;
-        let (name, entry) = self.flow_entry(&last.record.entries)?;
-        let mut response = response.clone();
-        response.answer.record.question_seq = line.seq;
-        let (asked, failures) = match &last.step {
-            DialogStep::Ask { attribute, failures } => (Some(attribute), *failures),
-            DialogStep::Confirm => (None, 0),
-            // The button was pressed twice.
-            DialogStep::Action { .. } if line.text == self.texts.get(TextName::Confirm) => return Some(response),
-            _ => return None,
-        };
-        let mut flow = Flow { name, entry, values: last.values.clone() };
-        flow.values.retain(|(name, _)| entry.ask.iter().any(|prompt| prompt.attribute == *name));
-        let choice = self.dialog.choice(&line.text);
-        if choice.is_none()
-            && !detect::is_question(&line.text)
-            && flow.may_be_corrected_by(&line.text)
-            && flow.correct(&line.text)
-        {
-            return Some(Box::pin(self.advance(flow, 0, None, response)).await);
-        }
-        let is_refusal = asked.is_none() && self.listed_class(&line.text) == Some(LineClass::No);
-        let is_cancel = is_refusal || CANCEL_LINES.contains(&detect::words(&line.text).join(" ").as_str());
-        if choice.map_or(is_cancel, |(_, target)| *target == ChoiceTarget::Cancel) {
-            response = self.greet(response);
-            response.answer.text = self.texts.get(TextName::Unchanged);
-            return Some(response);
-        }
-        if flow.next_prompt().map(|prompt| &prompt.attribute) != asked {
-            return Some(self.fail(&flow, "the entry has changed, or a value could not be stored", response));
-        }
-        let prompt = flow.next_prompt().cloned();
-        let reply = choice.map_or(line.text.as_str(), |(label, _)| label.as_str());
-        let value = prompt.as_ref().and_then(|prompt| Some((prompt.attribute.clone(), prompt.value_in_reply(reply)?)));
-        // A line that was sent before the confirmation appeared cannot confirm it.
-        let is_confirmed = line.seq > last.seq && matches!(choice, Some((_, ChoiceTarget::Confirm)));
-        // Free text such as "it arrived broken" is a value even if an entry matches it.
-        let is_doubtful = prompt.is_some_and(|prompt| prompt.is_free_text()) && detect::is_question(&line.text);
-        if choice.is_none()
-            && (value.is_none() || is_doubtful)
-            && self.matching(&line.text).await.is_some_and(|found| found.entries != last.record.entries)
-        {
-            return None;
-        }
-        let is_outdated = self.dialog.is_flow_amended && !flow.values.is_empty();
-        if is_outdated || asked.is_none() && choice.is_none() && !self.is_small_talk(&line.text) {
-            return Some(Box::pin(self.start_over(flow, response)).await);
-        }
-        let failures = if value.is_some() { 0 } else { failures.saturating_add(1) };
-        flow.values.extend(value);
-        Some(Box::pin(self.advance(flow, failures, is_confirmed.then_some(last), response)).await)
-    }
-
     /// Continues the flow that asked the visitor to sign in.
     pub(crate) async fn resume_signed_in(&self, last: &BotMessage) -> Response {
         let mut response = Response::default();
         response.answer.record.question_seq = last.seq;
         let Some((name, entry)) = self.flow_entry(&last.record.entries) else { return self.greet(response) };
-        let mut flow = Flow { name, entry, values: last.values.clone() };
-        flow.values.retain(|(name, _)| entry.ask.iter().any(|prompt| prompt.attribute == *name));
-        Box::pin(self.advance(flow, 0, None, response)).await
-    }
-
-    fn is_small_talk(&self, text: &str) -> bool {
-        !text.contains(char::is_numeric) && self.bot.phrases.classify(text).is_some_and(|found| found.rest.is_empty())
-    }
-
-    /// Asks for all values again. A line that the bot does not understand may object to any of them, so they must not
-    /// stay open for confirmation.
-    async fn start_over(&self, flow: Flow<'_>, response: Response) -> Response {
-        let mut response = self.advance(Flow { values: Vec::new(), ..flow }, 0, None, response).await;
-        response.answer.text = format!("{}\n\n{}", self.texts.get(TextName::Unchanged), response.answer.text);
-        response
+        Box::pin(self.advance(Flow::new(name, entry, &last.values), 0, None, response)).await
     }
 
     /// Takes the flow's next step.
-    async fn advance(
+    pub(crate) async fn advance(
         &self,
         flow: Flow<'_>,
         failures: u8,
@@ -257,9 +222,7 @@ impl<S: Services> Turn<'_, S> {
     }
 
     fn ask(&self, flow: &Flow<'_>, prompt: &Prompt, failures: u8, mut response: Response) -> Response {
-        let text = self.fill(flow, &prompt.prompt, &|_| None).0;
-        response.answer.text =
-            if failures > 0 { format!("{}\n\n{text}", self.texts.get(TextName::Invalid)) } else { text };
+        response.answer.text = self.fill(flow, &prompt.prompt, &|_| None).0;
         for choice in &prompt.choices {
             response.offer(choice.clone(), ChoiceTarget::Value);
         }
@@ -272,12 +235,26 @@ impl<S: Services> Turn<'_, S> {
     fn ask_to_confirm(&self, flow: &Flow<'_>, mut response: Response) -> Response {
         let mut text = format!("{}\n\n**{}**\n", self.texts.get(TextName::Confirmation), escape(flow.name));
         for (name, value) in &flow.values {
-            text += &format!("\n- {}: {}", escape(&name.replace('_', " ")), escape(value));
+            text += &format!("\n- {}: {}", escape(&self.label_of(flow, name)), escape(value));
         }
         response.answer.text = text.trim_end().to_owned();
         response.offer(self.texts.get(TextName::Confirm), ChoiceTarget::Confirm);
         response.offer(self.texts.get(TextName::Cancel), ChoiceTarget::Cancel);
         wait_for_reply(DialogStep::Confirm, response)
+    }
+
+    /// The name of a value in the confirmation. Attribute names are usually English, so common ones are translated.
+    fn label_of(&self, flow: &Flow<'_>, attribute: &str) -> String {
+        let prompt = flow.entry.ask.iter().find(|prompt| prompt.attribute == attribute);
+        let value_type = prompt.and_then(|prompt| prompt.value_type).or(ValueType::of_attribute(attribute));
+        let chinese = match (value_type, attribute) {
+            _ if self.texts.language != "zh" || detect::is_chinese(attribute) => None,
+            (Some(ValueType::OrderNumber), _) => Some("订单号"),
+            (Some(ValueType::Phone), _) => Some("电话"),
+            (Some(ValueType::Email), _) => Some("邮箱"),
+            (None, _) => CHINESE_LABELS.iter().find(|(name, _)| *name == attribute).map(|(_, label)| *label),
+        };
+        chinese.map_or_else(|| attribute.replace('_', " "), str::to_owned)
     }
 
     fn report(
@@ -294,10 +271,16 @@ impl<S: Services> Turn<'_, S> {
                 let json: Value = serde_json::from_slice(body).unwrap_or_default();
                 self.finish(flow, &|name| action.result(&json, name), response)
             }
-            404 if action.not_found.trim().is_empty() => {
-                self.offer_person(self.texts.get(TextName::NotFound), response)
+            404 => {
+                let custom =
+                    Some(self.fill(flow, &action.not_found, &|_| None).0).filter(|text| !text.trim().is_empty());
+                let mut text = custom.unwrap_or_else(|| self.texts.get(TextName::NotFound));
+                let mut retry = Flow::new(flow.name, flow.entry, &flow.values);
+                if let Some(prompt) = retry.forget_typed_values() {
+                    text = format!("{text}\n\n{}", self.fill(&retry, &prompt.prompt, &|_| None).0);
+                }
+                self.offer_person(text, response)
             }
-            404 => self.offer_person(self.fill(flow, &action.not_found, &|_| None).0, response),
             _ => self.fail(flow, &format!("its action returned status {status}"), response),
         }
     }
@@ -321,7 +304,7 @@ impl<S: Services> Turn<'_, S> {
         response
     }
 
-    fn fail(&self, flow: &Flow<'_>, reason: &str, mut response: Response) -> Response {
+    pub(crate) fn fail(&self, flow: &Flow<'_>, reason: &str, mut response: Response) -> Response {
         flow.record(&mut response);
         let text = format!("The bot could not finish \"{}\": {reason}.", flow.name);
         response.answer.acts.push(Act::Note { text, mentions: Vec::new() });
@@ -359,6 +342,10 @@ impl<S: Services> Turn<'_, S> {
         let filled = variables::fill_or(text, |name| value(name).map(|text| escape(&text)), note_missing);
         (filled, missing.into_inner())
     }
+}
+
+fn has_correction_word(line: &str) -> bool {
+    detect::words(line).iter().any(|word| CORRECTION_WORDS.contains(&word.as_str()))
 }
 
 fn wait_for_reply(step: DialogStep, mut response: Response) -> Response {

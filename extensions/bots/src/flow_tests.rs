@@ -1,14 +1,16 @@
 //! Table-driven tests of guided flows.
 
-use crate::dialog_tests::play;
+use crate::dialog_tests::{Chat, play};
 use crate::pipeline_tests::{Shop, UNKNOWN};
 use crate::{LlmOutcome, Origin};
 use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
-use serde_json::json;
+use serde_json::{Value, json};
 
 const START: (&str, &str) = ("Find my parcel", "Which number?");
 const NUMBER: (&str, &str) = ("it is 1234", "Which size?");
+const ORDER: (&str, &str) = ("Look up a purchase", "Which order?");
+const DOG: &str = "Can I bring a dog?";
 const RESULT: &str = r"1234 is \*sent\*.";
 const UNCHANGED: &str = "OK, nothing has been changed.";
 const URL: &str = "https://shop.example/u17/1234/Large";
@@ -46,18 +48,16 @@ fn rejected_flow_sends_its_question_to_review_and_not_a_value() {
     let (shop, rejection) = (Shop { feedback: true, ..shop("POST") }, ("That didn't help", "Sorry that"));
     let last = play(&shop, &[START, NUMBER, ("Large", "Please check"), ("Confirm", RESULT), rejection]);
     assert_eq!(last.dialog.missed_seq, Some(1));
-    let last = play(&shop, &[START, ("Can I bring a dog?", "On a leash."), rejection]);
-    assert!(last.dialog.missed_seq > Some(1), "{last:?}");
 }
 
 #[test]
 fn visitor_can_leave_a_flow() {
     let shop = shop("GET");
-    let last = play(&shop, &[START, ("12", "Sorry, that"), ("no", "Sorry, that"), ("1", "Sorry, that")]);
+    let last = play(&shop, &[START, ("12", "Sorry, that"), ("blue", "Sorry, that"), ("1", "Sorry, that")]);
     assert_eq!(last.answer.choices, ["Talk to a person"]);
     play(&shop, &[START, ("Cancel", UNCHANGED)]);
     play(&shop, &[("查包裹", "Which number?"), ("取消", "好的，没有")]);
-    play(&shop, &[START, ("Can I bring a dog?", "On a leash.")]);
+    play(&shop, &[START, ("no thanks", UNCHANGED)]);
     play(&shop, &[START, ("Talk to a person", "I'll pass")]);
     assert!(shop.calls.lock().unwrap().is_empty());
 }
@@ -65,7 +65,8 @@ fn visitor_can_leave_a_flow() {
 #[test]
 fn only_the_button_confirms_a_change() {
     let (shop, check) = (shop("POST"), "Please check");
-    let last = play(&shop, &[START, NUMBER, ("Large", check), ("yes", check), ("ok thanks", check)]);
+    let not_yet = "Nothing has been changed yet";
+    let last = play(&shop, &[START, NUMBER, ("Large", check), ("yes", not_yet), ("ok thanks", not_yet)]);
     assert!(last.answer.text.ends_with("- number: 1234\n- size: Large"), "{last:?}");
     play(&shop, &[START, NUMBER, ("Large", check), ("no", UNCHANGED)]);
     play(&shop, &[START, NUMBER, ("Large", check), ("I changed my mind", UNCHANGED)]);
@@ -97,10 +98,112 @@ fn confirmed_action_gets_the_corrected_value() {
 fn unclear_line_withdraws_the_confirmation() {
     let shop = shop("POST");
     let again = format!("{UNCHANGED}\n\nWhich number?");
-    for line in ["I mean the parcel from Tuesday", "order 99999", "1235 or 1236", "Apartment 4b"] {
+    let statements = ["I mean the parcel from Tuesday", "order 99999", "1235 or 1236", "Apartment 4b"];
+    for line in statements.into_iter().chain(["can you make it small?", "is it 1235?"]) {
         play(&shop, &[START, NUMBER, ("Large", "Please check"), (line, &again), ("Confirm", "Sorry, that")]);
     }
     assert!(shop.calls.lock().unwrap().is_empty());
+}
+
+/// A flow with one prompt, whose action takes its value.
+fn order_shop(method: &str, prompt: Value) -> Shop {
+    let order = json!({ "questions": [ORDER.0, "我的订单"], "ask": [prompt], "call": "orders", "answer": "Done." });
+    let dogs = json!({ "questions": [DOG], "answer": "On a leash." });
+    let url = format!(
+        "https://shop.example/{{{{identity.user}}}}/{{{{conversation.{}}}}}",
+        prompt["attribute"].as_str().unwrap()
+    );
+    let action = Some(serde_json::from_value(json!({ "method": method, "url": url })).unwrap());
+    Shop { threshold: 1.0, user: Some("u17"), action, ..Shop::with(&[("Order", order), ("Dogs", dogs)]) }
+}
+
+/// The same prompt with a type, and as the released guide describes it.
+fn order_shops(method: &str) -> [Shop; 2] {
+    let typed = json!({ "attribute": "order", "prompt": ORDER.1, "type": "order_number" });
+    [typed, json!({ "attribute": "order_number", "prompt": ORDER.1 })].map(|prompt| order_shop(method, prompt))
+}
+
+/// The values with which the action was called.
+fn called(shop: &Shop) -> Vec<String> {
+    let calls = std::mem::take(&mut *shop.calls.lock().unwrap());
+    calls.into_iter().map(|(url, _)| url.rsplit('/').next().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn flow_stays_open_while_the_visitor_looks_for_the_value() {
+    for shop in order_shops("GET") {
+        for detour in [
+            ("one sec", "Sure, take your time."),
+            ("give me 2 minutes", "Sure, take your time."),
+            ("稍等，我找一下", "好的，不着急"),
+            ("I can't find it", "No problem."),
+            ("ok", "Sorry, that"),
+            ("my tent", "Sorry, that"),
+            ("not 48212", "Sorry, that"),
+            (DOG, "On a leash.\n\nWhich order?"),
+            ("Do you sell canoes?", "Sorry, I don't have an answer"),
+        ] {
+            play(&shop, &[ORDER, detour, ("it's 48213", "Done.")]);
+            assert_eq!(called(&shop), ["48213"], "{detour:?}");
+        }
+        assert_eq!(play(&shop, &[ORDER, ("no idea", "No problem.")]).answer.choices, ["Talk to a person"]);
+        play(&shop, &[("我的订单", ORDER.1), ("不用了，谢谢", "好的，没有")]);
+        assert!(called(&shop).is_empty());
+    }
+}
+
+#[test]
+fn visitor_can_try_another_value_after_a_404() {
+    let missing = ("48213", "Sorry, I couldn't find that.\n\nWhich order?");
+    for shop in order_shops("GET") {
+        let shop = Shop { status: 404, ..shop };
+        for (rows, values) in [
+            (vec![("oops, 48214", missing.1)], vec!["48213", "48214"]),
+            (vec![("try AB-7788123", missing.1)], vec!["48213", "AB-7788123"]),
+            (vec![("let me check", "Sure"), ("48214", missing.1)], vec!["48213", "48214"]),
+            (vec![(DOG, "On a leash."), ("48214", missing.1)], vec!["48213", "48214"]),
+            (vec![("thanks", "You're welcome")], vec!["48213"]),
+        ] {
+            play(&shop, &[vec![ORDER, missing], rows].concat());
+            assert_eq!(called(&shop), values);
+        }
+    }
+    let shop = Shop { status: 404, ..order_shop("GET", json!({ "attribute": "name", "prompt": ORDER.1 })) };
+    play(&shop, &[ORDER, ("Smiht", missing.1), ("Smith", missing.1), ("thanks", "You're welcome")]);
+    assert_eq!(called(&shop), ["Smiht", "Smith"]);
+}
+
+#[test]
+fn line_that_only_mentions_a_choice_does_not_select_it() {
+    let shop = order_shop("GET", json!({ "attribute": "pet", "prompt": ORDER.1, "choices": ["Dog", "No"] }));
+    play(&shop, &[ORDER, ("no idea", "No problem."), (DOG, "On a leash.\n\nWhich order?"), ("no thanks", "Done.")]);
+    assert_eq!(called(&shop), ["No"]);
+}
+
+#[test]
+fn side_question_keeps_the_confirmation_and_leaving_says_so() {
+    let [shop, _] = order_shops("POST");
+    let number = ("48213", "Please check");
+    play(&shop, &[ORDER, number, (DOG, "On a leash.\n\nPlease check"), ("wait", "Sure"), ("Confirm", "Done.")]);
+    assert_eq!(called(&shop), ["48213"]);
+    play(&shop, &[ORDER, number, ("Talk to a person", &format!("{UNCHANGED}\n\nI'll pass"))]);
+    let asked_again = (DOG, "On a leash.\n\nWhich order?");
+    let moved_on = format!("{UNCHANGED}\n\nOn a leash.");
+    let last = play(&shop, &[ORDER, asked_again, asked_again, asked_again, (DOG, &moved_on)]);
+    assert!(last.is_personal && last.answer.text == moved_on && called(&shop).is_empty(), "{last:?}");
+    let last = play(&shop, &[("我的订单", ORDER.1), ("订单号是48213", "请核对")]);
+    assert!(last.answer.text.ends_with("- 订单号: 48213"), "{last:?}");
+}
+
+#[test]
+fn free_text_keeps_a_no_and_the_second_line_of_an_address() {
+    let shop = order_shop("POST", json!({ "attribute": "address", "prompt": ORDER.1 }));
+    assert!(play(&shop, &[ORDER, ("no", "Please check")]).answer.text.ends_with("- address: no"));
+    let mut chat = Chat::new(&shop);
+    chat.say(ORDER.0);
+    chat.say("12 Elm Street|Apartment 4b");
+    let last = chat.answer_rest();
+    assert!(last.answer.text.ends_with("- address: 12 Elm Street, Apartment 4b"), "{last:?}");
 }
 
 #[test]

@@ -116,8 +116,10 @@ impl HttpAction {
         self.variables().unwrap_or_default().iter().any(|name| PROOF_VARIABLES.contains(&name.as_str()))
     }
 
-    /// The names of the request's variables. An unknown one is an error.
-    fn variables(&self) -> Result<Vec<String>, String> {
+    /// The names of the request's variables.
+    /// # Errors
+    /// A variable is unknown.
+    pub fn variables(&self) -> Result<Vec<String>, String> {
         let used = RefCell::new(Vec::new());
         self.request(&|name| {
             used.borrow_mut().push(name.to_owned());
@@ -145,7 +147,7 @@ impl HttpAction {
     }
 
     /// A result as text. Objects are never shown, because they may hold more than the site meant to show.
-    pub(crate) fn result(&self, response: &Value, name: &str) -> Option<String> {
+    pub fn result(&self, response: &Value, name: &str) -> Option<String> {
         let text = |value: &Value| match value {
             Value::String(text) => Some(text.clone()),
             Value::Number(_) | Value::Bool(_) => Some(value.to_string()),

@@ -1,7 +1,7 @@
 //! Decides what a bot does with a visitor's question. The rules that apply its decisions are in `chat`, and `node` runs
 //! it on the shard's leader.
 //! Invariant: a decision depends only on the bot, the knowledge base, and what the visitor can see of their own
-//! conversation.
+//! conversation. It also knows whether the bot has begun to send a confirmed request.
 
 mod base;
 #[cfg(test)]
@@ -11,6 +11,8 @@ mod dialog;
 mod dialog_tests;
 mod entry_search;
 mod flow;
+mod flow_remark;
+mod flow_reply;
 #[cfg(test)]
 mod flow_tests;
 pub mod help_center;
@@ -24,7 +26,7 @@ mod text_index;
 mod texts;
 
 pub use base::{KnowledgeBase, LastTurn, TrainingSet};
-pub use dialog::{BotMessage, Dialog, LastAnswer};
+pub use dialog::{ACTION_NOTE_PREFIX, BotMessage, Dialog, LastAnswer};
 pub use flow::{ActionOutcome, Origin};
 pub use http_action::{ActionRequest, ActionResult, HttpAction, Method};
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};

@@ -95,6 +95,10 @@ pub trait Services: Sync {
     fn identity(&self, claim: &str) -> Option<String>;
     fn origin(&self) -> Origin;
     fn action(&self, name: &str) -> Option<HttpAction>;
+    /// Whether an action changes something. It need not be the action of this run.
+    fn is_changing(&self, name: &str) -> bool {
+        self.action(name).is_some_and(|action| action.method != crate::Method::Get)
+    }
     /// Whether this is a test in the admin pages, which shows an action's request instead of sending it.
     fn is_test(&self) -> bool;
     /// Sends an action's request. It may be repeated for the same `confirmation`.
@@ -150,12 +154,12 @@ impl Pipeline<'_> {
             response.answer.acts = detect::entities(&text, self.patterns).into_iter().map(attribute).collect();
         }
         if question.messages.iter().any(|message| turn.requests_person(&message.text)) {
-            return Some(turn.pass_to_person(response));
+            return Some(turn.leave_flow(turn.pass_to_person(response)));
         }
         if self.steps.sentiment {
             response.answer.record.steps.push(Step::Sentiment);
             if detect::is_upset(&text) {
-                return Some(turn.hand_off(HandoffReason::Upset, TextName::Handoff, response));
+                return Some(turn.leave_flow(turn.hand_off(HandoffReason::Upset, TextName::Handoff, response)));
             }
         }
         if services.run_plugins(&text, &mut response.answer).await {
@@ -170,7 +174,10 @@ impl Pipeline<'_> {
             let is_delivered = services.call_webhook().await;
             return (!is_delivered).then(|| turn.hand_off(HandoffReason::Llm, TextName::Handoff, response));
         }
-        Some(Box::pin(turn.respond(&question.messages, response)).await)
+        if let Some(resumed) = Box::pin(turn.resume(&question.messages[0], &response)).await {
+            return Some(resumed);
+        }
+        Some(turn.leave_flow(Box::pin(turn.respond(&question.messages, response)).await))
     }
 }
 
@@ -184,9 +191,6 @@ impl<S: Services> Turn<'_, S> {
 
     /// Responds to the first of the messages that need it. The pipeline runs again for the rest.
     async fn respond(&self, mut messages: &[Message], mut response: Response) -> Response {
-        if let Some(resumed) = Box::pin(self.resume(&messages[0], &response)).await {
-            return resumed;
-        }
         loop {
             let (first, is_last) = (&messages[0], messages.len() == 1);
             response.answer.record.question_seq = first.seq;
@@ -255,7 +259,7 @@ impl<S: Services> Turn<'_, S> {
         messages
     }
 
-    async fn answer(&self, text: &str, mut response: Response) -> Response {
+    pub(crate) async fn answer(&self, text: &str, mut response: Response) -> Response {
         let record = &mut response.answer.record;
         if text.is_empty() {
             record.steps.push(Step::Fallback);

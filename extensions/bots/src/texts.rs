@@ -28,6 +28,9 @@ pub enum TextName {
     Confirmation,
     NotFound,
     Unchanged,
+    Waiting,
+    NoValue,
+    Unconfirmed,
     Person,
     Helped,
     NotHelped,
@@ -93,6 +96,11 @@ impl CustomText {
 }
 
 impl TextName {
+    /// Whether a site can replace this text only from format version 6.
+    pub fn needs_version_6(self) -> bool {
+        matches!(self, TextName::Unchanged | TextName::Waiting | TextName::NoValue | TextName::Unconfirmed)
+    }
+
     /// The text in English and Chinese.
     fn built_in(self) -> (&'static str, &'static str) {
         match self {
@@ -138,6 +146,14 @@ impl TextName {
             TextName::Confirmation => ("Please check this and confirm.", "请核对以下信息并确认。"),
             TextName::NotFound => ("Sorry, I couldn't find that.", "抱歉，没有找到相关记录。"),
             TextName::Unchanged => ("OK, nothing has been changed.", "好的，没有做任何更改。"),
+            TextName::Waiting => ("Sure, take your time.", "好的，不着急。"),
+            TextName::NoValue => (
+                "No problem. Send it when you find it, or ask our team to help.",
+                "没关系。找到后可以直接发给我，也可以转人工处理。",
+            ),
+            TextName::Unconfirmed => {
+                ("Nothing has been changed yet. Please choose an option.", "目前还没有做任何更改，请选择下方的选项。")
+            }
             TextName::Confirm => ("Confirm", "确认"),
             TextName::Cancel => ("Cancel", "取消"),
             TextName::Person => ("Talk to a person", "转人工"),

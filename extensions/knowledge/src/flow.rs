@@ -2,9 +2,8 @@
 
 use crate::detect::{self, Pattern};
 use crate::entry::{Entry, check_name, is_line};
-use regex::Regex;
+use crate::value_type::{ORDER_DIGITS_MIN, ValueType, codes, digits, order_numbers, without_rejected};
 use serde::{Deserialize, Serialize};
-use std::sync::LazyLock;
 use utoipa::ToSchema;
 
 const PROMPTS_MAX: usize = 5;
@@ -12,6 +11,10 @@ const PROMPTS_MAX: usize = 5;
 const BUTTONS_MAX: usize = 6;
 /// Maximum length of a button's text or a value, in bytes of UTF-8. Must equal the limit on a choice in `chat::limits`.
 const LABEL_BYTES_MAX: usize = 200;
+/// The attribute `order_number` without a type also takes a code with up to this many parts, such as "A 7".
+const CODE_PARTS_MAX: usize = 2;
+/// In a question, a shorter number without a keyword may be a quantity or a product's name.
+const UNNAMED_ORDER_DIGITS_MIN: usize = 5;
 const PROMPT_BYTES_MAX: usize = 1_000;
 /// Maximum length of the name of an attribute or an action, in bytes of UTF-8.
 const KEY_BYTES_MAX: usize = 64;
@@ -30,9 +33,12 @@ pub struct Prompt {
     #[serde(default)]
     #[schema(max_items = 6)]
     pub choices: Vec<String>,
-    /// A regular expression that finds the value: its first group, or else the whole match. If empty, any line is valid.
+    /// A regular expression that finds the value: its first group, or else the whole match.
     #[serde(default)]
     pub pattern: String,
+    /// Finds a value of this type inside the reply, and accepts nothing else. Use it instead of `choices` or `pattern`.
+    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    pub value_type: Option<ValueType>,
 }
 
 /// A button below an answer, which leads to another entry.
@@ -50,17 +56,37 @@ impl Prompt {
     /// The value in a reply to this prompt, if it is valid.
     pub fn value_in_reply(&self, reply: &str) -> Option<String> {
         if !self.is_free_text() {
-            return if self.choices.is_empty() { self.find(&without_rejected(reply)) } else { self.find(reply) };
+            return self.find(reply);
         }
-        let entity = detect::entities(reply, &[]).into_iter().find(|(name, _)| *name == self.attribute);
+        // A single word may be a code of a form that the type does not know, such as `SO/1234`.
+        let is_word = reply.trim().bytes().all(|byte| byte.is_ascii_alphanumeric() || b"#/_-".contains(&byte));
+        let implied = ValueType::of_attribute(&self.attribute).filter(|_| !is_word);
+        let entity = || detect::entities(reply, &[]).into_iter().find(|(name, _)| *name == self.attribute);
+        let found = implied.map_or_else(|| entity().map(|(_, value)| value), |implied| implied.find(reply));
+        // Where a number or an address is expected, a sentence without one is not the value.
+        let is_plausible = implied.is_none_or(|implied| implied == ValueType::OrderNumber && is_code(reply));
         let line = || reply.split_whitespace().collect::<Vec<_>>().join(" ");
-        let whole = || (!detect::has_question_mark(reply)).then(line);
-        entity.map(|(_, value)| value).or_else(whole).filter(|value| is_line(value, LABEL_BYTES_MAX))
+        let whole = || (is_plausible && !detect::has_question_mark(reply)).then(line);
+        found.or_else(whole).filter(|value| is_line(value, LABEL_BYTES_MAX))
+    }
+
+    /// Joins a value and the next line of the same reply, if the prompt takes any text and the result is short enough.
+    pub fn continued(&self, value: &str, line: &str) -> Option<String> {
+        self.value_in_reply(&format!("{value}, {line}")).filter(|_| self.takes_any_text())
     }
 
     /// The value in the question that started the flow. A loose pattern would match any of its words, so a match needs a
     /// digit. Choices such as "No" or "A" also occur by chance.
     pub fn value_in_question(&self, question: &str) -> Option<String> {
+        if let Some(value_type) = self.value_type {
+            let entities = detect::entities(question, &[]);
+            let has = |value_type: ValueType| entities.iter().any(|(name, _)| name == value_type.entity());
+            let value = self.find(question)?;
+            // A number without a keyword is more likely an order's than a phone's.
+            let may_be_order = !has(ValueType::Phone) && digits(&value) >= UNNAMED_ORDER_DIGITS_MIN;
+            let is_meant = has(value_type) || (value_type == ValueType::OrderNumber && may_be_order);
+            return is_meant.then_some(value);
+        }
         let value = self.find(question)?;
         let is_common = || value.len() == 1 || detect::Phrases::default().classify(&value).is_some();
         let is_distinct = if self.choices.is_empty() { value.contains(char::is_numeric) } else { !is_common() };
@@ -72,30 +98,46 @@ impl Prompt {
     pub fn correction(&self, old: &str, line: &str) -> Option<String> {
         if !self.choices.is_empty() {
             let choices = self.choices.iter().filter(|choice| *choice != old).cloned().collect();
-            return Prompt { choices, ..self.clone() }.value_in_question(line);
+            let others = Prompt { choices, ..self.clone() };
+            let selected = self.value_in_question(line).filter(|value| value != old);
+            return selected.or_else(|| others.value_in_question(line));
         }
-        let line = without_rejected(&line.chars().map(detect::half_width).collect::<String>());
-        let mut found = codes(&line).filter(|code| *code != old && is_same_kind(old, code));
+        let line = without_rejected(line);
+        let implied = ValueType::of_attribute(&self.attribute).filter(|_| self.is_free_text());
+        let candidates: Vec<String> = match self.value_type.or(implied) {
+            Some(ValueType::OrderNumber) => order_numbers(line.trim()),
+            Some(value_type) => {
+                return value_type.find(&line).filter(|new| new != old && is_line(new, LABEL_BYTES_MAX));
+            }
+            None => codes(&line).map(str::to_owned).collect(),
+        };
+        let mut found = candidates.iter().map(String::as_str).filter(|code| *code != old && is_same_kind(old, code));
         let code = found.next().filter(|first| found.all(|other| other == *first))?;
         self.value_in_reply(code).filter(|value| value == code)
     }
 
+    /// Whether the prompt has neither choices, a pattern nor a type.
     pub fn is_free_text(&self) -> bool {
-        self.choices.is_empty() && self.pattern.is_empty()
+        self.choices.is_empty() && self.pattern.is_empty() && self.value_type.is_none()
     }
 
-    /// The match of the pattern, or the only choice that the text names.
+    /// Whether any sentence is a value, as for a reason or an address.
+    pub fn takes_any_text(&self) -> bool {
+        self.is_free_text() && ValueType::of_attribute(&self.attribute).is_none()
+    }
+
+    /// The value of the type, the match of the pattern, or the choice that the text selects.
     fn find(&self, text: &str) -> Option<String> {
-        if !self.pattern.is_empty() {
-            return Pattern::new(&self.attribute, &self.pattern).ok()?.find_in_any_width(text);
+        if let Some(value_type) = self.value_type {
+            return value_type.find(text).filter(|value| is_line(value, LABEL_BYTES_MAX));
         }
-        let spaced = |text: &str| format!(" {} ", detect::words(text).join(" "));
-        let words = spaced(text);
-        let exact = self.choices.iter().find(|choice| choice.trim() == text.trim());
-        let same = || self.choices.iter().find(|choice| spaced(choice) == words);
-        let mut named = self.choices.iter().filter(|choice| words.contains(&spaced(choice)));
-        let only = named.next().filter(|_| named.next().is_none());
-        exact.or_else(|| same().or(only).filter(|_| !words.trim().is_empty())).cloned()
+        if self.pattern.is_empty() {
+            return crate::choices::selected(&self.choices, text).cloned();
+        }
+        let pattern = Pattern::new(&self.attribute, &self.pattern).ok()?;
+        let rest = without_rejected(text);
+        // Without a rejected value, a pattern can also match the full-width characters.
+        pattern.find_in_any_width(if rest.chars().count() == text.chars().count() { text } else { &rest })
     }
 
     fn validate(&self) -> Result<(), String> {
@@ -105,6 +147,8 @@ impl Prompt {
             Err("ask: attribute must not start with $".into())
         } else if self.prompt.trim().is_empty() || self.prompt.len() > PROMPT_BYTES_MAX {
             Err(format!("ask: prompt must be 1 to {PROMPT_BYTES_MAX} bytes long"))
+        } else if self.value_type.is_some() && !(self.choices.is_empty() && self.pattern.is_empty()) {
+            Err("ask: a prompt with a type cannot have choices or a pattern".into())
         } else if self.pattern.is_empty() {
             check_labels("ask: choices", self.choices.iter().collect())
         } else if self.choices.is_empty() {
@@ -151,24 +195,13 @@ impl Entry {
     }
 }
 
-/// The parts of a line that can be an order number, a phone number or an email address.
-fn codes(line: &str) -> impl Iterator<Item = &str> {
-    let parts = line.split(|c: char| !c.is_ascii_alphanumeric() && !"-_@.+".contains(c));
-    parts
-        .map(|part| part.trim_matches(['.', '-']))
-        .filter(|part| part.contains(|c: char| c.is_ascii_digit() || c == '@'))
-}
-
-/// Removes the numbers and addresses that a line names only to reject them, as in "not 48213" or "48213 was a typo".
-fn without_rejected(line: &str) -> String {
-    static REJECTED: LazyLock<Regex> = LazyLock::new(|| {
-        let code = r"#?[-a-z_.+]*[0-9０-９@][-a-z0-9０-９_@.+]*";
-        let before =
-            r"(?-u:\b)(not|(is|was)n['’]?t|instead of|(don['’]?t|do not) [a-z]+)( order)? |(不是|(不要|别)(取消)?) ?";
-        let after = r" (is|was) (an? |the )?(wrong|typo|mistake|incorrect)| ?([是打写输发]?错|不对|不要)";
-        Regex::new(&format!("(?i)({before}){code}|{code}({after})")).expect("the pattern is valid")
-    });
-    REJECTED.replace_all(line, " ").into_owned()
+/// Whether each of a reply's few parts has a digit or is in capitals.
+fn is_code(reply: &str) -> bool {
+    let is_part = |part: &str| digits(part) > 0 || part.bytes().all(|byte| byte.is_ascii_uppercase());
+    let has_code_characters = reply.chars().all(|c| c.is_ascii_alphanumeric() || " \n#-_/".contains(c));
+    let is_short = reply.split_whitespace().count() <= CODE_PARTS_MAX;
+    // A longer number that the type did not accept is rejected, or one of several.
+    has_code_characters && is_short && digits(reply) < ORDER_DIGITS_MIN && reply.split_whitespace().all(is_part)
 }
 
 fn is_same_kind(old: &str, code: &str) -> bool {
@@ -195,10 +228,21 @@ mod tests {
         let free = Prompt { attribute: "order_number".into(), ..Prompt::default() };
         let size = Prompt { choices: vec!["Small".into(), "Large".into()], ..free.clone() };
         let code = Prompt { pattern: "[A-Z][0-9]{3}".into(), ..free.clone() };
+        let phone = Prompt { value_type: Some(ValueType::Phone), ..free.clone() };
         for (prompt, reply, value) in [
             (&free, "my order is 10241855", Some("10241855")),
             (&free, " A 7\n", Some("A 7")),
             (&free, "Why?", None),
+            (&free, "it's 48213", Some("48213")),
+            (&free, "I will look for it", None),
+            (&free, "my tent", None),
+            (&free, "SO/1234", Some("SO/1234")),
+            (&free, "xkcdq", Some("xkcdq")),
+            (&free, "#48213", Some("48213")),
+            (&free, "not 48213", None),
+            (&free, "48213, 48214", None),
+            (&phone, "A 7", None),
+            (&phone, "call 0151 2345678", Some("0151 2345678")),
             (&size, "large please", Some("Large")),
             (&size, "small or large", None),
             (&code, "it is Ａ１２３", Some("A123")),
@@ -209,6 +253,9 @@ mod tests {
         ] {
             assert_eq!(prompt.value_in_reply(reply).as_deref(), value, "{reply}");
         }
+        let order = Prompt { value_type: Some(ValueType::OrderNumber), ..free.clone() };
+        assert_eq!(order.value_in_question("cancel 48213").as_deref(), Some("48213"));
+        assert_eq!(order.value_in_question("cancel my 500 stakes"), None);
         let gift = Prompt { choices: vec!["No".into(), "-".into()], ..free.clone() };
         assert_eq!(["I have no receipt", ""].map(|question| gift.value_in_question(question)), [None, None]);
         assert_eq!(size.value_in_question("Do you have a large one?").as_deref(), Some("Large"));
@@ -250,6 +297,7 @@ mod tests {
             ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "(" }]), "invalid"),
             ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "a", "choices": ["a"] }]), "either"),
             ("ask", json!([{ "attribute": "$status", "prompt": "A?" }]), "must not start"),
+            ("ask", json!([{ "attribute": "a", "prompt": "A?", "pattern": "a", "type": "email" }]), "with a type"),
             ("buttons", json!([button, button]), "different"),
             ("call", json!("orders"), "one question"),
         ] {
@@ -269,7 +317,6 @@ mod tests {
             ("48213", "not 48213 but 48214", Some("48214")),
             ("48213", "错了，是４８２１４", Some("48214")),
             ("4821", "48214", Some("48214")),
-            ("mia@exmaple.com", "oops, mia@example.com", Some("mia@example.com")),
             ("48213", "48214 not 48213", Some("48214")),
             ("48214", "48213 was a typo", None),
             ("48214", "don't cancel 48213", None),
@@ -279,9 +326,18 @@ mod tests {
             ("48214", "48213不要取消", None),
             ("48213", "48214 or 48215", None),
             ("48213", "give me 2 minutes", None),
+            ("48213", "I ordered it in 2026", None),
+            ("48213", "it cost $149.99", None),
             ("4 Elm", "10115", None),
         ] {
             assert_eq!(free.correction(old, line).as_deref(), value, "{line}");
         }
+        for attribute in ["email", "contact"] {
+            let prompt = Prompt { attribute: attribute.into(), ..Prompt::default() };
+            let corrected = prompt.correction("mia@exmaple.com", "oops, mia@example.com");
+            assert_eq!(corrected.as_deref(), Some("mia@example.com"), "{attribute}");
+        }
+        let size = Prompt { choices: vec!["大号".into(), "小号".into()], ..free };
+        assert_eq!(size.correction("大号", "不是大号是小号").as_deref(), Some("小号"));
     }
 }

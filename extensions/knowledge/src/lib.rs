@@ -1,6 +1,7 @@
 //! The knowledge base of bots: its entries, their import from files, the Markdown of answers, and rules that classify
 //! a visitor's message. Everything here is a pure function.
 
+mod choices;
 pub mod detect;
 mod entry;
 mod flow;
@@ -10,6 +11,7 @@ pub mod html;
 mod import;
 pub mod markdown;
 pub mod merge;
+mod value_type;
 
 pub use detect::Pattern;
 pub use entry::{
@@ -21,6 +23,7 @@ pub use import::{
     CSV_DELIMITERS, Content, CsvField, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, csv_fields,
     decode_text, import, parse,
 };
+pub use value_type::{ValueType, without_rejected};
 
 /// Returns the entries of the demo shop, in English and Chinese, with their names.
 pub fn demo_entries() -> Vec<(String, Entry)> {

@@ -4,7 +4,7 @@
 
 use super::Bots;
 use super::settings::Bot;
-use bots::{ActionOutcome, ActionRequest, BotMessage, HttpAction};
+use bots::{ACTION_NOTE_PREFIX, ActionOutcome, ActionRequest, BotMessage, HttpAction};
 use http::{HeaderName, HeaderValue};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
@@ -84,7 +84,8 @@ impl Bots {
                 "The visitor confirmed the action \"{name}\" (idempotency key {key}). It may have run even if no result follows."
             );
             let (from, device) = (Party::Bot(bot.id), bot.display_name().into());
-            let (cid, act) = (format!("action-{}", confirmation.seq).into(), Act::Note { text, mentions: Vec::new() });
+            let cid = format!("{ACTION_NOTE_PREFIX}{}", confirmation.seq).into();
+            let act = Act::Note { text, mentions: Vec::new() };
             let note = Command::Act { session, site: Some(site), from, device, n: 0, cid, act };
             match self.call(Target::Session(session), ShardCall::Propose(note)).await {
                 ShardReply::Sent { .. } => return Some(key),
@@ -94,7 +95,8 @@ impl Bots {
         }
     }
 
-    pub(super) async fn send_action(
+    /// Sends a request with the action's secret headers. `key` is its idempotency key.
+    pub async fn send_action(
         &self,
         site: SiteId,
         action: &StoredAction,

@@ -36,6 +36,9 @@ pub fn to_items<'a>(
         if !Feature::AgentsOnly.is_in(version) && entry.agents_only {
             return Err(Problem::refused(format!("{name}: agents_only: {UPGRADE_PENDING_TEXT}")));
         }
+        if !Feature::TypedFlows.is_in(version) && entry.ask.iter().any(|prompt| prompt.value_type.is_some()) {
+            return Err(Problem::refused(format!("{name}: ask: type: {UPGRADE_PENDING_TEXT}")));
+        }
         let (text, old) = (json(entry), base.entries.get(name).map(json));
         count += usize::from(old.is_none());
         bytes = (bytes + name.len() + text.len()).saturating_sub(old.as_ref().map_or(0, |old| name.len() + old.len()));

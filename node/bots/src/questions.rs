@@ -375,6 +375,10 @@ impl Services for Run<'_> {
         stored.as_ref().map(|stored| stored.settings.clone())
     }
 
+    fn is_changing(&self, name: &str) -> bool {
+        self.bots.action(self.site.id, name).is_some_and(|action| action.settings.method != bots::Method::Get)
+    }
+
     fn is_test(&self) -> bool {
         self.conversation.is_none()
     }

@@ -1,7 +1,9 @@
+import { useState } from 'preact/hooks'
 import { EditableList } from '../components/editable-list.tsx'
 import { EmptyState } from '../components/section.tsx'
 import { useWords } from '../words.ts'
 import { ActionSheet, actionPath } from './action-sheet.tsx'
+import { ActionTest } from './action-test.tsx'
 import './bots.css'
 import type { HttpAction, HttpActions } from './types.ts'
 
@@ -25,17 +27,30 @@ export function Actions() {
           </button>
         </EmptyState>
       )}
-      renderRow={({ name, method, url }) => (
-        <div class="llm-row">
-          <p>
-            <b>{name}</b> {method !== 'GET' && <span class="tag">{t('http_action.confirmed')}</span>}
-          </p>
-          <span class="truncate">{`${method} ${url}`}</span>
-        </div>
-      )}
+      renderRow={action => <ActionRow action={action} />}
       edit={(action, onClose, others) => (
         <ActionSheet action={action} taken={others.map(({ name }) => name)} onClose={onClose} />
       )}
     />
+  )
+}
+
+function ActionRow({ action }: { action: HttpAction }) {
+  const t = useWords()
+  const [isTesting, setTesting] = useState(false)
+  const { name, method, url } = action
+  return (
+    <div class="llm-row">
+      <p>
+        <b>{name}</b> {method !== 'GET' && <span class="tag">{t('http_action.confirmed')}</span>}
+      </p>
+      <span class="truncate">{`${method} ${url}`}</span>
+      <p class="button-row">
+        <button type="button" class="btn small" onClick={() => setTesting(true)}>
+          {t('http_action.test')}
+        </button>
+      </p>
+      {isTesting && <ActionTest action={action} onClose={() => setTesting(false)} />}
+    </div>
   )
 }

@@ -48,6 +48,9 @@ export const MESSAGE_TEXTS = [
   'confirmation',
   'not_found',
   'unchanged',
+  'waiting',
+  'no_value',
+  'unconfirmed',
 ] as const
 export const BUTTON_TEXTS = [
   'person',

@@ -3,7 +3,7 @@ import { SelectField, TextField } from '../components/form.tsx'
 import { removeAt, replaceAt } from '../list.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import type { FlowDraft, PromptRow } from './flow.ts'
+import { type FlowDraft, type PromptRow, VALUE_TYPES, withAttribute } from './flow.ts'
 import { Remove, Rows } from './rows.tsx'
 import type { HttpActions } from './types.ts'
 import { useEntrySearch } from './use-entry-search.ts'
@@ -11,7 +11,9 @@ import { useEntrySearch } from './use-entry-search.ts'
 const PROMPTS_MAX = 5
 const BUTTONS_MAX = 6
 const OPTIONS_MAX = 50
-const KINDS = ['any', 'choices', 'pattern'] as const
+const KINDS = [...VALUE_TYPES, 'any', 'choices', 'pattern'] as const
+/** Most flows begin with the order number. */
+const FIRST_PROMPT: PromptRow = { attribute: 'order_number', prompt: '', kind: 'order_number', rule: '' }
 
 /** Edits the values that an entry asks for, its action, and its buttons. */
 export function FlowFields({ flow, onChange }: { flow: FlowDraft; onChange: (flow: FlowDraft) => void }) {
@@ -25,7 +27,8 @@ export function FlowFields({ flow, onChange }: { flow: FlowDraft; onChange: (flo
     ...ask.filter(row => row.attribute.trim()).map(row => `{{conversation.${row.attribute.trim()}}}`),
     ...(action?.results ?? []).map(({ name }) => `{{result.${name}}}`),
   ]
-  const addPrompt = () => change({ ask: [...ask, { attribute: '', prompt: '', kind: 'any', rule: '' }] })
+  const addPrompt = () =>
+    change({ ask: [...ask, ask.length === 0 ? FIRST_PROMPT : { attribute: '', prompt: '', kind: 'any', rule: '' }] })
   const addButton = () => change({ buttons: [...buttons, { text: '', entry: '' }] })
   return (
     <>
@@ -88,7 +91,7 @@ function PromptFields({ row, onChange }: { row: PromptRow; onChange: (row: Promp
         required
         maxBytes={64}
         value={row.attribute}
-        onText={attribute => onChange({ ...row, attribute })}
+        onText={attribute => onChange(withAttribute(row, attribute))}
       />
       <SelectField
         label={t('flow.kind')}
@@ -96,7 +99,7 @@ function PromptFields({ row, onChange }: { row: PromptRow; onChange: (row: Promp
         options={KINDS.map(kind => [kind, t(`flow.kind_${kind}`)] as const)}
         onPick={kind => onChange({ ...row, kind, rule: '' })}
       />
-      {row.kind !== 'any' && (
+      {(row.kind === 'choices' || row.kind === 'pattern') && (
         <TextField
           label={t(`flow.${row.kind}`)}
           required

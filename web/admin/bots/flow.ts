@@ -1,10 +1,15 @@
 // How the guided flow of an entry converts to and from the editor's fields.
 import type { Entry } from './types.ts'
 
+export const VALUE_TYPES = ['order_number', 'phone', 'email'] as const
+type ValueType = (typeof VALUE_TYPES)[number]
+
+const isValueType = (name: string): name is ValueType => VALUE_TYPES.some(type => type === name)
+
 export interface PromptRow {
   attribute: string
   prompt: string
-  kind: 'any' | 'choices' | 'pattern'
+  kind: ValueType | 'any' | 'choices' | 'pattern'
   /** The pattern, or the choices with one on each line. */
   rule: string
 }
@@ -20,10 +25,10 @@ export const flowDraftOf = ({
   call = '',
   buttons = [],
 }: Pick<Entry, 'ask' | 'call' | 'buttons'>): FlowDraft => ({
-  ask: ask.map(({ attribute, prompt, choices = [], pattern = '' }) => ({
+  ask: ask.map(({ attribute, prompt, choices = [], pattern = '', type }) => ({
     attribute,
     prompt,
-    kind: choices.length > 0 ? 'choices' : pattern ? 'pattern' : 'any',
+    kind: type ?? (choices.length > 0 ? 'choices' : pattern ? 'pattern' : 'any'),
     rule: pattern || choices.join('\n'),
   })),
   call,
@@ -43,10 +48,17 @@ export const flowBody = ({ ask, call, buttons }: FlowDraft) => ({
             .filter(Boolean)
         : [],
     pattern: kind === 'pattern' ? rule : '',
+    ...(isValueType(kind) && { type: kind }),
   })),
   call,
   buttons: buttons.map(({ text, entry }) => ({ text: text.trim(), entry: entry.trim() })),
 })
+
+/** Renames a prompt's attribute. A name such as `phone` also selects that type, unless the kind was changed. */
+export function withAttribute(row: PromptRow, attribute: string): PromptRow {
+  const impliedKind = (name: string) => VALUE_TYPES.find(type => type === name.trim()) ?? 'any'
+  return { ...row, attribute, kind: row.kind === impliedKind(row.attribute) ? impliedKind(attribute) : row.kind }
+}
 
 /** Whether the answer depends on the visitor. Such an entry cannot be public or for agents only. */
 export const isFlow = ({ ask, call }: FlowDraft) => ask.length > 0 || call !== ''

@@ -256,6 +256,21 @@ export interface components {
             readonly results?: readonly components["schemas"]["BotActionResult"][];
             readonly url?: string;
         };
+        readonly BotActionTest: {
+            readonly body: string;
+            readonly error?: string | null;
+            readonly results: readonly components["schemas"]["BotActionTestResult"][];
+            readonly status?: number | null;
+        };
+        readonly BotActionTestBody: {
+            readonly variables: {
+                readonly [key: string]: string;
+            };
+        };
+        readonly BotActionTestResult: {
+            readonly name: string;
+            readonly value?: string | null;
+        };
         readonly BotActionView: {
             readonly body?: string;
             readonly method?: components["schemas"]["BotActionMethod"];
@@ -355,7 +370,7 @@ export interface components {
             readonly name: components["schemas"]["BotTextName"];
             readonly text: string;
         };
-        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "unchanged" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
+        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "unchanged" | "waiting" | "no_value" | "unconfirmed" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
         readonly BotThresholdRow: {
             readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
@@ -920,6 +935,7 @@ export interface components {
             readonly choices?: readonly string[];
             readonly pattern?: string;
             readonly prompt: string;
+            readonly type?: components["schemas"]["EntryValueType"] | null;
         };
         readonly EntrySource: {
             readonly gone?: boolean;
@@ -927,6 +943,7 @@ export interface components {
             readonly name?: string;
             readonly page?: string;
         };
+        readonly EntryValueType: "order_number" | "phone" | "email";
         readonly EntryView: {
             readonly act: string;
             readonly address: string;

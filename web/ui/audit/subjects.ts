@@ -121,6 +121,7 @@ export const SUBJECTS = {
     'attributes/*/{name}': ['the attribute {name}', '属性{name}'],
     'bot-actions/{name}': ['the bot action {name}', '机器人动作{name}'],
     'bots/{name}': ['the bot {name}', '机器人{name}'],
+    'bot-actions/{name}/test': ['the bot action {name}', '机器人动作{name}', { POST: 'test' }],
     'bots/{name}/test': ['the bot {name}', '机器人{name}', { POST: 'test' }],
     'bots/{name}/model': ['the model of the bot {name}', '机器人{name}的模型', { PUT: 'upload' }],
     knowledge: ['knowledge base entries', '知识库条目', { PUT: 'import' }],

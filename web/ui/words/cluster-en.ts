@@ -385,7 +385,8 @@ export const clusterEn = {
   'settings.log_filter': 'Log filter for all nodes, such as info or node=debug,info',
   'settings.peer_cipher': 'Cipher of the links between nodes: aes or sm4. A change reconnects the links',
   'settings.load_shedding': 'Load shedding level: auto, or pinned to 0, 1, 2 or 3',
-  'settings.shed_latency_ms': 'Commit latency (p90) plus worker wait above which load shedding level {level} begins (milliseconds)',
+  'settings.shed_latency_ms':
+    'Commit latency (p90) plus worker wait above which load shedding level {level} begins (milliseconds)',
   'settings.shed_memory_percent': 'Memory use above which load shedding level {level} begins (percent)',
   'settings.batch_delay_ms_max': 'Longest time that a busy shard collects messages for one write (milliseconds)',
   'settings.message_bytes_max': 'Largest message text (bytes)',

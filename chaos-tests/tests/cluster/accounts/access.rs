@@ -116,6 +116,7 @@ impl Resources {
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
             "actions set" => json!({ "url": self.receiver.url() + "/{{identity.user}}" }),
+            "actions test" => json!({ "variables": { "identity.user": "somebody" } }),
             "knowledge set" => json!({ "answer": "by somebody else" }),
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),

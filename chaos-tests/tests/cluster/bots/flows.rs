@@ -80,6 +80,29 @@ async fn each_verified_visitor_gets_their_own_result() -> anyhow::Result<()> {
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn test_of_an_action_sends_its_request_and_reads_its_results() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    let orders = MockLlm::start().await?;
+    let url = orders.url() + "/hook/{{identity.user}}/{{conversation.order}}";
+    let results = json!([{ "name": "status", "pointer": "/status" }, { "name": "day", "pointer": "/day" }]);
+    let action = json!({ "method": "DELETE", "url": url, "results": results, "headers": { "X-Key": "s3cret" } });
+    shop.put("/v1/bot-actions/orders", action).await?;
+    let path = "/v1/bot-actions/orders/test";
+    let incomplete = shop.request(&shop.owner.token, "POST", path, json!({ "variables": {} })).await?;
+    ensure!(incomplete.status == 422 && orders.requests().is_empty(), "{}", incomplete.text());
+
+    orders.stream(br#"{"status": "canceled"}"#.to_vec());
+    let tested =
+        shop.post(path, json!({ "variables": { "identity.user": "u 17", "conversation.order": "48" } })).await?;
+    let read = json!([{ "name": "status", "value": "canceled" }, { "name": "day", "value": null }]);
+    ensure!(tested["status"] == 200 && tested["results"] == read, "{tested}");
+    let head = orders.last_request()?.head;
+    ensure!(head.starts_with("DELETE /hook/u%2017/48 ") && header(&head, "x-key") == Some("s3cret"), "{head}");
+    ensure!(header(&head, "idempotency-key").is_some(), "{head}");
+    Ok(())
+}
+
 async fn replace_leader(shop: &mut Shop, visitor: &Visitor) -> anyhow::Result<()> {
     let leader = shop.cluster.leader_of(visitor.session).await?;
     shop.cluster.kill(leader);
@@ -93,12 +116,13 @@ async fn confirmed_action_keeps_its_key_across_failovers() -> anyhow::Result<()>
     let (mut shop, orders) = (Shop::start(3).await?, MockLlm::start().await?);
     let body = r#"{"user": "{{identity.user}}", "order": "{{conversation.order_number}}"}"#;
     let action = json!({ "method": "POST", "url": orders.url(), "body": body, "results": results() });
-    add_flow(&shop, action, json!([{ "attribute": "order_number", "prompt": PROMPT }])).await?;
+    add_flow(&shop, action, json!([{ "attribute": "order_number", "prompt": PROMPT, "type": "order_number" }])).await?;
     shop.set_bot("helper", json!({})).await?;
     let mia = verified_visitor(&shop, "mia").await?;
     shop.ask(&mia, QUESTION).await?.expect_answer("knowledge", PROMPT)?;
     replace_leader(&mut shop, &mia).await?;
-    shop.ask(&mia, "10241854").await?;
+    shop.ask(&mia, "one sec").await?.expect_answer("knowledge", "Sure, take your time.")?;
+    shop.ask(&mia, "it's 10241854").await?;
     let confirmation = shop.ask(&mia, "sorry wrong one, it's 10241855").await?.message;
     ensure!(confirmation["choices"] == json!(["Confirm", "Cancel"]), "{confirmation}");
     ensure!(confirmation["text"].to_string().contains("10241855"), "{confirmation}");

@@ -135,6 +135,16 @@ pub(crate) fn action_routes() -> Vec<Route<Access>> {
             .answers::<actions::BotActionView>(200),
         Route::delete(one, write, "actions remove", "Delete a bot action", || web::delete().to(actions::remove))
             .audited(),
+        Route::post(
+            "/v1/bot-actions/{name}/test",
+            write,
+            "actions test",
+            "Send a bot action's request as a test",
+            || web::post().to(actions::test),
+        )
+        .audited()
+        .takes::<actions::BotActionTestBody>()
+        .answers::<actions::BotActionTest>(200),
     ]
 }
 

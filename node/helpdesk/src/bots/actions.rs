@@ -6,10 +6,11 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path};
-use bots::{HttpAction, KnowledgeBase};
+use bots::{ActionOutcome, ActionResult, HttpAction, KnowledgeBase, Method};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use knowledge::Entry;
 use node_base::http::problem::Problem;
+use node_base::util::secrets::mint_plain_token;
 use node_bots::Bots;
 use node_bots::actions::{StoredAction, check_headers};
 use node_services::app::App;
@@ -19,11 +20,16 @@ use node_services::resources::checked_name;
 use node_sockets::calls::meta::catch_up;
 use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use url::Url;
 use utoipa::ToSchema;
+
+/// Maximum length of a test's value, in bytes. A flow's values have the same limit.
+const VALUE_BYTES_MAX: usize = 200;
+/// A test returns this much of the response.
+const SHOWN_BODY_BYTES_MAX: usize = 4 << 10;
 
 /// Describes the request body. The handler reads it field by field.
 #[derive(Serialize, ToSchema)]
@@ -56,6 +62,32 @@ pub struct BotActionView {
 pub struct BotActionList {
     /// The actions, sorted by name.
     pub actions: Vec<BotActionView>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BotActionTestBody {
+    /// A value of up to 200 bytes for each variable of the request, such as `identity.user`.
+    pub variables: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct BotActionTest {
+    /// The status of the response, or null if there was none.
+    pub status: Option<u16>,
+    /// Why there was no response.
+    pub error: Option<String>,
+    /// The action's results. Empty unless the status is 2xx.
+    pub results: Vec<BotActionTestResult>,
+    /// The first 4 KiB of the response.
+    pub body: String,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct BotActionTestResult {
+    pub name: String,
+    /// Null if the response has no usable value at the result's pointer.
+    pub value: Option<String>,
 }
 
 pub fn read_access() -> Access {
@@ -122,6 +154,37 @@ pub async fn set(
         if action.headers.is_empty() { Vec::new() } else { serde_json::to_vec(&action.headers).expect("plain data") };
     change_connector(&app, MetaCommand::PutConnector { key, settings, secret: Some(SecretBytes(secret)) }).await?;
     Ok(Json(view(action)))
+}
+
+/// Sends the real request, because only the receiver can show whether the settings work.
+pub async fn test(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(BotActionTestBody { variables }): Json<BotActionTestBody>,
+) -> Answer<BotActionTest> {
+    catch_up(&app).await;
+    let action = bots.action(site, checked_name(&path.name)?).ok_or_else(|| Problem::not_found("no such action"))?;
+    let used = action.settings.variables().map_err(Problem::refused)?;
+    if variables.iter().any(|(name, value)| !used.contains(name) || value.len() > VALUE_BYTES_MAX) {
+        return Err(Problem::refused("variables: use only the action's variables, each with up to 200 bytes"));
+    }
+    let request = action.settings.request(&|name| variables.get(name).cloned()).map_err(Problem::refused)?;
+    let key = mint_plain_token("test").map_err(|_| Problem::fault("failed to generate random bytes"))?;
+    let key = (request.method != Method::Get).then(|| key.expose().to_owned());
+    let (status, body) = match Box::pin(bots.send_action(site, &action, request, key)).await {
+        ActionOutcome::Response { status, body } => (status, body),
+        ActionOutcome::Failed(error) => return Ok(Json(BotActionTest { error: Some(error), ..Default::default() })),
+    };
+    let json: Value = serde_json::from_slice(&body).unwrap_or_default();
+    let read = |ActionResult { name, .. }: &ActionResult| BotActionTestResult {
+        name: name.clone(),
+        value: action.settings.result(&json, name),
+    };
+    let results = action.settings.results.iter().filter(|_| (200..300).contains(&status)).map(read).collect();
+    let body = String::from_utf8_lossy(&body[..body.len().min(SHOWN_BODY_BYTES_MAX)]).into_owned();
+    Ok(Json(BotActionTest { status: Some(status), error: None, results, body }))
 }
 
 /// Succeeds even if there is no such action. Entries that call it hand off.

@@ -77,9 +77,10 @@ async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: S
     if stored.settings.uses_dialog() && !app.cluster.has(Feature::Dialog) {
         return Err(Problem::refused("feedback, menu, texts and phrases are available after the upgrade is finalized"));
     }
-    let has_new_text = stored.settings.texts.iter().any(|text| text.name == bots::TextName::Unchanged);
-    if has_new_text && !app.cluster.has(Feature::UnchangedText) {
-        return Err(Problem::refused("the text `unchanged` can be replaced after the upgrade is finalized"));
+    let has_new_text = stored.settings.texts.iter().any(|text| text.name.needs_version_6());
+    if has_new_text && !app.cluster.has(Feature::TypedFlows) {
+        let texts = "unchanged, waiting, no_value and unconfirmed";
+        return Err(Problem::refused(format!("the texts {texts} can be replaced after the upgrade is finalized")));
     }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     bots.check_patterns(&bots.site(site), bot.settings().patterns.clone()).await.map_err(Problem::refused)?;

@@ -107,7 +107,7 @@ impl Site {
             "bots_test" => "demo-shop".to_owned(),
             // Use a separate plug-in, because `main` gets the same texts as secret names, which responses include.
             _ if field.name() == "plugins_set body secrets{value}" => "vault".to_owned(),
-            "actions_set" | "experiments_set" | "plugins_set" | "sources_set" => "main".to_owned(),
+            "actions_set" | "actions_test" | "experiments_set" | "plugins_set" | "sources_set" => "main".to_owned(),
             "channels_authorize" | "channels_publish_menu" | "channels_test" => "app".to_owned(),
             "mailboxes_open" => "support".to_owned(),
             _ => name,

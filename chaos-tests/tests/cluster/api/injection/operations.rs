@@ -78,7 +78,7 @@ const QUERIES: [&str; 23] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 75] = [
+const CLOSED: [&str; 76] = [
     "conversations_change_customer body address",
     "conversations_merge body into",
     "conversations_email body attachments[]",
@@ -91,6 +91,7 @@ const CLOSED: [&str; 75] = [
     "mailboxes_open body forward_of",
     "actions_set body body",
     "actions_set body url",
+    "actions_test body variables{name}",
     "bots_set body texts[].language",
     "sources_set body url",
     "plugins_set body events[]",
@@ -158,11 +159,12 @@ const CLOSED: [&str; 75] = [
 ];
 
 /// Fields whose values the API never returns.
-const SECRET: [&str; 25] = [
+const SECRET: [&str; 26] = [
     "conversations_change_customer body name",
     "conversations_email body subject",
     "conversations_email body text",
     "actions_set body headers{value}",
+    "actions_test body variables{value}",
     "knowledge_change body category",
     "plugins_set body secrets{value}",
     "agents_add body password",
@@ -443,6 +445,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "call": "main", "buttons": [{ "text": "Go", "entry": "B" }],
                 "ask": [{ "attribute": "a", "prompt": "A?", "choices": ["x"] }] }),
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "ask": [{ "attribute": "a", "prompt": "A?", "pattern": "x" }] }),
+            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "ask": [{ "attribute": "a", "prompt": "A?", "type": "email" }] }),
             json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),
         ],
         "plugins_set" => vec![
@@ -459,6 +462,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "sources_set" => vec![json!({ "on": false, "url": at.llm_url, "prefixes": ["/help"], "visibility": "bots" })],
         "actions_set" => vec![json!({ "method": "POST", "url": at.llm_url, "body": "[\"{{identity.user}}\"]",
             "results": [{ "name": "a", "pointer": "/a" }], "not_found": "No", "headers": { "X-Key": "k" } })],
+        "actions_test" => vec![json!({ "variables": { "identity.user": "u17" } })],
         "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
         _ => Vec::new(),
     }

@@ -6,7 +6,7 @@ use super::operations::Target;
 /// Returns the path where an accepted text is read back.
 pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
     let path = match operation {
-        "actions_set" => "/v1/bot-actions",
+        "actions_set" | "actions_test" => "/v1/bot-actions",
         "agents_add" => "/v1/agents?limit=1000",
         "agents_set_profile" => return Some(format!("/v1/agents/{}/profile", at.agent)),
         "appearance_set" => "/v1/appearance",

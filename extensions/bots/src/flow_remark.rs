@@ -1,0 +1,99 @@
+//! Recognizes the lines in a guided flow that are neither a value nor a question, such as "one sec" or "no thanks".
+//! Invariant: a line is a remark only if all its words are listed, so "the wait was too long" stays a value.
+
+use knowledge::detect;
+use std::sync::LazyLock;
+
+/// If a line has several, the last in this list wins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Remark {
+    /// The visitor needs time to find the value.
+    Wait,
+    /// The visitor does not want to give the value.
+    Refusal,
+    /// The visitor does not have the value.
+    Unknown,
+    /// The visitor wants to leave the flow.
+    Cancel,
+}
+
+const PHRASES: [(Option<Remark>, &str); 5] = [
+    (
+        Some(Remark::Wait),
+        "wait|hold on|hang on|sec|secs|second|seconds|moment|minute|minutes|min|mins|let me|lemme|I'll check|I'll look|\
+        I'll find|I need to|I have to|checking|looking|brb|be right back|bear with me|稍等|等|稍后|马上|我找|我查|我看|\
+        正在找|正在查|在找",
+    ),
+    (
+        Some(Remark::Refusal),
+        "no|nope|nah|not now|later|rather not|prefer not|skip|don't want|do not want|don't call|不用|不要|不需要|不了|不想|不方便|\
+        不必|跳过",
+    ),
+    (
+        Some(Remark::Unknown),
+        "don't know|do not know|dunno|idk|no idea|not sure|don't have|do not have|can't find|cannot find|can not find|\
+        couldn't find|don't remember|can't remember|forgot|lost|不知道|不清楚|不记得|找不到|没找到|没有|忘|丢",
+    ),
+    (
+        Some(Remark::Cancel),
+        "cancel|stop|quit|exit|never mind|nevermind|nvm|changed my mind|forget it|取消|算了|退出|不取消",
+    ),
+    (
+        None,
+        "I|I'm|I'd|I've|am|me|my|a|an|one|two|few|the|it|that|this|to|for|up|just|give|please|pls|ok|okay|sure|sorry|oh|um|\
+        hmm|well|actually|thanks|thank you|say|share|tell|you|check|look|see|find|get|grab|number|order|email|phone|\
+        right now|我|请|您|你|先|再|一下|一会|一会儿|下|找|查|看|给|说|提供|留|记|了|吧|啊|哈|哦|呀|嗯|好|好的|的|谢谢|抱歉|\
+        不好意思|分钟|一|两|几|订单号|单号|号码|电话|邮箱",
+    ),
+];
+
+/// Longer lines are never remarks.
+const WORDS_MAX: usize = 20;
+
+impl Remark {
+    pub(crate) fn of(line: &str) -> Option<Remark> {
+        static LISTED: LazyLock<Vec<(Vec<String>, Option<Remark>)>> = LazyLock::new(|| {
+            let phrases = |(remark, list): (Option<Remark>, &'static str)| {
+                list.split('|').map(move |phrase| (detect::words(phrase), remark))
+            };
+            PHRASES.into_iter().flat_map(phrases).collect()
+        });
+        let words = detect::words(line);
+        let mut rest = Some(words.as_slice()).filter(|words| words.len() <= WORDS_MAX)?;
+        let mut found: Option<Remark> = None;
+        while let Some(word) = rest.first() {
+            let listed = LISTED.iter().filter(|(phrase, _)| rest.starts_with(phrase));
+            let (length, remark) = match listed.max_by_key(|(phrase, _)| phrase.len()) {
+                Some((phrase, remark)) => (phrase.len(), *remark),
+                // The number in "give me 2 minutes".
+                None if word.parse::<u8>().is_ok_and(|number| number <= 60) => (1, None),
+                None => return None,
+            };
+            found = found.max(remark);
+            rest = &rest[length..];
+        }
+        // "Cancel my order" is a request, and does not leave the flow.
+        found.filter(|remark| *remark != Remark::Cancel || words.iter().all(|word| word != "order"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_lines_of_listed_phrases_are_remarks() {
+        for (lines, remark) in [
+            ("one sec|Hold on, let me check|give me 2 minutes|稍等，我找一下|等一下哈|我看看", Some(Remark::Wait)),
+            ("no thanks|No.|I'd rather not say|不用了，谢谢|不想给电话", Some(Remark::Refusal)),
+            ("I don't know|sorry, I can't find the order number|no idea|找不到订单号了|我忘了", Some(Remark::Unknown)),
+            ("Cancel|wait, no, never mind|I changed my mind|算了吧|不取消了", Some(Remark::Cancel)),
+            ("the wait was too long|wait, it's 48213|ok|2|no box was included|等了三天还没到|", None),
+            ("please cancel my order|取消订单", None),
+        ] {
+            for line in lines.split('|') {
+                assert_eq!(Remark::of(line), remark, "{line}");
+            }
+        }
+    }
+}
