@@ -1,1 +1,0 @@
-import{t as e}from"./code-C7ohrc_H.js";import{t}from"./sheet-B9UD_yE6.js";import{U as n,et as r}from"./admin-CmjWRgHw.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

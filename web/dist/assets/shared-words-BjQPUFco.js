@@ -1,0 +1,1 @@
+import{at as e}from"./admin-Xy2cu0ou.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-CmjWRgHw.js";var t=()=>e();export{t};
