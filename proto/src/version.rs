@@ -243,6 +243,10 @@ features! {
     /// A flow's prompt can have a type, and a bot can replace the texts `unchanged`, `waiting`, `no_value` and
     /// `unconfirmed`.
     TypedFlows = 6,
+    /// An entry's source has its page's title and headings, and a source can discover pages and follow `robots.txt`.
+    Websites = 6,
+    /// A bot can let its LLM decide, leave out the links to sources, and replace the texts `source` and `pages`.
+    LlmDecides = 6,
 }
 
 /// The versions that a build supports, both ends included.

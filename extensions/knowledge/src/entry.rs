@@ -31,6 +31,10 @@ const BOT_NAME_BYTES_MAX: usize = 64;
 pub const PAGE_BYTES_MAX: usize = 512;
 /// Maximum length of a source's name, in bytes of UTF-8.
 const SOURCE_NAME_BYTES_MAX: usize = 64;
+/// Maximum length of a page's title or a heading in [`Origin`], in bytes of UTF-8.
+pub const TITLE_BYTES_MAX: usize = 200;
+/// HTML has this many levels of headings.
+const HEADINGS_MAX: usize = 6;
 /// The fields of format version 4.
 const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
@@ -113,6 +117,28 @@ pub struct Origin {
     pub hashes: Vec<u32>,
     /// Whether the entry was turned off because the source no longer has it.
     pub gone: bool,
+    /// The page's title, up to 200 bytes.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// The headings under which the page has the entry, outermost first. Each has up to 200 bytes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 6)]
+    pub headings: Vec<String>,
+    /// Whether other pages have the same text, so that it is not about this page's subject.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub repeated: bool,
+}
+
+impl Origin {
+    /// Whether it has a field that needs `Feature::Websites`.
+    pub fn has_context(&self) -> bool {
+        !self.title.is_empty() || !self.headings.is_empty() || self.repeated
+    }
+
+    /// Removes the fields that need `Feature::Websites`.
+    pub fn remove_context(&mut self) {
+        (self.title, self.headings, self.repeated) = Default::default();
+    }
 }
 
 /// An action that a bot runs after it answers with an entry.
@@ -230,11 +256,16 @@ impl Entry {
             return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
         }
         self.check_article()?;
-        if let Some(Origin { name, page, .. }) = &self.source {
+        if let Some(Origin { name, page, title, headings, .. }) = &self.source {
             let fits = |text: &str, bytes_max| text.is_empty() || is_line(text, bytes_max);
             if !fits(name, SOURCE_NAME_BYTES_MAX) || !fits(page, PAGE_BYTES_MAX) {
                 return Err(format!(
                     "a source's name must be at most {SOURCE_NAME_BYTES_MAX} bytes long, and its page {PAGE_BYTES_MAX}"
+                ));
+            }
+            if headings.len() > HEADINGS_MAX || !headings.iter().chain([title]).all(|it| fits(it, TITLE_BYTES_MAX)) {
+                return Err(format!(
+                    "a source can have a title and {HEADINGS_MAX} headings, each one line of at most {TITLE_BYTES_MAX} bytes"
                 ));
             }
         }

@@ -192,7 +192,7 @@ impl<'a> Merger<'a> {
         is_private: bool,
     ) {
         let origin =
-            Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), gone: false };
+            Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), ..Origin::default() };
         let stored = self.stored;
         let old = found.map(|found| &stored[found]);
         let name = found.map_or_else(|| self.unused_name(name, page), str::to_owned);
