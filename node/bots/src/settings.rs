@@ -63,6 +63,11 @@ pub struct BotSettings {
     pub instructions: String,
     /// Accepts LLM answers that cite no entry.
     pub allow_unsourced: bool,
+    /// The LLM answers everything except buttons and questions that equal a phrasing of exactly one entry. While the
+    /// LLM is over its limits, word matching answers.
+    pub llm_decides: bool,
+    /// Ends an answer with a link to the page that it comes from.
+    pub source_links: bool,
     /// Makes this a custom bot: questions go to the site's webhooks for the kind `question`.
     pub webhook: bool,
     /// The names of plug-ins that get each question, in this order, before the knowledge base does.
@@ -107,6 +112,8 @@ impl Default for BotSettings {
             llm: None,
             instructions: String::new(),
             allow_unsourced: false,
+            llm_decides: false,
+            source_links: true,
             webhook: false,
             plugins: Vec::new(),
             feedback: false,
@@ -138,17 +145,22 @@ pub struct EntityPattern {
 /// What the meta group stores for a bot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct StoredBot {
-    #[serde(serialize_with = "without_unused_dialog")]
+    #[serde(serialize_with = "without_unused_fields")]
     pub settings: BotSettings,
     /// The hash of an uploaded model file.
     pub model_file: Option<String>,
 }
 
 /// Nodes of earlier releases cannot read a bot that has fields they do not know.
-fn without_unused_dialog<S: serde::Serializer>(settings: &BotSettings, serializer: S) -> Result<S::Ok, S::Error> {
+fn without_unused_fields<S: serde::Serializer>(settings: &BotSettings, serializer: S) -> Result<S::Ok, S::Error> {
     let mut json = serde_json::to_value(settings).map_err(serde::ser::Error::custom)?;
-    if let Some(fields) = json.as_object_mut().filter(|_| !settings.uses_dialog()) {
-        fields.retain(|name, _| !["feedback", "menu", "texts", "phrases"].contains(&name.as_str()));
+    if let Some(fields) = json.as_object_mut() {
+        fields.retain(|name, _| match name.as_str() {
+            "feedback" | "menu" | "texts" | "phrases" => settings.uses_dialog(),
+            "llm_decides" => settings.llm_decides,
+            "source_links" => !settings.source_links,
+            _ => true,
+        });
     }
     json.serialize(serializer)
 }
@@ -309,6 +321,16 @@ mod tests {
         assert!(!bot(json!({})).unwrap().json.contains("feedback"));
         let stored = bot(json!({ "feedback": true })).unwrap().json;
         assert!(Bot::parse("shop", &stored).unwrap().settings().feedback);
+    }
+
+    #[test]
+    fn llm_decides_and_source_links_are_stored_only_when_changed() {
+        let defaults = bot(json!({ "feedback": true })).unwrap().json;
+        assert!(!defaults.contains("llm_decides") && !defaults.contains("source_links"), "{defaults}");
+        assert!(Bot::parse("shop", &defaults).unwrap().settings().source_links);
+        let stored = bot(json!({ "llm_decides": true, "source_links": false })).unwrap().json;
+        let changed = Bot::parse("shop", &stored).unwrap();
+        assert!(changed.settings().llm_decides && !changed.settings().source_links);
     }
 
     #[test]

@@ -79,8 +79,11 @@ async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: S
     }
     let has_new_text = stored.settings.texts.iter().any(|text| text.name.needs_version_6());
     if has_new_text && !app.cluster.has(Feature::TypedFlows) {
-        let texts = "unchanged, waiting, no_value and unconfirmed";
+        let texts = "unchanged, waiting, no_value, unconfirmed, source and pages";
         return Err(Problem::refused(format!("the texts {texts} can be replaced after the upgrade is finalized")));
+    }
+    if (stored.settings.llm_decides || !stored.settings.source_links) && !app.cluster.has(Feature::LlmDecides) {
+        return Err(Problem::refused("llm_decides and source_links can be changed after the upgrade is finalized"));
     }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     bots.check_patterns(&bots.site(site), bot.settings().patterns.clone()).await.map_err(Problem::refused)?;
