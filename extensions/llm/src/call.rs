@@ -4,7 +4,7 @@
 use http::Request;
 
 use crate::format::{self, Decoder, Update};
-use crate::prompt::Prompt;
+use crate::prompt::{Prompt, REPLY_TOKENS_MAX};
 use crate::sse::{Event, Parser};
 use crate::text::{OutputShape, Reader};
 use crate::{Endpoint, Error, Question, Task};
@@ -179,7 +179,7 @@ impl Call {
                     self.reader.reset();
                     self.push_output(&text)?;
                 }
-                Update::Truncated if self.reader.shape != OutputShape::Ping => return Err(Error::TooLong),
+                Update::Truncated if self.reader.shape != OutputShape::Ping => return Err(self.truncation_error()),
                 Update::Stop | Update::Truncated => self.reply = Some(self.reader.finish()?),
                 // Nothing but the end marker was understood, so the service probably uses another format.
                 Update::Done if !self.has_output && self.reported_tokens == 0 => return Err(Error::Protocol),
@@ -190,6 +190,11 @@ impl Call {
             }
         }
         Ok(())
+    }
+
+    /// Some services hide the reasoning, so it shows only as a text with fewer bytes than the limit has tokens.
+    fn truncation_error(&self) -> Error {
+        if self.reader.text_bytes() < REPLY_TOKENS_MAX as usize { Error::ReasoningTooLong } else { Error::TooLong }
     }
 
     fn push_output(&mut self, text: &str) -> Result<(), Error> {

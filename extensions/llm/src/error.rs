@@ -33,6 +33,12 @@ pub enum Error {
     Incomplete,
     #[error("the LLM's response is too long")]
     TooLong,
+    /// The model reached its token limit with little or no text.
+    #[error(
+        "the LLM's response is too long, probably because reasoning used up its tokens; \
+        reduce the reasoning or raise the token limit in the extra fields"
+    )]
+    ReasoningTooLong,
     #[error("the LLM kept repeating itself")]
     Repetition,
     #[error("the LLM or its content filter refused the request")]

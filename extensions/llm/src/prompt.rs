@@ -1,5 +1,6 @@
 //! Builds the prompts for answers and agent assist.
 //! Invariant: a prompt has a bounded size, and text from the conversation never enters the system message.
+//! Everything that does not depend on the question comes before the sources, because services cache a prompt's prefix.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -20,7 +21,7 @@ const INSTRUCTIONS_BYTES_MAX: usize = 8 << 10;
 const NAME_BYTES_MAX: usize = 256;
 const LANGUAGE_BYTES_MAX: usize = 40;
 /// Includes reasoning tokens.
-const REPLY_TOKENS_MAX: u32 = 4096;
+pub(crate) const REPLY_TOKENS_MAX: u32 = 4096;
 const PING_TOKENS_MAX: u32 = 16;
 /// How the role markers of common chat templates begin. Self-hosted servers parse them inside a message too, so a
 /// visitor could start a system message with one. Each begins with a one-byte character.
@@ -38,7 +39,11 @@ Reply with one JSON object and nothing else, with all four keys in this order:
 Format text only with **bold**, `code`, lists and [label](url) links. Use no headings, tables, images or HTML, and only links from the sources or instructions.
 Earlier replies show only their text."#;
 
-const RUN_RULES: &str = r#"One exception: the sources FLOWS are procedures that the system runs for the visitor.
+const PRODUCT_RULE: &str = "A source's title or text may show that it is about one product. \
+Never use a source about another product than the one that the visitor asks about. \
+If the conversation does not show the product and the sources differ by product, ask which one the visitor means.";
+
+const RUN_RULES: &str = r#"One exception to the rule about actions: the sources FLOWS are procedures that the system runs for the visitor.
 To start one, reply with the action "run", its ID as the only source, and an empty text.
 Add the key "values" before "text": a list of {"name": "...", "value": "..."} with those of the procedure's values that the visitor has stated. Never guess one: the system asks for the rest. For other actions, the list is empty."#;
 
@@ -177,7 +182,7 @@ impl Prompt {
         let flows: Vec<String> = flows.map(|(_, number)| format!("S{number}")).collect();
         prompt.has_flows = !flows.is_empty();
         let run_rules = if prompt.has_flows { RUN_RULES.replace("FLOWS", &flows.join(", ")) } else { String::new() };
-        prompt.set_system(&[&role, instructions, &sources, ANSWER_RULES, &run_rules]);
+        prompt.set_system(&[&role, instructions, PRODUCT_RULE, ANSWER_RULES, &sources, &run_rules]);
         prompt.shape = OutputShape::Answer { needs_source: !question.allow_unsourced };
         prompt.schema = Some(prompt.answer_schema());
         Ok(prompt)
@@ -190,12 +195,12 @@ impl Prompt {
                 prompt.set_transcript(history, &[])?;
                 let sources = prompt.add_sources(sources);
                 if endpoint.format == Format::Openai {
-                    prompt.set_system(&[DRAFT_RULES, &sources, DATA_RULE, DRAFT_JSON]);
+                    prompt.set_system(&[DRAFT_RULES, PRODUCT_RULE, DATA_RULE, DRAFT_JSON, &sources]);
                     prompt.shape = OutputShape::Draft;
                     let properties = json!({"sources": prompt.sources_schema(), "text": {"type": "string"}});
                     prompt.schema = Some(object_schema(properties));
                 } else {
-                    prompt.set_system(&[DRAFT_RULES, &sources, DATA_RULE]);
+                    prompt.set_system(&[DRAFT_RULES, PRODUCT_RULE, DATA_RULE, &sources]);
                 }
             }
             Task::Summary { history, notes } => {

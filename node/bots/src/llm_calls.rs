@@ -76,6 +76,24 @@ impl Failure {
     fn new(error: impl Into<LlmError>) -> Failure {
         Failure { error: error.into(), response: None }
     }
+
+    /// The error with the service's own message, which only a connection test may show.
+    fn with_message(&self, key: &str) -> String {
+        match self.response.as_ref().and_then(|(_, body)| llm::service_message(body, key)) {
+            Some(message) => format!("{}. Its message: {message}", self.error),
+            None => self.error.to_string(),
+        }
+    }
+}
+
+/// The result of a failed connection test. The first error leads, because the retry without a schema has other fields,
+/// which the service may reject for an unrelated reason.
+fn test_error(first: Option<&Failure>, last: &Failure, key: &str) -> String {
+    let last = last.with_message(key);
+    match first.map(|first| first.with_message(key)).filter(|first| *first != last) {
+        Some(first) => format!("{first} (a retry without a schema failed too: {last})"),
+        None => last,
+    }
 }
 
 /// An LLM connector.
@@ -106,7 +124,9 @@ pub enum LlmError {
 impl From<llm::Error> for LlmError {
     fn from(error: llm::Error) -> LlmError {
         match error {
-            llm::Error::Repetition | llm::Error::TooLong => LlmError::Unterminated(error.to_string()),
+            llm::Error::Repetition | llm::Error::TooLong | llm::Error::ReasoningTooLong => {
+                LlmError::Unterminated(error.to_string())
+            }
             _ if error.is_outage() => LlmError::Outage(error.to_string()),
             _ => LlmError::Unusable(error.to_string()),
         }
@@ -196,6 +216,7 @@ impl Bots {
         let mut endpoint = Endpoint { format, url, model, key: llm.key.clone(), mask, plain, extra };
         let timeout = self.llm_timeout(site, llm, purpose);
         let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
+        let mut first_failure = None;
         loop {
             let (mut request, call) = make(&endpoint)?;
             // Text for a private address is not masked, so it must not follow a redirect either.
@@ -209,18 +230,19 @@ impl Bots {
             let is_outage = matches!(result, Err(Failure { error: LlmError::Outage(_), .. }));
             self.outbound.record(&attempt, is_schema_refused || !is_outage);
             if is_schema_refused && !std::mem::replace(&mut endpoint.plain, true) {
+                first_failure = result.err().filter(|_| purpose == Purpose::Test);
                 continue;
             }
             if result.is_ok() && endpoint.plain {
                 site.llms_without_schema.lock().insert(id);
             }
-            return result.map_err(|Failure { error, response }| {
+            return result.map_err(|failure| {
+                let error = &first_failure.as_ref().unwrap_or(&failure).error;
                 tracing::warn!(site = %site.id, connector = llm.name, %error, "an LLM call failed");
-                self.store_last_error(site.id, &llm.name, &error);
-                let quoted = response.filter(|_| purpose == Purpose::Test);
-                match quoted.and_then(|(_, body)| llm::service_message(&body, &llm.key)) {
-                    Some(message) => LlmError::Outage(format!("{error}. Its message: {message}")),
-                    None => error,
+                self.store_last_error(site.id, &llm.name, error);
+                match purpose {
+                    Purpose::Test => LlmError::Outage(test_error(first_failure.as_ref(), &failure, &llm.key)),
+                    _ => failure.error,
                 }
             });
         }
@@ -305,6 +327,17 @@ async fn stream(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn connection_test_shows_the_first_error_before_the_retrys() {
+        let rejected = |field: &str| {
+            let body = format!(r#"{{"error": {{"message": "Unsupported value: {field}"}}}}"#).into_bytes();
+            Failure { error: llm::status_error(400, &body).into(), response: Some((400, body)) }
+        };
+        let text = test_error(Some(&rejected("reasoning_effort")), &rejected("max_tokens"), "");
+        assert!(text.find("reasoning_effort").unwrap() < text.find("max_tokens").unwrap(), "{text}");
+        assert!(!test_error(Some(&rejected("seed")), &rejected("seed"), "").contains("retry"));
+    }
 
     #[test]
     fn both_timeouts_follow_the_bots_answer_time() {

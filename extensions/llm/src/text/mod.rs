@@ -100,6 +100,11 @@ impl Reader {
         if is_visible { self.state.words.text() } else { "" }
     }
 
+    /// The size of the text so far, even if it cannot be shown.
+    pub fn text_bytes(&self) -> usize {
+        self.state.words.text().len()
+    }
+
     /// Ends the output. The caller sets the reply's `tokens` and `conversation_id`.
     pub fn finish(&mut self) -> Result<Reply, Error> {
         self.state.think.finish().chars().try_for_each(|c| self.push_char(c))?;

@@ -41,9 +41,21 @@ fn finish_reason_other_than_stop_fails_the_call() {
     for (reason, error) in
         [("length", Error::TooLong), ("content_filter", Error::Refused), ("error", Error::Incomplete)]
     {
-        let body =
-            [testing::openai_chunk(&answer_json("answer", &["S1"], "Yes")), testing::openai_end(reason)].concat();
+        let output = answer_json("answer", &["S1"], &prose(8 << 10));
+        let body = [testing::openai_chunk(&output), testing::openai_end(reason)].concat();
         assert_eq!(read_body(|| call(Format::Openai), &body).1, Err(error));
+    }
+}
+
+#[test]
+fn reasoning_that_uses_up_the_tokens_is_named() {
+    let delta = json!({"choices": [{"delta": {"reasoning_content": prose(16 << 10)}}]});
+    let in_field = format!("data: {delta}\n\n").into_bytes();
+    let in_tags = testing::openai_chunk(&format!("<think>{}", prose(16 << 10)));
+    let hidden_before_text = testing::openai_chunk(&format!("{START}Yes, you "));
+    for start in [in_field, in_tags, hidden_before_text, Vec::new()] {
+        let body = [start, testing::openai_end("length")].concat();
+        assert_eq!(read_body(|| call(Format::Openai), &body).1, Err(Error::ReasoningTooLong));
     }
 }
 
