@@ -30,10 +30,12 @@ const PAGES: Record<string, readonly string[]> = {
   bots: [
     ...['GET /v1/bots', 'PUT /v1/bots/{name}', 'DELETE /v1/bots/{name}', 'POST /v1/bots/{name}/test'],
     ...['GET /v1/bots/{name}/evaluation', 'PUT /v1/bots/{name}/model', 'DELETE /v1/bots/{name}/model'],
+    ...['GET /v1/bots/{name}/questions', 'PUT /v1/bots/{name}/mode'],
   ],
   'bots/knowledge': [
     ...['GET /v1/knowledge', 'PUT /v1/knowledge', 'GET /v1/knowledge/{name}', 'PUT /v1/knowledge/{name}'],
     ...['DELETE /v1/knowledge/{name}', 'POST /v1/knowledge'],
+    ...['POST /v1/article-images', 'GET /v1/article-images/{image}', 'POST /v1/article-preview'],
   ],
   'bots/sources': [
     'GET /v1/knowledge-sources',
@@ -143,6 +145,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ],
     ...['GET /v1/pictures/*', 'GET /v1/images/*', 'GET /v1/files/*', '* /v1/visitors/transcript*'],
     ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}', 'GET /v1/sites/{site}/articles'],
+    'GET /v1/sites/{site}/article-images/{image}',
     ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
   'teammates choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],

@@ -101,7 +101,7 @@ export const groups: readonly Group[] = [
     name: 'group.bots',
     icon: robot,
     sections: [
-      section('bots', 'nav.bots', () => import('./bots/bots.tsx').then(file => file.Bots)),
+      section('bots', 'nav.bots', () => import('./bots/bots.tsx').then(file => file.Bots), SUPERVISORS),
       section('bots/knowledge', 'tab.knowledge', () => import('./bots/knowledge.tsx').then(file => file.Knowledge)),
       section('bots/sources', 'tab.sources', () => import('./bots/sources.tsx').then(file => file.Sources)),
       section('bots/review', 'tab.review', () => import('./bots/review.tsx').then(file => file.Review)),

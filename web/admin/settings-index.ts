@@ -41,7 +41,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
     ['hours.holidays', 'hours.title'],
   ],
   sla: ['sla_targets.first_response', 'sla_targets.next_response', 'sla_targets.warning', 'sla_targets.business_hours'],
-  bots: ['bots.new', 'bot_test.title', 'accuracy.check', ['bots.threshold', 'accuracy.check']],
+  bots: ['bots.new', 'bot_test.title', 'replay.open', 'accuracy.check', ['bots.threshold', 'accuracy.check']],
   'bots/knowledge': ['knowledge.new', ['knowledge.import', 'csv.import']],
   'bots/sources': ['sources.new'],
   'bots/actions': ['http_action.new'],

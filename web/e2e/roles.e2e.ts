@@ -46,7 +46,7 @@ test('a password link is offered only for an active teammate with a lower role',
 test.each([
   [
     'supervisor',
-    ['Rules', 'SLA', 'Triggers', 'Macros', 'Blocklist', 'Canned replies', 'Labels', 'Reports', 'Experiments'],
+    ['Rules', 'SLA', 'Triggers', 'Macros', 'Blocklist', 'Bots', 'Canned replies', 'Labels', 'Reports', 'Experiments'],
   ],
   ['viewer', ['Reports', 'Experiments']],
 ] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {

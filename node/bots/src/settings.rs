@@ -220,6 +220,14 @@ impl Bot {
         Some(Bot { json: json.to_owned(), ..bot })
     }
 
+    /// A copy for a test. It shares the compiled patterns.
+    pub fn with_llm_decides(&self, llm_decides: bool) -> Bot {
+        let mut stored = self.stored.clone();
+        stored.settings.llm_decides = llm_decides;
+        let bot = Bot::new(&self.name, stored).expect("the other settings were checked");
+        Bot { patterns: self.patterns.clone(), ..bot }
+    }
+
     pub fn settings(&self) -> &BotSettings {
         &self.stored.settings
     }

@@ -144,6 +144,12 @@ function AnswerFields({ draft, change }: DraftProps) {
         value={draft.threshold}
         onText={threshold => change({ threshold })}
       />
+      <Switch
+        label={t('bots.source_links')}
+        hint={t('bots.source_links_hint')}
+        isOn={draft.source_links}
+        onSwitch={source_links => change({ source_links })}
+      />
       <StepSwitch step="suggestions" draft={draft} change={change} />
       <StepSwitch step="sentiment" draft={draft} change={change} />
     </>

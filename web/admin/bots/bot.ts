@@ -22,6 +22,8 @@ export const DEFAULT_SETTINGS: BotSettings = {
   llm: null,
   instructions: '',
   allow_unsourced: false,
+  llm_decides: false,
+  source_links: true,
   webhook: false,
   feedback: true,
   menu: [],
@@ -51,6 +53,8 @@ export const MESSAGE_TEXTS = [
   'waiting',
   'no_value',
   'unconfirmed',
+  'source',
+  'pages',
 ] as const
 export const BUTTON_TEXTS = [
   'person',

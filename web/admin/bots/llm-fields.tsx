@@ -19,10 +19,16 @@ export function LlmFields({ draft, change }: DraftProps) {
         hint={t('llm.choose_hint')}
         value={draft.llm ?? ''}
         options={[['', t('common.none')], ...names.map(name => [name, name] as const)]}
-        onPick={llm => change({ llm: llm || null })}
+        onPick={llm => change(llm ? { llm } : { llm: null, llm_decides: false })}
       />
       {draft.llm && (
         <>
+          <Switch
+            label={t('llm.decides')}
+            hint={t('llm.decides_hint')}
+            isOn={draft.llm_decides}
+            onSwitch={llm_decides => change({ llm_decides })}
+          />
           <TextField
             label={t('llm.instructions')}
             hint={t('llm.instructions_hint')}

@@ -1,8 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { warn } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
 import { Markdown } from '../../ui/markdown.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
+import { ADMINS } from '../sections.ts'
 import { slowRequest } from '../site/slow-request.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -64,27 +67,14 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
 
 function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
   const t = useWords()
-  const { step, answer, choices, handoff, confidence, matches, entities } = result
+  const { step, confidence, matches, entities, llm_error } = result
   const box = useRef<HTMLDivElement>(null)
   useEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [])
   return (
     <div class="test-result" ref={box}>
       <div class="test-reply">
-        {answer && (
-          <div class="bot-answer">
-            <Markdown text={answer} />
-          </div>
-        )}
-        {choices.length > 0 && (
-          <ul>
-            {choices.map(choice => (
-              <li key={choice} dir="auto">
-                {choice}
-              </li>
-            ))}
-          </ul>
-        )}
-        {handoff && <p class="notice">{t('bot_test.hands_off', { reason: t(`bot_test.reason_${handoff}`) })}</p>}
+        {llm_error && <LlmError error={llm_error} />}
+        <TestReply result={result} />
       </div>
       <dl>
         <dt>{t('bot_test.step')}</dt>
@@ -103,7 +93,7 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
         {matches.length > 0 && <dt>{t('bot_test.matches')}</dt>}
         {matches.slice(0, MATCHES_SHOWN_MAX).map(({ entry }) => (
           <dd key={entry}>
-            <EntryLink name={entry} />
+            <EntryName name={entry} />
           </dd>
         ))}
         {entities.length > 0 && <dt>{t('bot_test.entities')}</dt>}
@@ -116,3 +106,46 @@ function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
     </div>
   )
 }
+
+/** What the visitor would see. */
+export function TestReply({ result: { answer, choices, handoff } }: { result: TestResult }) {
+  const t = useWords()
+  return (
+    <div class="test-reply">
+      {answer && (
+        <div class="bot-answer">
+          <Markdown text={answer} />
+        </div>
+      )}
+      {choices.length > 0 && (
+        <ul>
+          {choices.map(choice => (
+            <li key={choice} dir="auto">
+              {choice}
+            </li>
+          ))}
+        </ul>
+      )}
+      {handoff && <p class="notice">{t('bot_test.hands_off', { reason: t(`bot_test.reason_${handoff}`) })}</p>}
+    </div>
+  )
+}
+
+export function LlmError({ error }: { error: string }) {
+  const t = useWords()
+  return (
+    <p class="alert">
+      <Icon path={warn} size={16} />
+      <span>
+        {t('bot_test.llm_error')}
+        <span class="error-detail" lang="en">
+          {error}
+        </span>
+      </span>
+    </p>
+  )
+}
+
+/** Only admins can open an entry's editor. */
+export const EntryName = ({ name }: { name: string }) =>
+  ADMINS.includes(useSite().role) ? <EntryLink name={name} /> : <bdi>{name}</bdi>

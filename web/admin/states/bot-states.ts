@@ -1,6 +1,6 @@
 // The screens of the Bots page.
 import type { FakeApi } from '../testing/fake-api.ts'
-import { evaluation } from '../testing/fake-bots.ts'
+import { bots, evaluation } from '../testing/fake-bots.ts'
 import { chooseFile, fill, pause, press, type State } from './actions.ts'
 
 async function expand() {
@@ -27,6 +27,25 @@ const without =
 const BOTS = ['bots', 'bots'] as const
 const ENTRIES = ['knowledge', 'entries'] as const
 
+/** Leaves only the bot that has an LLM. */
+const onlyShop = (api: FakeApi) => void Object.assign(api.resources, { bots: { bots: bots.slice(0, 1) } })
+
+async function replay() {
+  await press('replay.open')
+  await press('replay.run')
+  await press('replay.good')
+}
+
+async function testAction() {
+  await press('http_action.test')
+  for (const input of document.querySelectorAll<HTMLInputElement>('dialog input')) {
+    input.value = '48213'
+    input.dispatchEvent(new InputEvent('input', { bubbles: true }))
+    await pause(30)
+  }
+  await press('http_action.test_send')
+}
+
 export const botStates: Record<string, State> = {
   'bots-empty': { section: 'bots', prepare: without(BOTS, ENTRIES) },
   'bots-second-step': { section: 'bots', prepare: without(BOTS) },
@@ -42,6 +61,19 @@ export const botStates: Record<string, State> = {
     section: 'bots',
     prepare: api => void Object.assign(api.resources, { 'bots/repairs/evaluation': { ...evaluation, questions: 0 } }),
     act: () => press('accuracy.check'),
+  },
+  'bots-supervisor': {
+    section: 'bots',
+    prepare: api => void Object.assign(api.resources.me?.agent as object, { role: 'supervisor' }),
+  },
+  'bot-replay': { section: 'bots', prepare: onlyShop, act: replay },
+  'bot-replay-empty': {
+    section: 'bots',
+    prepare(api) {
+      onlyShop(api)
+      without(['bots/shop/questions', 'questions'])(api)
+    },
+    act: () => press('replay.open').then(expand),
   },
   'bot-model': { section: 'bots', act: openModel },
   'bot-model-rejected': {
@@ -98,6 +130,14 @@ export const botStates: Record<string, State> = {
   source: { section: 'bots/sources', act: () => press('action.edit_named', { name: 'help' }) },
   'bot-actions': { section: 'bots/actions' },
   'bot-action': { section: 'bots/actions', act: () => press('action.edit_named', { name: 'order-status' }) },
+  'bot-action-test': {
+    section: 'bots/actions',
+    prepare(api) {
+      const results = [{ name: 'status', value: 'shipped' }]
+      api.resources['bot-actions/order-status/test'] = { status: 200, results, body: '{"order":{"status":"shipped"}}' }
+    },
+    act: testAction,
+  },
   llms: { section: 'bots/llms' },
   'llms-empty': { section: 'bots/llms', prepare: without(['connectors', 'connectors']) },
   'llms-tested': {

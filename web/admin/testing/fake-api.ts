@@ -72,7 +72,8 @@ export class FakeApi {
     if (collection === 'bots') return this.#writeBot(method, name, action, body)
     if (collection === 'knowledge') return this.#writeEntry(method, name, body)
     if (collection === 'reviews') return this.#dismiss(body.ids as string[])
-    if (collection === 'connectors' && action === 'test') return this.#read(path, new URLSearchParams())
+    if (['connectors', 'bot-actions'].includes(collection) && action === 'test')
+      return this.#read(path, new URLSearchParams())
     if (collection === 'channel-accounts' && action) return { status: 200, body: { ok: true, error: null } }
     if (collection === 'channel-accounts')
       return this.#change(collection, 'accounts', 'name', method, name, savedAccount(name, body))

@@ -67,9 +67,21 @@ export const evaluation: Evaluation = {
   ],
 }
 
-/** Answers questions about returns, hands off requests for a person, and suggests entries for the rest. */
+/**
+ * Answers questions about returns, hands off requests for a person, and suggests entries for the rest.
+ * Its LLM fails on questions about the warranty.
+ */
 export function testResult(text: string): TestResult {
-  const emptyResult = { answer: null, choices: [], handoff: null, confidence: null, matches: [], entities: [] }
+  const emptyResult = {
+    answer: null,
+    choices: [],
+    handoff: null,
+    confidence: null,
+    matches: [],
+    entities: [],
+    entries: [],
+    llm_error: null,
+  }
   if (text.includes('person')) return { ...emptyResult, step: 'handoff_intent', handoff: 'requested' }
   const names = ['Returns', 'Refund status', 'Repairs']
   const matches = (best: number) => names.map((entry, index) => ({ entry, score: best / (1 + 4 * index) }))
@@ -80,6 +92,8 @@ export function testResult(text: string): TestResult {
       step: 'suggestions',
       answer: 'Did you mean one of these?',
       choices,
+      entries: names,
+      llm_error: text.includes('warranty') ? "today's token budget is used up" : null,
       confidence: 0.11,
       matches: matches(0.12),
     }
@@ -90,9 +104,20 @@ export function testResult(text: string): TestResult {
     answer:
       'You can return any item within **30 days**.\n\n1. Print the [return label](https://pinemoss.example/returns).\n2. Drop off the parcel.',
     confidence: 0.82,
+    entries: ['Returns'],
     matches: matches(0.91),
     entities: [{ attribute: 'order', value: 'PM-104233' }],
   }
+}
+
+export const firstQuestions = {
+  questions: [
+    'Can I return a tent that I have used once?',
+    'My zipper broke',
+    'Is there a warranty?',
+    'Which person handles wholesale?',
+  ],
+  partial: false,
 }
 
 export const botReport: BotReport = {

@@ -1,6 +1,6 @@
 // The API responses of a fake site.
 import { sample } from '../../ui/api-reference/sample.ts'
-import { botReport, bots, connectors, httpActions } from './fake-bots.ts'
+import { botReport, bots, connectors, firstQuestions, httpActions } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'
 import { experimentResources } from './fake-experiments.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
@@ -346,6 +346,7 @@ export const initialData = () => ({
     ],
   },
   bots: { bots },
+  'bots/shop/questions': firstQuestions,
   connectors: { connectors },
   'bot-actions': { actions: httpActions },
   'knowledge-sources': { sources },

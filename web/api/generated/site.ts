@@ -99,11 +99,23 @@ export interface components {
             readonly signature: components["schemas"]["Binary"];
             readonly wrapped: components["schemas"]["Binary"];
         };
+        readonly ArticleImage: {
+            readonly url: string;
+        };
         readonly ArticleList: {
             readonly articles: readonly components["schemas"]["ArticleView"][];
         };
+        readonly ArticlePreview: {
+            readonly html?: string | null;
+            readonly text?: string | null;
+        };
+        readonly ArticlePreviewBody: {
+            readonly answer: string;
+        };
         readonly ArticleView: {
             readonly answer: string;
+            readonly html?: string;
+            readonly text?: string;
             readonly title: string;
         };
         readonly AssistBody: {
@@ -316,6 +328,9 @@ export interface components {
         readonly BotList: {
             readonly bots: readonly components["schemas"]["BotView"][];
         };
+        readonly BotModeBody: {
+            readonly llm_decides: boolean;
+        };
         readonly BotPhrase: {
             readonly class: components["schemas"]["LineClass"];
             readonly text: string;
@@ -334,12 +349,14 @@ export interface components {
             readonly idle_s?: number;
             readonly instructions?: string;
             readonly llm?: string | null;
+            readonly llm_decides?: boolean;
             readonly menu?: readonly string[];
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
             readonly phrases?: readonly components["schemas"]["BotPhrase"][];
             readonly plugins?: readonly string[];
             readonly priority?: number;
+            readonly source_links?: boolean;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
             readonly texts?: readonly components["schemas"]["BotText"][];
@@ -358,11 +375,14 @@ export interface components {
             readonly choices: readonly string[];
             readonly confidence?: number | null;
             readonly entities: readonly components["schemas"]["Entity"][];
+            readonly entries: readonly string[];
             readonly handoff?: components["schemas"]["HandoffReason"] | null;
+            readonly llm_error?: string | null;
             readonly matches: readonly components["schemas"]["EntryMatch"][];
             readonly step: components["schemas"]["Step"];
         };
         readonly BotTestBody: {
+            readonly llm_decides?: boolean | null;
             readonly text: string;
         };
         readonly BotText: {
@@ -370,7 +390,7 @@ export interface components {
             readonly name: components["schemas"]["BotTextName"];
             readonly text: string;
         };
-        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "unchanged" | "waiting" | "no_value" | "unconfirmed" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
+        readonly BotTextName: "greeting" | "acknowledgment" | "thanks" | "goodbye" | "suggestions" | "which" | "rephrase" | "apology" | "handoff" | "no_answer" | "closed" | "closed_handoff" | "sign_in" | "invalid" | "confirmation" | "not_found" | "unchanged" | "waiting" | "no_value" | "unconfirmed" | "source" | "pages" | "person" | "helped" | "not_helped" | "leave_message" | "keep_asking" | "confirm" | "cancel";
         readonly BotThresholdRow: {
             readonly correct_percent?: number | null;
             readonly coverage_percent?: number | null;
@@ -387,12 +407,14 @@ export interface components {
             readonly idle_s?: number;
             readonly instructions?: string;
             readonly llm?: string | null;
+            readonly llm_decides?: boolean;
             readonly menu?: readonly string[];
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
             readonly phrases?: readonly components["schemas"]["BotPhrase"][];
             readonly plugins?: readonly string[];
             readonly priority?: number;
+            readonly source_links?: boolean;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
             readonly texts?: readonly components["schemas"]["BotText"][];
@@ -1100,6 +1122,10 @@ export interface components {
             readonly state?: ("open" | "waiting" | "snoozed" | "closed") | string;
             readonly team?: string;
             readonly to?: number;
+        };
+        readonly FirstQuestions: {
+            readonly partial: boolean;
+            readonly questions: readonly string[];
         };
         readonly HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
         readonly HistoryView: {
@@ -2132,6 +2158,7 @@ export interface components {
         readonly SourcePreview: {
             readonly entries: readonly components["schemas"]["NamedEntry"][];
             readonly errors: readonly string[];
+            readonly more_pages: boolean;
             readonly pages: number;
             readonly warnings: readonly string[];
         };
@@ -2148,18 +2175,22 @@ export interface components {
             readonly warnings?: readonly string[];
         };
         readonly SourceSettings: {
+            readonly discover?: boolean;
             readonly headings?: boolean;
             readonly on?: boolean;
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
+            readonly robots?: boolean;
             readonly url?: string;
             readonly visibility?: components["schemas"]["EntryVisibility"];
         };
         readonly SourceView: {
+            readonly discover?: boolean;
             readonly headings?: boolean;
             readonly on?: boolean;
             readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
+            readonly robots?: boolean;
             readonly url?: string;
             readonly visibility?: components["schemas"]["EntryVisibility"];
         } & {

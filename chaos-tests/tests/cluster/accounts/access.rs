@@ -66,6 +66,7 @@ impl Resources {
             .replace("{visitor}", &self.visitor)
             .replace("{whose}", "visitor")
             .replace("{seq}", "1")
+            .replace("{image}", "9f86d081884c7d65")
             .replace("{login}", "0000000000000001")
             + &query
     }
@@ -113,11 +114,12 @@ impl Resources {
             "me set-profile" | "agents set-profile" => json!({ "name": "by somebody else" }),
             "conversations invite" | "conversations email" => json!({ "text": "by somebody else" }),
             "bots set" => json!({ "display_name": "by somebody else", "on": false }),
+            "bots set-mode" => json!({ "llm_decides": true }),
             "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
             "sources set" => json!({ "url": self.receiver.url(), "prefixes": ["by somebody else"], "on": false }),
             "actions set" => json!({ "url": self.receiver.url() + "/{{identity.user}}" }),
             "actions test" => json!({ "variables": { "identity.user": "somebody" } }),
-            "knowledge set" => json!({ "answer": "by somebody else" }),
+            "knowledge set" | "knowledge preview" => json!({ "answer": "by somebody else" }),
             "knowledge change" => json!({ "names": ["crm"], "category": "by somebody else" }),
             "customers add" | "customers set" => json!({ "email": "somebody@else.example" }),
             "customers import" => json!({ "customers": [{ "session": self.session, "name": "by somebody else" }] }),
@@ -375,13 +377,17 @@ impl Callers {
                 // The old password is wrong.
                 (true, false) if matches!(route.words, "me set-password" | "me set-email") => response.status == 422,
                 (true, false) if sign_in_body(route.words).is_some() => response.status == 422,
-                (true, false) if path_contains("{device}") => response.status == 404,
+                (true, false) if path_contains("{device}") || path_contains("{image}") => response.status == 404,
                 // The encryption keys in the sample body are empty.
                 (true, false) if route.words.starts_with("end-to-end add") => response.status == 400,
                 // The body is not an email.
                 (true, false) if route.words == "mail receive" => response.status == 400,
                 // The file is empty.
-                (true, false) if matches!(route.words, "knowledge import" | "imports add") => response.status == 422,
+                (true, false)
+                    if matches!(route.words, "knowledge import" | "knowledge upload-image" | "imports add") =>
+                {
+                    response.status == 422
+                }
                 (true, false) => response.status < 300,
             };
             if !is_expected || response.text().contains("demo-") || response.text().contains(&self.resources.session) {

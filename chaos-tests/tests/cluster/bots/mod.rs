@@ -5,6 +5,8 @@ mod expanding_files;
 mod mock_llm;
 pub mod shop;
 
+/// Articles with headings, tables and images.
+mod articles;
 /// Agent assist, with and without an LLM.
 mod assist;
 /// Menus, feedback and held misses.
@@ -36,6 +38,8 @@ mod models;
 pub mod plugin_samples;
 /// Plug-ins: events, questions and the message filter.
 pub mod plugins;
+/// Replaying recent questions against a bot.
+mod replay;
 /// Dify, Coze, custom bots and llama.cpp.
 mod services;
 /// Bots under load shedding.

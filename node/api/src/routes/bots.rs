@@ -4,7 +4,8 @@ use actix_web::web;
 use node_bots::settings::BotSettings;
 use node_bots::sources::SourceSettings;
 use node_helpdesk::bots::{
-    actions, assist, bulk, connectors, conversations, entries, import, reports, reviews, settings, sources,
+    actions, assist, bulk, connectors, conversations, entries, first_questions, import, reports, reviews, settings,
+    sources,
 };
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
@@ -34,6 +35,24 @@ pub(crate) fn bot_routes() -> Vec<Route<Access>> {
         .once()
         .takes::<settings::BotTestBody>()
         .answers::<settings::BotTest>(200),
+        Route::get(
+            "/v1/bots/{name}/questions",
+            Access::new(Supervisor, Scope::ReadConversations),
+            "bots questions",
+            "List recent first questions to test a bot with",
+            || web::get().to(first_questions::list),
+        )
+        .answers::<first_questions::FirstQuestions>(200),
+        Route::put(
+            "/v1/bots/{name}/mode",
+            Access::new(Supervisor, Scope::WriteSettings),
+            "bots set-mode",
+            "Set whether a bot's LLM decides",
+            || web::put().to(settings::set_mode),
+        )
+        .audited()
+        .takes::<settings::BotModeBody>()
+        .answers::<settings::BotView>(200),
         Route::get("/v1/bots/{name}/evaluation", read, "bots evaluate", "Cross-validate a bot's entries", || {
             web::get().to(settings::evaluate)
         })

@@ -2,11 +2,13 @@
 //! `node_bots`.
 
 pub mod actions;
+pub mod articles;
 pub mod assist;
 pub mod bulk;
 pub mod connectors;
 pub mod conversations;
 pub mod entries;
+pub mod first_questions;
 pub mod import;
 mod import_visibility;
 pub mod reports;

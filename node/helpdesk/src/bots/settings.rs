@@ -55,7 +55,7 @@ pub(super) async fn all(app: &App, bots: &Bots, site: SiteId) -> Vec<Arc<Bot>> {
     bots.bots_of(&bots.site(site))
 }
 
-async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Bot>, Problem> {
+pub(super) async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Result<Arc<Bot>, Problem> {
     let found = all(app, bots, site).await.into_iter().find(|bot| is_same(&bot.name, name));
     found.ok_or_else(|| Problem::not_found("no such bot"))
 }
@@ -115,6 +115,25 @@ pub async fn set(
         return Err(Problem::refused(format!("plugins: there is no plug-in {name:?}")));
     }
     store(&app, &bots, site, &name, StoredBot { settings, ..stored }).await
+}
+
+/// The only setting of a bot that a supervisor can change.
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BotModeBody {
+    pub llm_decides: bool,
+}
+
+pub async fn set_mode(
+    app: Data<App>,
+    bots: Data<Bots>,
+    Tenant(site): Tenant,
+    path: Path<NamePath>,
+    Json(BotModeBody { llm_decides }): Json<BotModeBody>,
+) -> Answer<BotView> {
+    let bot = find(&app, &bots, site, &path.name).await?;
+    let settings = BotSettings { llm_decides, ..bot.settings().clone() };
+    store(&app, &bots, site, &bot.name, StoredBot { settings, ..bot.stored.clone() }).await
 }
 
 /// Succeeds even if there is no such bot. Its conversations are handed off.
@@ -177,6 +196,8 @@ pub struct BotTestBody {
     /// A visitor's first message.
     #[schema(min_length = 1, max_length = 16384)]
     pub text: String,
+    /// Replaces the bot's `llm_decides` for this test.
+    pub llm_decides: Option<bool>,
 }
 
 /// What the bot would do.
@@ -192,6 +213,10 @@ pub struct BotTest {
     /// The closest entries, best first.
     pub matches: Vec<EntryMatch>,
     pub entities: Vec<Entity>,
+    /// The entries that the bot used or suggested.
+    pub entries: Vec<String>,
+    /// Why the LLM was skipped or gave no usable reply. The other fields then show what the bot does without it.
+    pub llm_error: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -212,14 +237,15 @@ pub async fn test(
     Tenant(site): Tenant,
     caller: ReqData<Caller>,
     path: Path<NamePath>,
-    Json(BotTestBody { text }): Json<BotTestBody>,
+    Json(BotTestBody { text, llm_decides }): Json<BotTestBody>,
 ) -> Answer<BotTest> {
     let bot = find(&app, &bots, site, &path.name).await?;
     if text.trim().is_empty() || text.len() > chat::limits::TEXT_BYTES_MAX {
         return Err(Problem::refused("text must be 1 to 16384 bytes"));
     }
+    let bot = llm_decides.map(|llm_decides| Arc::new(bot.with_llm_decides(llm_decides))).unwrap_or(bot);
     let can_read_actions = actions::read_access().allows(&caller.who);
-    let (answer, ranking) = run(&app, &bots, site, |bots, site| async move {
+    let (answer, ranking, llm_error) = run(&app, &bots, site, |bots, site| async move {
         let base = bots.refresh(&site).await?;
         bots.wait_for_training(&site, TEST_WAIT).await;
         Some(Box::pin(bots.test(&site, &bot, &base, text, can_read_actions)).await)
@@ -248,6 +274,8 @@ pub async fn test(
             .map(|found| EntryMatch { entry: found.name, score: found.score })
             .collect(),
         entities: answer.acts.into_iter().filter_map(entity).collect(),
+        entries: answer.record.entries,
+        llm_error,
     }))
 }
 

@@ -7,7 +7,8 @@ use super::fields::{Field, Location};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors or to everyone. `public_routes` tests them.
-pub const OPEN: [&str; 36] = [
+pub const OPEN: [&str; 37] = [
+    "sites_article_image",
     "sites_articles",
     "agents_login",
     "agents_login_challenge",
@@ -159,7 +160,8 @@ const CLOSED: [&str; 76] = [
 ];
 
 /// Fields whose values the API never returns.
-const SECRET: [&str; 26] = [
+const SECRET: [&str; 27] = [
+    "knowledge_preview body answer",
     "conversations_change_customer body name",
     "conversations_email body subject",
     "conversations_email body text",
@@ -408,6 +410,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief.", "plugins": ["main"],
                 "menu": ["Hours"], "texts": [{ "language": "en", "name": "greeting", "text": "Hi" }], "phrases": [{ "class": "yes", "text": "aye" }] }),
         ],
+        "bots_set_mode" => vec![json!({ "llm_decides": false })],
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
         "channels_set" => vec![
             json!({ "platform": "wechat", "on": false, "base_url": at.llm_url, "handoff_text": "One moment", "away_text": "Closed",
@@ -437,6 +440,7 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "task": "rewrite", "text": "hello", "style": "shorter" }),
             json!({ "task": "translate", "text": "hello", "language": "de" }),
         ],
+        "knowledge_preview" => vec![json!({ "answer": "Yes" })],
         "knowledge_change" => vec![json!({ "names": ["absent"], "on": false, "category": "Orders" })],
         "knowledge_set" => vec![
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "category": "Orders", "bots": ["custom"],

@@ -12,7 +12,7 @@ pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
         "appearance_set" => "/v1/appearance",
         "attributes_set" => "/v1/attributes",
         "blocklist_set" => "/v1/blocklist",
-        "bots_evaluate" | "bots_set" | "bots_test" => "/v1/bots",
+        "bots_evaluate" | "bots_questions" | "bots_set" | "bots_set_mode" | "bots_test" => "/v1/bots",
         "canned_set" => "/v1/canned",
         "channels_set" => "/v1/channel-accounts",
         "connectors_set" | "connectors_test" => "/v1/connectors",
