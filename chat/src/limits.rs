@@ -297,6 +297,10 @@ pub const BOT_ACTS_MAX: usize = 48;
 pub const BOT_MISSES_MAX: usize = 2;
 /// The count, and the total size in bytes, of a site's knowledge base entries.
 pub const KNOWLEDGE_MAX: (u64, u64) = (10_000, 16 << 20);
+/// The size of an article's image, in bytes. As Base64, it is as large as a chunk of a file.
+pub const ARTICLE_IMAGE_BYTES_MAX: usize = 192 << 10;
+/// The total size of a site's images for articles, in bytes of Base64.
+pub const ARTICLE_IMAGES_BYTES_MAX: u64 = 128 << 20;
 /// The size of one chunk of a bot's model file, in bytes of Base64.
 pub const BOT_MODEL_PIECE_BYTES_MAX: usize = 256 << 10;
 /// The total size of a site's model files, in bytes of Base64. It fits two of the largest models, so that one can

@@ -29,6 +29,7 @@ use node_backup::encryption::requests::Request as EncryptionRequest;
 use node_base::http::problem::Problem;
 use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
+use node_bots::article_images::{self, ArticleImageRequest};
 use node_bots::desk_changes::{self, ChangedSitesRequest};
 use node_channels::mailer::presence::PresenceRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
@@ -143,6 +144,7 @@ handlers! {
     LastAppearanceRequest => |request| read(node, move |node| last_known::on_this_node(node, request.site)).await,
     DryRunRequest => |request| node_api::local_dry_run(node, request.site, request.body).await,
     PictureRequest => |request| node_api::gateway::stored_picture(node, request.site, request.agent).await,
+    ArticleImageRequest => |request| article_images::local(node, request).await,
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
     InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,

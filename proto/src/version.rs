@@ -204,6 +204,8 @@ features! {
 
     /// Entries can be for agents only, and sources have a visibility.
     AgentsOnly = 6,
+    /// Articles have uploaded images.
+    ArticleImages = 6,
     /// Each email has its own audience, and threads can be linked.
     Audiences = 6,
     /// One gate decides about all automatic texts.

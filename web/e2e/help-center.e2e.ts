@@ -1,4 +1,5 @@
 // An admin publishes entries in the admin pages, and a visitor reads them in the help center and in the widget.
+import type { Locator } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { saveDialog, TestSite } from './test-site.ts'
@@ -45,4 +46,32 @@ test('a published entry appears in the help center and in its widget', async () 
   await panel.getByRole('article').getByText(ANSWER).waitFor()
   await panel.getByRole('button', { name: 'Start a chat' }).click()
   await panel.getByRole('textbox').first().waitFor()
+})
+
+test('an image that is uploaded in the editor appears in the preview, the page and the widget', async () => {
+  const hasLoaded = (image: Locator) =>
+    expect.poll(() => image.evaluate((element: HTMLImageElement) => element.naturalWidth)).toBeGreaterThan(0)
+  const answer = '## Steps\n| Key | Effect |\n|---|---|\n| M | Opens |\n\n'
+  await site.api('PUT', 'knowledge/Menu', { answer, public: true })
+  await site.api('PUT', 'appearance', { help_center: true })
+  const admin = await site.logIn('/desk/admin/#bots/knowledge')
+  await admin.getByRole('button', { name: 'Edit Menu' }).click()
+  const editor = admin.getByRole('dialog')
+  await editor.getByRole('cell', { name: 'Opens' }).waitFor()
+  await editor.getByRole('textbox', { name: 'Answer' }).press('Control+End')
+  const buffer = await editor.getByRole('table').screenshot()
+  await editor.locator('input[type=file]').setInputFiles({ name: 'keys.png', mimeType: 'image/png', buffer })
+  await hasLoaded(editor.getByRole('img', { name: 'keys' }))
+  await saveDialog(admin)
+
+  const page = await site.open('/desk/help/demo/articles/Menu')
+  await page.getByRole('heading', { name: 'Steps' }).waitFor()
+  await hasLoaded(page.getByRole('img', { name: 'keys' }))
+  await page.locator('iframe').first().waitFor({ state: 'attached' })
+  await page.getByRole('link', { name: 'Start a chat' }).click()
+  const panel = page.frameLocator('iframe')
+  await panel.getByRole('button', { name: 'Search for help' }).click()
+  await panel.getByRole('button', { name: /^Menu/ }).click()
+  await panel.getByRole('cell', { name: 'Opens' }).waitFor()
+  await hasLoaded(panel.getByRole('img', { name: 'keys' }))
 })

@@ -49,7 +49,7 @@ export class ApiError extends Error {
 }
 
 /** The node that responded last. It is tried first, so that a dead node delays only one request. */
-let lastResponder: string | undefined
+export let lastResponder: string | undefined
 
 /** Tries each node in turn until one responds. Rejects with `ApiError`. */
 export async function requestAnyNode(

@@ -291,4 +291,9 @@ export interface Article {
   title: string
   /** In Markdown. */
   answer: string
+  /** Only for an answer with headings, tables or images: its HTML, and its text in the Markdown of chat. */
+  html?: string
+  text?: string
+  /** The URL of the node that has the images. */
+  base?: string
 }

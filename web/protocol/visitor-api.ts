@@ -1,5 +1,5 @@
 // The visitor's HTTP requests: identity, experiments, suggestions, articles and transcripts.
-import { ApiError, requestAnyNode } from './api.ts'
+import { ApiError, lastResponder, requestAnyNode } from './api.ts'
 import type { Account } from './outbox.ts'
 import type { Article, Identity, SuggestionEntry, Translations } from './state.ts'
 
@@ -48,7 +48,8 @@ export class VisitorApi {
 
   async articles(query: string): Promise<Article[]> {
     const path = `sites/${encodeURIComponent(this.#site)}/articles?${new URLSearchParams({ q: query })}`
-    return (await (await requestAnyNode(this.#nodes, path)).json()).articles
+    const { articles } = await (await requestAnyNode(this.#nodes, path)).json()
+    return articles.map((article: Article) => ({ ...article, base: lastResponder }))
   }
 
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {

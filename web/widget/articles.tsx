@@ -1,6 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../protocol/actions.ts'
+import { resolveUrl } from '../protocol/api.ts'
 import type { Article } from '../protocol/state.ts'
+import { ArticleBody } from '../ui/article.tsx'
 import { Icon } from '../ui/icon.tsx'
 import { next } from '../ui/icons.ts'
 import { Markdown } from '../ui/markdown.tsx'
@@ -40,7 +42,14 @@ export function Articles({ chat, onBack, onClose, onStart }: ArticlesProps) {
       {opened && (
         <article ref={article} tabIndex={-1} aria-label={opened.title}>
           <h2 dir="auto">{opened.title}</h2>
-          <Markdown text={opened.answer} />
+          {opened.html ? (
+            <ArticleBody
+              html={opened.html}
+              renderImage={(path, alt) => <img src={resolveUrl(opened.base, path) ?? ''} alt={alt} />}
+            />
+          ) : (
+            <Markdown text={opened.answer} />
+          )}
         </article>
       )}
       <div class="article-search" hidden={opened !== null}>
@@ -74,7 +83,7 @@ export function Articles({ chat, onBack, onClose, onStart }: ArticlesProps) {
                   <span>
                     <b dir="auto">{each.title}</b>
                     <span class="truncate" dir="auto">
-                      {toPlainText(each.answer).slice(0, EXCERPT_CHARS)}
+                      {toPlainText(each.text ?? each.answer).slice(0, EXCERPT_CHARS)}
                     </span>
                   </span>
                   <Icon path={next} size={16} flips />

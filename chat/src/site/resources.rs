@@ -8,9 +8,9 @@ use super::personal::{check_personal_limits, item_bytes, resource_owner};
 use crate::apply::Shard;
 use crate::lifecycle::Erase;
 use crate::limits::{
-    AGENT_EMAILS_BYTES_MAX, AGENT_RESOURCES_MAX, BLOCKLIST_MAX, BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX,
-    KNOWLEDGE_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX,
-    RESOURCE_PAGE_BYTES, RESOURCE_PICTURE_BYTES_MAX, RULES_MAX,
+    AGENT_EMAILS_BYTES_MAX, AGENT_RESOURCES_MAX, ARTICLE_IMAGE_BYTES_MAX, ARTICLE_IMAGES_BYTES_MAX, BLOCKLIST_MAX,
+    BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX, KNOWLEDGE_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX,
+    RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PAGE_BYTES, RESOURCE_PICTURE_BYTES_MAX, RULES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::MemorySize;
@@ -77,6 +77,7 @@ fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
         // The ETags of 20 sources with 500 pages each leave room for two knowledge bases of deleted entries.
         ItemKind::SourcePage => (RESOURCE_ITEM_BYTES_MAX, 3 * KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
         ItemKind::Rule => (RESOURCE_ITEM_BYTES_MAX, RULES_MAX as u64, RESOURCE_BYTES_MAX),
+        ItemKind::ArticleImage => (ARTICLE_IMAGE_BYTES_MAX / 3 * 4, RESOURCE_ITEMS_MAX, ARTICLE_IMAGES_BYTES_MAX),
         ItemKind::BotModel => (BOT_MODEL_PIECE_BYTES_MAX, RESOURCE_ITEMS_MAX, BOT_MODELS_BYTES_MAX),
         _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_BYTES_MAX),
     }

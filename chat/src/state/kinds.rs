@@ -89,6 +89,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::Picture
         | ItemKind::Label
         | ItemKind::Knowledge
+        | ItemKind::ArticleImage
         | ItemKind::SourceRun
         | ItemKind::ImportRun
         | ItemKind::BotModel
@@ -98,7 +99,7 @@ pub fn item_lifecycle(kind: ItemKind) -> Lifecycle {
         | ItemKind::PersonalPushSubscription => Erase::Site,
         // The reason for a failed delivery can quote the visitor's address.
         ItemKind::ChannelState => Erase::Copy,
-        ItemKind::Review => Erase::Never,
+        ItemKind::Review | ItemKind::ArticleImageUse => Erase::Never,
         // It holds only hashes and an ETag.
         ItemKind::SourcePage => Erase::Never,
         ItemKind::TriggerCount | ItemKind::Revision | ItemKind::TokenCount => Erase::Never,

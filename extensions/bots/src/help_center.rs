@@ -7,13 +7,14 @@ mod style;
 mod tests;
 mod words;
 
-pub use pages::{Pages, SCRIPT, View};
+pub use pages::{Pages, SCRIPT, View, images_url};
 pub use style::style_sheet;
 
 use knowledge::Entry;
+use knowledge::article::{image_ids, is_rich};
 use knowledge::detect::is_chinese;
 use matcher::{EntryIndex, normalize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of results of a search.
@@ -28,6 +29,9 @@ pub struct HelpCenter {
     /// The index of the whole knowledge base.
     index: Arc<EntryIndex>,
     chinese_articles: usize,
+    /// The IDs of the uploaded images that the articles show.
+    images: BTreeSet<String>,
+    has_rich_articles: bool,
 }
 
 pub struct Article {
@@ -56,7 +60,19 @@ impl HelpCenter {
         let mut categories: Vec<_> = categories.into_iter().collect();
         categories.sort_by_key(|(name, _)| name.is_empty());
         let chinese_articles = articles.iter().filter(|article| article.is_chinese).count();
-        HelpCenter { articles, categories, index, chinese_articles }
+        let images = articles.iter().flat_map(|article| image_ids(&article.answer)).collect();
+        let has_rich_articles = articles.iter().any(|article| is_rich(&article.answer));
+        HelpCenter { articles, categories, index, chinese_articles, images, has_rich_articles }
+    }
+
+    /// Whether an article shows the uploaded image, so that anyone may read it.
+    pub fn has_image(&self, id: &str) -> bool {
+        self.images.contains(id)
+    }
+
+    /// Whether an article has a heading, a table or an image.
+    pub fn has_rich_articles(&self) -> bool {
+        self.has_rich_articles
     }
 
     /// The best articles for a text. Titles that contain it follow, so that an unfinished word finds something too.

@@ -1,6 +1,7 @@
 //! The knowledge base of bots: its entries, their import from files, the Markdown of answers, and rules that classify
 //! a visitor's message. Everything here is a pure function.
 
+pub mod article;
 mod choices;
 pub mod detect;
 mod entry;
@@ -23,6 +24,7 @@ pub use import::{
     CSV_DELIMITERS, Content, CsvField, FILE_BYTES_MAX, ImportError, ImportOptions, Imported, Parsed, csv_fields,
     decode_text, import, parse,
 };
+pub use import::{PageLink, PageLinks, RobotsTag, gunzip, page_links};
 pub use value_type::{ValueType, without_rejected};
 
 /// Returns the entries of the demo shop, in English and Chinese, with their names.

@@ -44,6 +44,13 @@ pub fn to_html_with(markdown: &str, mode: Mode) -> String {
     html
 }
 
+/// Returns escaped HTML for one line, without an element around it.
+pub(crate) fn line_to_html(line: &str) -> String {
+    let mut html = String::with_capacity(line.len());
+    write_html(&spans(line, true, Mode::Standard), false, &mut html);
+    html
+}
+
 /// Returns the text without formatting. Lists keep their markers, and links become `text (url)`.
 pub fn to_plain(markdown: &str) -> String {
     to_plain_with(markdown, Mode::Standard)

@@ -4,6 +4,8 @@
 //! questions in their sessions.
 
 pub mod actions;
+pub mod article_images;
+mod articles_url;
 mod conversations;
 mod demo;
 pub mod desk_changes;
@@ -20,6 +22,7 @@ mod origin;
 mod patterns;
 mod plugin_step;
 mod questions;
+mod ranking;
 pub mod settings;
 mod site;
 pub mod sources;
@@ -31,6 +34,7 @@ pub use model_cache::ModelState;
 pub use models::{ModelStatus, model_chunks};
 pub use opening::Opening;
 pub use questions::{turns, user_of};
+pub use ranking::Search;
 pub use site::Site;
 pub use webhook::QUESTION_KIND;
 
@@ -97,6 +101,7 @@ pub struct Bots {
     /// The bots that were offered a conversation since the last check for bots that were turned off.
     offered: Mutex<BTreeSet<(SiteId, BotId)>>,
     answers: Mutex<LruCache<u128, Response>>,
+    article_images: article_images::Cache,
     /// Word-based and encoder-based training each have one permit, so that minutes of encoding never delay a site's
     /// first model.
     trainings: [Semaphore; 2],
@@ -123,6 +128,7 @@ impl Bots {
             typing_until: Mutex::default(),
             offered: Mutex::default(),
             answers: Mutex::new(LruCache::sparse(CACHED_ANSWERS_MAX)),
+            article_images: article_images::Cache::default(),
             trainings: [Semaphore::new(1), Semaphore::new(1)],
             large_trainings: [Semaphore::new(1), Semaphore::new(1)],
             source_pages: Semaphore::new(SOURCE_PAGES_MAX),
@@ -136,6 +142,7 @@ impl Bots {
         let (handle, _) = self.started.get_or_init(|| (handle, subscribers));
         handle.supervise("knowledge", Arc::downgrade(self), watch_sites);
         handle.supervise("sources", Arc::downgrade(self), sources::watch);
+        handle.supervise("article_images", Arc::downgrade(self), article_images::watch);
         handle.supervise("bots", Arc::downgrade(self), conversations::watch);
     }
 

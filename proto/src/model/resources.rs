@@ -65,10 +65,14 @@ pub enum ItemKind {
     Rule,
     /// The progress of an import, under the name of its source.
     ImportRun,
+    /// An image for articles, in Base64, named by its hash. Version 6.
+    ArticleImage,
+    /// The time since which no entry uses the image with that name, or `null` while one does. Version 6.
+    ArticleImageUse,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 26] = [
+    pub const ALL: [ItemKind; 28] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -95,6 +99,8 @@ impl ItemKind {
         ItemKind::SourcePage,
         ItemKind::Rule,
         ItemKind::ImportRun,
+        ItemKind::ArticleImage,
+        ItemKind::ArticleImageUse,
     ];
 
     /// The version that introduced the kind.
@@ -114,6 +120,7 @@ impl ItemKind {
                 Feature::LargeTeams.since()
             }
             ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule | ItemKind::ImportRun => 5,
+            ItemKind::ArticleImage | ItemKind::ArticleImageUse => Feature::ArticleImages.since(),
             ItemKind::Canned
             | ItemKind::Macro
             | ItemKind::Attribute

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
-import { Markdown } from '../../ui/markdown.tsx'
 import { CheckboxGroup, Collapsible, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { AnswerField } from './answer-field.tsx'
+import { AnswerPreview } from './answer-preview.tsx'
 import { titleOf } from './bot.ts'
 import { CategoryField } from './category-field.tsx'
 import {
@@ -108,16 +108,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
           value={draft.answer}
           onText={answer => change({ answer })}
         />
-        <div class="field">
-          <span>{t('knowledge.preview')}</span>
-          {draft.answer.trim() ? (
-            <div class="bot-answer">
-              <Markdown text={draft.answer} />
-            </div>
-          ) : (
-            <p class="hint">{t('knowledge.preview_hint')}</p>
-          )}
-        </div>
+        <AnswerPreview answer={draft.answer} />
       </div>
       <CategoryField value={draft.category ?? ''} onText={category => change({ category })} />
       <VisibilityField

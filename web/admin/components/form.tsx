@@ -33,6 +33,9 @@ interface Attributes {
   /** Turn this off for secrets, because some browsers send the text to a spell-checking service. */
   spellcheck?: boolean
   onKeyDown?: (event: KeyboardEvent) => void
+  onPaste?: (event: ClipboardEvent) => void
+  onDragOver?: (event: DragEvent) => void
+  onDrop?: (event: DragEvent) => void
 }
 
 type TextProps = FieldProps & {

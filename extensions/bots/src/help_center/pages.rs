@@ -3,8 +3,8 @@
 
 use super::words::{CHINESE, ENGLISH, Words};
 use super::{Article, HelpCenter};
+use knowledge::article::{self, path_segment as encode};
 use knowledge::markdown::{to_html, to_plain};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// Starts the widget in the reader's language. Until it has loaded, the button is a link to the chat page.
 pub const SCRIPT: &str = "window.$everdesk=[['boot',{site:document.body.dataset.site,locale:navigator.language}]];\
@@ -15,7 +15,6 @@ const ARTICLES_PER_PAGE: usize = 100;
 /// How many articles a category's card and the list of related articles show.
 const PREVIEW_ARTICLES: usize = 5;
 const EXCERPT_CHARS: usize = 140;
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// The page to show. Page numbers start at 1.
 #[derive(Debug, Clone, Copy)]
@@ -134,7 +133,9 @@ impl Pages<'_> {
     }
 
     fn article(&self, article: &Article, words: &Words) -> Content {
-        let (title, answer) = (escape(&article.title), to_html(&article.answer));
+        let title = escape(&article.title);
+        let rich = article::to_html(&article.answer, &images_url(self.root, self.site));
+        let answer = rich.unwrap_or_else(|| to_html(&article.answer));
         let mut html = self.breadcrumbs(&article.category, words);
         html.push_str(&format!(r#"<article class="card" dir="auto"><h1>{title}</h1>{answer}</article>"#));
         let category = self.center.category(&article.category).filter(|_| !article.category.is_empty());
@@ -246,15 +247,16 @@ fn notice(heading: &str, title: &str, text: &str) -> String {
 }
 
 fn excerpt(article: &Article) -> String {
-    let text = to_plain(&article.answer).replace('\n', " ");
+    let text = to_plain(&article::to_chat(&article.answer)).replace('\n', " ");
     match text.char_indices().nth(EXCERPT_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text,
     }
 }
 
-fn encode(text: &str) -> String {
-    utf8_percent_encode(text, RESERVED).to_string()
+/// The start of the public URLs of a site's images. `root` is as in [`Pages`].
+pub fn images_url(root: &str, site: &str) -> String {
+    format!("{root}v1/sites/{}/article-images/", encode(site))
 }
 
 /// Escapes a text that is shown on one line.

@@ -49,6 +49,24 @@ fn pages_escape_titles_categories_answers_and_queries() {
 }
 
 #[test]
+fn only_the_images_of_public_articles_are_public() {
+    let answer = |id: &str| format!("## Menu\n![The menu](image:{id})");
+    let [public, private, off] = ["a", "b", "c"].map(|digit| digit.repeat(16));
+    let center = center([
+        ("Public", article("", &answer(&public))),
+        ("Private", Entry { public: false, ..article("", &answer(&private)) }),
+        ("Off", Entry { on: false, ..article("", &answer(&off)) }),
+    ]);
+    assert_eq!([&public, &private, &off].map(|id| center.has_image(id)), [true, false, false]);
+    let html = pages(&center).render(View::Article("Public")).unwrap();
+    assert!(
+        html.contains(&format!(r#"<img src="../v1/sites/shop/article-images/{public}" alt="The menu">"#)),
+        "{html}"
+    );
+    assert!(html.contains("<h2>Menu</h2>") && html.contains(r#"content="Menu The menu""#), "{html}");
+}
+
+#[test]
 fn every_article_of_a_long_category_is_on_a_page() {
     let center = center((0..101).map(|n| (format!("Tent {n:03}"), article("Tents", "Yes"))));
     let page = |page| pages(&center).render(View::Category { name: "Tents", page });

@@ -21,17 +21,22 @@ pub enum Role {
     AgentsOnly,
     /// Who can read the entry. Only values that mean "agents only" apply.
     Visibility,
+    Category,
+    /// Whether the help center shows the entry.
+    Public,
     /// A row number, which is ignored without a warning.
     Id,
 }
 
 /// Expressions for names in the form of `text::key`. The first match wins.
-const NAMES: [(Role, &str); 9] = [
+const NAMES: [(Role, &str); 11] = [
     (
         Role::AgentsOnly,
         "agents?only|(?:is)?internal(?:only)?|(?:是否)?(?:[仅僅]限?(?:客服|坐席|[内內]部)|[内內]部)(?:可[见見])?",
     ),
     (Role::Visibility, "visibility|visibleto|可[见見](?:性|[范範][围圍])"),
+    (Role::Category, "category|(?:[问問][题題]|知[识識]|所[属屬])?(?:分[类類]|[类類][别別])"),
+    (Role::Public, "(?:is)?public|(?:是否)?公[开開]"),
     (Role::Id, "id|no|nr|num|number|index|序[号號]|[编編][号號]"),
     (
         Role::Title,
@@ -76,6 +81,12 @@ pub fn is_off(value: &str) -> bool {
     const OFF: &str = "0 n no false off disabled inactive draft archived unpublished 否 停用 禁用 关闭 關閉 草稿 未启用 已停用 已禁用 失效 下线";
     let value = text::key(value);
     OFF.split(' ').any(|word| word == value)
+}
+
+/// Whether the value of a `Public` column publishes the entry. An unknown value does not.
+pub fn is_public(value: &str) -> bool {
+    let value = text::key(value);
+    "1 x y yes true public 是 公开 公開".split(' ').any(|word| word == value)
 }
 
 /// Whether the value of a column with this role restricts the entry to agents.

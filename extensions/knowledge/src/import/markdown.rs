@@ -1,11 +1,13 @@
-//! Splits Markdown or plain text into the parts of a document, and reduces its formatting to the subset of answers.
+//! Splits Markdown or plain text into the parts of a document, and reduces its formatting to that of articles.
+//! Blocks are found line by line, because many FAQs are plain text that only resembles Markdown.
 
 use super::document::{Part, Parts, marked_question};
+use super::inline::{self, Definitions};
 use super::table::{Row, Table};
-use super::text::regex;
-use super::{Collector, Result, check_length, html, links};
-use crate::markdown::{is_fence, is_safe_url};
-use regex::{Captures, Regex};
+use super::text::{one_line, regex};
+use super::{Collector, Result, check_length, html};
+use crate::markdown::is_fence;
+use regex::Regex;
 use std::sync::LazyLock;
 
 /// Lines that are searched for the end of the front matter.
@@ -33,6 +35,9 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
     for (index, line) in text.lines().enumerate() {
         check_length(line, format_args!("line {}", index + 1))?;
     }
+    out.keeps_headings = true;
+    let definitions = Definitions::of(text);
+    let simplify = |line: &str, out: &mut Collector| inline::simplify(line, &definitions, out);
     let mut parts = Parts::new();
     let mut lines = (1..).zip(text.lines()).skip(front_matter_lines(text)).peekable();
     while let Some((number, line)) = lines.next() {
@@ -57,13 +62,14 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
             }
         } else if let Some((level, title)) = heading(line) {
             push(Part::Heading(level, simplify(title, out)?));
-        } else if line.contains('|') && lines.next_if(|(_, next)| is_table_rule(next)).is_some() {
-            let mut rows = vec![row(number, line, out)?];
+        } else if line.contains('|')
+            && let Some((_, rule)) = lines.next_if(|(_, next)| is_table_rule(next))
+        {
+            let mut rows = vec![(number, cells(line, &definitions, out)?)];
             while let Some((number, line)) = lines.next_if(|(_, line)| line.contains('|')) {
-                rows.push(row(number, line, out)?);
+                rows.push((number, cells(line, &definitions, out)?));
             }
-            rows.retain(|row| !row.cells.is_empty());
-            push(Part::Table(Table { row_name: "line".into(), rows, is_markdown: true, ..Table::default() }.into()));
+            table_parts(&rows, rule).into_iter().for_each(push);
         } else if let Some(found) = SUMMARY.captures(trimmed) {
             push(Part::Question(html::to_markdown(&found[1], out)?));
             push(Part::Line(simplify(&found[2], out)?));
@@ -72,7 +78,7 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         } else if let Some((level, title, used)) = html_heading(trimmed, lines.clone().map(|(_, next)| next)) {
             lines.by_ref().take(used).for_each(drop);
             push(Part::Heading(level, simplify(&title, out)?));
-        } else if is_layout(trimmed) {
+        } else if is_layout(trimmed) || inline::definition(trimmed).is_some() {
             push(Part::Blank);
         } else if matches!(parts.last(), None | Some((_, Part::Blank)))
             && let Some((_, rule)) = lines.next_if(|(_, next)| is_rule(next, '=') || is_rule(next, '-'))
@@ -151,42 +157,30 @@ fn heading(line: &str) -> Option<(usize, &str)> {
     ((1..=6).contains(&level) && is_separated && !title.is_empty()).then_some((level, title))
 }
 
-fn row(number: usize, line: &str, out: &mut Collector) -> Result<Row> {
+fn cells(line: &str, definitions: &Definitions, out: &mut Collector) -> Result<Vec<String>> {
     out.count(1, line.matches('|').count(), 0)?;
     // NUL is a safe placeholder for escaped pipes, because control characters were already removed.
     let line = line.trim().replace("\\|", "\0");
-    let cells = line.strip_prefix('|').unwrap_or(&line).split('|').map(|cell| simplify(&cell.replace('\0', "|"), out));
-    Ok(Row::new(number, cells.collect::<Result<Vec<_>>>()?))
+    let line = line.strip_prefix('|').unwrap_or(&line);
+    let cells = line.strip_suffix('|').unwrap_or(line).split('|');
+    cells.map(|cell| inline::simplify(cell.replace('\0', "|").trim(), definitions, out)).collect()
 }
 
-/// Converts images, link titles, relative links, italics, `__bold__` and simple HTML. Code spans stay as they are.
-fn simplify(line: &str, out: &mut Collector) -> Result<String> {
-    static INLINE: LazyLock<Regex> = LazyLock::new(|| {
-        regex(concat!(
-            r#"`[^`]*`|\\.|(?<image>!)?\[(?<label>[^\[\]]*)\]\((?<url>(?:[^\s()\[]|\([^\s()\[]*\))*)(?: "[^"\[]*")?\)"#,
-            r"|<(?<bare>https?://[^\s<>]+)>|(?<br><br ?/?>)|(?<before>^|[ (])(?:__(?<bold>[^_\s][^_]* [^_]*)__",
-            r"|\*(?<star>[^*\s](?:[^*]*[^*\s])?)\*|_(?<underscore>[^_\s](?:[^_]*[^_\s])?)_)(?<after>$|[ .,:;!?)])",
-        ))
-    });
-    let (mut has_code, base) = (false, out.options.base_url.clone());
-    let simplified = INLINE.replace_all(line, |found: &Captures<'_>| {
-        let group = |name| found.name(name).map_or("", |it| it.as_str());
-        has_code |= found[0].starts_with('`');
-        let (label, url) = (group("label"), group("url"));
-        match () {
-            () if is_safe_url(url) && label.is_empty() => url.to_owned(),
-            () if is_safe_url(url) => format!("[{label}]({url})"),
-            () if found.name("url").is_some() => match links::resolve(&base, url, out) {
-                Some(url) if label.is_empty() => url,
-                Some(url) => format!("[{label}]({url})"),
-                None => if group("image").is_empty() { label } else { "" }.to_owned(),
-            },
-            () if !group("br").is_empty() => "\n".to_owned(),
-            () if !group("bare").is_empty() => group("bare").to_owned(),
-            () if !group("bold").is_empty() => [group("before"), "**", group("bold"), "**", group("after")].concat(),
-            () if found.name("after").is_some() => ["before", "star", "underscore", "after"].map(group).concat(),
-            () => found[0].to_owned(),
-        }
-    });
-    if has_code { Ok(simplified.into_owned()) } else { html::to_answer(&simplified, out) }
+/// A table of questions becomes entries. Any other table stays a table within its answer.
+fn table_parts(rows: &[(usize, Vec<String>)], rule: &str) -> Vec<Part> {
+    let filled = rows.iter().map(|(number, cells)| Row::new(*number, cells)).filter(|row| !row.cells.is_empty());
+    let table = Table { row_name: "line".into(), rows: filled.collect(), is_markdown: true, ..Table::default() };
+    if table.has_questions() || table.rows.is_empty() {
+        return vec![Part::Table(table.into())];
+    }
+    // A table is shown only if its header and rule are equally wide, and further cells would be lost.
+    let width = rows.iter().map(|(_, cells)| cells.len()).max().unwrap_or_default();
+    let line = |cells: &[String], width_min: usize| {
+        let cell = |at: usize| cells.get(at).map(|cell| one_line(cell).replace('|', "\\|")).unwrap_or_default();
+        Part::Code(format!("| {} |", (0..cells.len().max(width_min)).map(cell).collect::<Vec<_>>().join(" | ")))
+    };
+    let marks = rule.split('|').map(str::trim).filter(|mark| mark.contains('-')).chain(std::iter::repeat("---"));
+    let rule = Part::Code(format!("|{}|", marks.take(width).collect::<Vec<_>>().join("|")));
+    let body = rows[1..].iter().map(|(_, cells)| line(cells, 0));
+    [Part::Blank, line(&rows[0].1, width), rule].into_iter().chain(body).chain([Part::Blank]).collect()
 }

@@ -6,6 +6,7 @@ use super::columns::{self, Role};
 use super::text::{self, is_question, quote};
 use super::{Result, check_length, html};
 use crate::Entry;
+use crate::entry::CATEGORY_BYTES_MAX;
 use crate::markdown::to_plain;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::rc::Rc;
@@ -164,13 +165,23 @@ impl Table {
                     Some(role @ (Role::AgentsOnly | Role::Visibility)) => {
                         draft.entry.agents_only |= columns::is_agents_only(role, cell)
                     }
-                    Some(Role::Id) => {}
+                    Some(Role::Category) if draft.entry.category.is_empty() => {
+                        draft.entry.category =
+                            text::shorten(&text::one_line(&text::clean(&plain()?)), CATEGORY_BYTES_MAX)
+                    }
+                    // Only its source's settings can publish a website's entries.
+                    Some(Role::Public) if !out.options.is_fetched => {
+                        draft.entry.public = columns::is_public(cell);
+                        draft.cleared.extend(columns::is_off(cell).then(|| "public".to_owned()));
+                    }
+                    Some(Role::Id | Role::Category | Role::Public) => {}
                     None if header.is_some_and(|header| (1..=*column).contains(&header.width)) => {
                         has_extra_fields = true
                     }
                     None => drop(ignored.insert(*column)),
                 }
             }
+            draft.entry.public &= !draft.entry.agents_only;
             if has_extra_fields {
                 let message = "skipped, because it has more fields than the header; put text with separators in quotes";
                 out.warn(&draft.place, message);
@@ -274,8 +285,12 @@ fn layouts(header: &Row) -> Vec<Layout> {
     if (2..=PAIRS_MAX).contains(&answers.len()) && questions.len() == answers.len() {
         let pair = |(at, (question, answer)): (usize, (&usize, &usize))| {
             let own = roles.range(question..questions.get(at + 1).unwrap_or(&usize::MAX));
-            let shared =
-                roles.iter().filter(|it| matches!(it.1, Role::On | Role::AgentsOnly | Role::Visibility | Role::Id));
+            let shared = roles.iter().filter(|it| {
+                matches!(
+                    it.1,
+                    Role::On | Role::AgentsOnly | Role::Visibility | Role::Category | Role::Public | Role::Id
+                )
+            });
             let others = own.filter(|it| *it.1 == Role::Similar).chain(shared).map(|(column, role)| (*column, *role));
             others.chain([(*question, Role::Question), (*answer, Role::Answer)]).collect()
         };

@@ -22,12 +22,32 @@ pub const HTML: &str = r##"<!DOCTYPE html><html><head><title>FAQ</title><link re
 #[test]
 fn markdown_headings_become_questions_and_passages() {
     let order = "Where is my order? [Where is my order?; Has it shipped?] See [orders](https://a.example) or help.\n\n\
-                 Still stuck?\n\n**Times**\n- Zone | Days\n- EU | 2\n\n```\n# Why?\n```";
+                 Still stuck?\n\n#### Times\n\n| Zone | Days |\n|---|---|\n| EU | 2 |\n\n```\n# Why?\n```";
     let entries =
         ["Shop: Delivery [] We ship daily.", order, "How to pay [How to pay] - Card", "Gift cards [Gift cards] No."];
     for file in [MARKDOWN.to_owned(), MARKDOWN.replace('\n', "\r\n")] {
         check("faq.md", file, &entries, &["line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"]);
     }
+}
+
+#[test]
+fn markdown_keeps_tables_and_resolves_references() {
+    let file = "# Why?\n[Terms][t], [t][], _a_ __b c__ __init__ 2*3*4 <https://b.example> `*a*`\n\
+                [![Logo](/logo.png)](https://c.example) ![Menu](image:9f86d081884c7d65)\n[Note]: read\n\
+                Size | cm\n:-: | -\nS \\| M | | 3\n\n[T]: https://a.example/terms \"Terms\"";
+    let answer = "Why? [Why?] [Terms](https://a.example/terms), [t](https://a.example/terms), a **b c** __init__ 2*3*4 \
+                  https://b.example `*a*`\n[Logo](https://c.example) ![Menu](image:9f86d081884c7d65)\n[Note]: read\n\n\
+                  | Size | cm |  |\n|:-:|-|---|\n| S \\| M |  | 3 |";
+    check("faq.md", file, &[answer], &[]);
+}
+
+#[test]
+fn category_and_public_columns_are_imported() {
+    let file = "Question,Answer,分类,Public,Internal\nA?,a,Orders,yes,\nB?,b,,no,\nC?,c,,maybe,\nD?,d,,yes,yes\n";
+    let imported = import("faq.csv", file.as_bytes()).unwrap();
+    let fields: Vec<_> = imported.entries.iter().map(|(_, entry)| (entry.category.as_str(), entry.public)).collect();
+    assert_eq!(fields, [("Orders", true), ("", false), ("", false), ("", false)]);
+    assert!(imported.warnings.is_empty(), "{:?}", imported.warnings);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Serves a site's help center: its pages, its sitemap and the widget's article search.
-//! Invariant: every route calls `open` first, and reads only `KnowledgeBase::help_center`.
+//! Serves a site's help center: its pages, their images, its sitemap and the widget's article search.
+//! Invariant: every route calls `open` first, and serves only what `KnowledgeBase::help_center` has.
 
 use crate::cached_base;
 use actix_web::http::{StatusCode, header};
@@ -7,13 +7,15 @@ use actix_web::web::{self, Data, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use base64ct::{Base64, Encoding};
 use bots::KnowledgeBase;
-use bots::help_center::{Pages, SCRIPT, View, style_sheet};
+use bots::help_center::{Article, Pages, SCRIPT, View, images_url, style_sheet};
+use knowledge::article::{to_chat, to_html};
 use node_base::http::problem::Problem;
 use node_base::http::scheme;
 use node_base::rate_limit_rules::Limit;
 use node_base::util::client_address;
-use node_bots::Bots;
+use node_bots::{Bots, article_images};
 use node_channels::mailer::site_email_settings;
+use node_helpdesk::bots::articles::image_response;
 use node_services::app::App;
 use node_services::appearance::{Appearance, etag_of, matches_etag};
 use node_services::http::registry::register_public;
@@ -51,6 +53,14 @@ struct ArticleView {
     title: String,
     /// In Markdown.
     answer: String,
+    /// The answer as HTML, only if it has headings, tables or images. An image's URL is a path on the node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    html: Option<String>,
+    /// The answer in the Markdown of chat messages, only together with `html`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    text: Option<String>,
 }
 
 /// Unknown parameters are accepted, because campaigns add their own to links.
@@ -97,9 +107,38 @@ pub async fn search(
     let text = search_text(q)?;
     let site = open(&app, &bots, &request, site.into_inner(), 1).await?;
     let found = site.base.help_center.search(&text).into_iter();
-    let articles = found.map(|it| ArticleView { title: it.title.clone(), answer: it.answer.clone() }).collect();
+    let images_url = images_url("/", &site.name);
+    let view = |article: &Article| {
+        let html = to_html(&article.answer, &images_url);
+        let text = html.is_some().then(|| to_chat(&article.answer).into_owned());
+        ArticleView { title: article.title.clone(), answer: article.answer.clone(), html, text }
+    };
+    let articles = found.map(view).collect();
     let json = serde_json::to_string(&ArticleList { articles }).expect("articles are plain data");
     Ok(respond(&request, StatusCode::OK, "application/json", json))
+}
+
+/// `GET /v1/sites/{site}/article-images/{image}`
+pub async fn image(
+    app: Data<App>,
+    bots: Data<Bots>,
+    request: HttpRequest,
+    path: Path<(String, String)>,
+) -> Result<HttpResponse, Problem> {
+    let (site, id) = path.into_inner();
+    let site = open(&app, &bots, &request, site, 1).await?;
+    if !site.base.help_center.has_image(&id) {
+        return Err(article_images::unknown());
+    }
+    // Caches must revalidate, so that an image disappears with its article.
+    let tag = format!("\"{id}\"");
+    let is_cached = matches_etag(request.headers(), header::IF_NONE_MATCH, &tag);
+    let mut response = if is_cached { HttpResponse::NotModified() } else { HttpResponse::Ok() };
+    response.insert_header((header::ETAG, tag)).insert_header((header::CACHE_CONTROL, "no-cache"));
+    if is_cached {
+        return Ok(response.finish());
+    }
+    Ok(image_response(&mut response, bots.cached_image(&app, site.id, &id).await?))
 }
 
 async fn page(

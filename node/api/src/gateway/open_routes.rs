@@ -143,6 +143,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         .refuses(&[400, 401, 403, 429, 503]),
         site_key_route(),
         articles_route(),
+        article_image_route(),
     ]
 }
 
@@ -152,6 +153,14 @@ fn articles_route() -> Route<Open> {
         .query::<help_center::ArticlesQuery>()
         .answers::<help_center::ArticleList>(200)
         .refuses(&[400, 403, 404, 429, 503])
+}
+
+fn article_image_route() -> Route<Open> {
+    let path = "/v1/sites/{site}/article-images/{image}";
+    let about = "Get an image of a public article";
+    Route::get(path, Open::Anyone, "sites article-image", about, || web::get().to(help_center::image))
+        .sends(&["image/png", "image/jpeg"])
+        .refuses(&[403, 404, 429, 503])
 }
 
 fn site_key_route() -> Route<Open> {

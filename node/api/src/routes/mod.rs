@@ -4,6 +4,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod appearance;
+mod articles;
 pub(crate) mod bots;
 pub(crate) mod channels;
 mod customers;
@@ -55,6 +56,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(appearance::appearance_routes());
     table.extend(bots::bot_routes());
     table.extend(bots::knowledge_routes());
+    table.extend(articles::article_routes());
     table.extend(bots::source_routes());
     table.extend(bots::action_routes());
     table.extend(bots::connector_routes());

@@ -19,7 +19,7 @@ mod serve;
 pub use admission::{Sender, Uploads};
 pub use body::file_bytes_max;
 pub use form::is_form;
-pub use portrait::{logo, portrait, read_picture};
+pub use portrait::{article_image, logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};
 pub use upload::{UploadQuery, Uploaded, from_agent, from_channel, moderate};
 

@@ -1,4 +1,4 @@
-//! Turns an uploaded image into an agent's picture or a site's logo.
+//! Turns an uploaded image into an agent's picture, a site's logo or an article's image.
 //! Invariant: the result contains only pixels, and is small enough to be stored with the site's resources.
 
 use super::admission::UploadPermit;
@@ -7,7 +7,7 @@ use crate::http::extractors::read_body;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Bytes, Payload};
-use chat::limits::RESOURCE_PICTURE_BYTES_MAX;
+use chat::limits::{ARTICLE_IMAGE_BYTES_MAX, RESOURCE_PICTURE_BYTES_MAX};
 use image::DynamicImage;
 use image::imageops::FilterType;
 use node_base::http::problem::Problem;
@@ -21,6 +21,9 @@ const UPLOAD_BYTES_MAX: usize = 5 << 20;
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum width and height of a logo, in pixels. The first value that gives a small enough file is used.
 const LOGO_SIDES_PIXELS: [u32; 5] = [320, 240, 160, 120, 80];
+/// The maximum number of pixels of an article's image. The first value that gives a small enough file is used.
+const ARTICLE_PIXELS: [u64; 6] = [2_100_000, 1_400_000, 900_000, 500_000, 200_000, 50_000];
+const ARTICLE_SIDE_PIXELS_MAX: u32 = 4_000;
 /// Width and height, in pixels.
 const SIDE_PIXELS: u32 = 256;
 /// JPEG qualities, from 1 to 100. The first value that gives a small enough file is used.
@@ -56,6 +59,13 @@ pub async fn logo(permit: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> 
     convert(permit, site, bytes, encode_logo).await
 }
 
+/// Returns a PNG if that is small enough, and otherwise a JPEG. Both keep the image's shape.
+/// # Errors
+/// The upload is not an image, or is too large to be decoded.
+pub async fn article_image(permit: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
+    convert(permit, site, bytes, encode_article_image).await
+}
+
 async fn convert(
     permit: &mut UploadPermit<'_>,
     site: SiteId,
@@ -87,6 +97,16 @@ fn encode_logo(bytes: &[u8]) -> Option<Vec<u8>> {
     LOGO_SIDES_PIXELS.into_iter().find_map(|side| {
         let small = shrink::fit(image.clone(), u64::MAX, side);
         png(&small).filter(fits).or_else(|| is_opaque.then(|| jpeg(&small, QUALITIES[0])).flatten().filter(fits))
+    })
+}
+
+fn encode_article_image(bytes: &[u8]) -> Option<Vec<u8>> {
+    let image = shrink::fit(decoded(bytes)?.0, ARTICLE_PIXELS[0], ARTICLE_SIDE_PIXELS_MAX);
+    let fits = |bytes: &Vec<u8>| bytes.len() <= ARTICLE_IMAGE_BYTES_MAX;
+    png(&image).filter(fits).or_else(|| {
+        let opaque = on_white(&image);
+        let encode = |pixels| jpeg(&shrink::fit(opaque.clone(), pixels, ARTICLE_SIDE_PIXELS_MAX), QUALITIES[1]);
+        ARTICLE_PIXELS.into_iter().find_map(|pixels| encode(pixels).filter(fits))
     })
 }
 
@@ -129,6 +149,17 @@ mod tests {
         let noise = |x: u32, y: u32| (x.wrapping_mul(2_654_435_761) ^ y.wrapping_mul(2_246_822_519)).to_le_bytes();
         assert!(encode_logo(&png(320, 320, noise)).unwrap().len() <= BYTES_MAX);
         assert_eq!(encode_logo(b"<svg/>"), None);
+    }
+
+    #[test]
+    fn an_article_image_keeps_its_shape_and_fits_the_size_limit() {
+        let plain = encode_article_image(&png(600, 200, |_, _| [9, 9, 9, 0])).unwrap();
+        assert_eq!(image::guess_format(&plain).unwrap(), ImageFormat::Png);
+        let noise = |x: u32, y: u32| (x.wrapping_mul(2_654_435_761) ^ y.wrapping_mul(2_246_822_519)).to_le_bytes();
+        let noisy = encode_article_image(&png(1_000, 500, noise)).unwrap();
+        let image = image::load_from_memory(&noisy).unwrap();
+        assert!(noisy.len() <= ARTICLE_IMAGE_BYTES_MAX && image.width().abs_diff(2 * image.height()) <= 1);
+        assert_eq!(encode_article_image(b"<svg/>"), None);
     }
 
     #[test]

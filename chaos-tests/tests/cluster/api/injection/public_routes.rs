@@ -55,6 +55,7 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
         ("a help center's site", get(format!("/help/{part}"), "")),
         ("an article search's site", get(format!("/v1/sites/{part}/articles?q={part}"), "")),
         ("a picture's agent", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
+        ("an article's image", get(format!("/v1/sites/{SITE}/article-images/{part}"), "")),
         ("a logo", get(format!("/v1/sites/{SITE}/logo/{part}"), "")),
         ("a picture", get(format!("/v1/pictures/a1/{part}"), "")),
         ("a connection", get(format!("/v1/poll/{part}?after=0"), "")),

@@ -1,0 +1,142 @@
+//! Reduces the inline formatting of imported Markdown to that of answers. `pulldown-cmark` finds the formatting, and all
+//! other text is copied from the source.
+
+use super::{Collector, Result, html, links};
+use crate::article::{IMAGE_SCHEME, is_image_id};
+use crate::markdown::is_safe_url;
+use pulldown_cmark::{BrokenLink, Event, LinkType, Options, Parser, Tag, TagEnd};
+use std::collections::HashMap;
+use std::ops::Range;
+
+/// Precedes a line, so that it is parsed as a paragraph.
+const PREFIX: &str = "a ";
+/// How far bold text is searched for a second word, in bytes.
+const WORD_BYTES_MAX: usize = 100;
+
+/// The URLs of a document's link definitions, by their labels in lower case.
+pub struct Definitions(HashMap<String, String>);
+
+impl Definitions {
+    pub fn of(document: &str) -> Definitions {
+        Definitions(document.lines().filter_map(definition).take(super::ROWS_MAX).collect())
+    }
+}
+
+/// Reads a line such as `[help]: https://shop.example/help`. A line such as `[Note]: important` is text.
+pub fn definition(line: &str) -> Option<(String, String)> {
+    let line = Some(line.trim()).filter(|line| line.starts_with('[') && line.contains("]:"))?;
+    let parser = Parser::new(line);
+    let (label, link) = parser.reference_definitions().iter().next()?;
+    (link.dest.contains('/') || is_safe_url(&link.dest)).then(|| (label.to_lowercase(), link.dest.to_string()))
+}
+
+/// Converts images, link titles, references, relative links, italics, `__bold__` and simple HTML. Code spans and
+/// uploaded images stay as they are.
+pub fn simplify(line: &str, definitions: &Definitions, out: &mut Collector) -> Result<String> {
+    if !line.contains(['[', '<', '*', '_']) {
+        return Ok(line.to_owned());
+    }
+    let source = [PREFIX, line].concat();
+    let resolve = |link: BrokenLink<'_>| {
+        definitions.0.get(&link.reference.to_lowercase()).map(|url| (url.as_str().into(), "".into()))
+    };
+    let mut writer = Writer { source: &source, text: String::new(), copied: PREFIX.len(), read: 0, links: Vec::new() };
+    let mut has_code = false;
+    for (event, range) in
+        Parser::new_with_broken_link_callback(&source, Options::empty(), Some(resolve)).into_offset_iter()
+    {
+        has_code |= matches!(event, Event::Code(_));
+        writer.write(event, range, out);
+    }
+    writer.replace(source.len()..source.len(), "");
+    if has_code { Ok(writer.text) } else { html::to_answer(&writer.text, out) }
+}
+
+struct Writer<'a> {
+    source: &'a str,
+    text: String,
+    /// How much of the source is in `text`, or was left out.
+    copied: usize,
+    /// Where the last event ended. At the end of a link, its label ends here.
+    read: usize,
+    /// The open links and images, outermost first.
+    links: Vec<Link>,
+}
+
+struct Link {
+    /// The position of the label in the text.
+    start: usize,
+    url: String,
+    kind: LinkType,
+    is_image: bool,
+}
+
+impl Writer<'_> {
+    fn write(&mut self, event: Event<'_>, range: Range<usize>, out: &mut Collector) {
+        let start = range.start;
+        let end = range.end;
+        let is_image = matches!(event, Event::Start(Tag::Image { .. }));
+        match event {
+            Event::Start(Tag::Link { link_type, dest_url, .. } | Tag::Image { link_type, dest_url, .. }) => {
+                self.read = start + if is_image { "![".len() } else { "[".len() };
+                self.replace(start..self.read, "");
+                self.links.push(Link {
+                    start: self.text.len(),
+                    url: dest_url.into_string(),
+                    kind: link_type,
+                    is_image,
+                });
+                return;
+            }
+            Event::End(TagEnd::Link | TagEnd::Image) => self.end_link(end, out),
+            Event::Start(Tag::Emphasis) if self.is_whole_words(&range) => self.replace(start..start + 1, ""),
+            Event::End(TagEnd::Emphasis) if self.is_whole_words(&range) => self.replace(end - 1..end, ""),
+            Event::Start(Tag::Strong) if self.is_bold(&range) => self.replace(start..start + 2, "**"),
+            Event::End(TagEnd::Strong) if self.is_bold(&range) => self.replace(end - 2..end, "**"),
+            Event::InlineHtml(tag) if matches!(&*tag, "<br>" | "<br/>" | "<br />") => self.replace(range, "\n"),
+            _ => {}
+        }
+        self.read = end;
+    }
+
+    fn end_link(&mut self, mut end: usize, out: &mut Collector) {
+        let Some(Link { start, url, kind, is_image }) = self.links.pop() else { return };
+        if kind == LinkType::CollapsedUnknown && self.source[end..].starts_with("[]") {
+            end += "[]".len();
+        }
+        self.replace(self.read..end, "");
+        // An image within a link leaves only its description.
+        if !self.links.is_empty() || kind == LinkType::Email {
+            return;
+        }
+        let label = self.text.split_off(start);
+        if is_image && url.strip_prefix(IMAGE_SCHEME).is_some_and(is_image_id) {
+            return self.text.push_str(&format!("![{label}]({url})"));
+        }
+        let is_ready = is_safe_url(&url) && !url.contains(' ') && matches!(kind, LinkType::Inline | LinkType::Autolink);
+        let url = if is_ready { Some(url) } else { links::resolve(&out.options.base_url.clone(), &url, out) };
+        self.text.push_str(&match url {
+            Some(url) if label.is_empty() || kind == LinkType::Autolink => url,
+            Some(url) => format!("[{label}]({url})"),
+            None if is_image => String::new(),
+            None => label,
+        });
+    }
+
+    /// Copies the source up to the range, and writes `text` instead of the range.
+    fn replace(&mut self, range: Range<usize>, text: &str) {
+        self.text.extend([self.source.get(self.copied..range.start).unwrap_or_default(), text]);
+        self.copied = self.copied.max(range.end);
+    }
+
+    /// The marks in `2*3*4` are text.
+    fn is_whole_words(&self, range: &Range<usize>) -> bool {
+        let is_word = |c: char| c.is_alphanumeric();
+        !self.source[..range.start].ends_with(is_word) && !self.source[range.end..].starts_with(is_word)
+    }
+
+    /// A single word, such as `__init__`, is more often a name than bold.
+    fn is_bold(&self, range: &Range<usize>) -> bool {
+        self.source[range.clone()].bytes().take(WORD_BYTES_MAX).any(|byte| byte == b' ')
+    }
+}
