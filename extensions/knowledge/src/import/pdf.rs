@@ -1,10 +1,13 @@
-//! Reads the text of a PDF file: runs the text operators of each page, and infers headings and paragraphs.
+//! Reads the text of a PDF file: runs the text operators of each page, and infers headings, paragraphs and tables.
 //! Section numbers refer to ISO 32000-1.
 
 mod content;
 mod font;
 mod layout;
 mod margins;
+mod numbering;
+mod questions;
+mod tables;
 mod toc;
 
 use super::{Collector, EXPANDED_BYTES_MAX, ImportError, Result, document, too_large, unsupported};
@@ -62,7 +65,8 @@ pub fn read(bytes: &[u8], stem: &str, out: &mut Collector) -> Result {
         out.warn("", "the file is incomplete, so some text may be missing; download it or export it again");
     }
     out.unit = Some("page");
-    let lines = toc::remove(lines, pdf.pages().len(), out);
+    let mut lines = questions::arrange(toc::remove(lines, pdf.pages().len(), out));
+    tables::mark_rows(&mut lines, out);
     document::read(layout::parts(lines), stem, out)
 }
 

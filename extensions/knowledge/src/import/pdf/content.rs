@@ -1,7 +1,7 @@
 //! Runs the text operators of content streams (section 9.4), and collects lines in the order in which they are drawn.
 
 use super::font::Font;
-use super::layout::{Line, is_unspaced};
+use super::layout::{Jump, Line, is_unspaced};
 use crate::import::{Collector, PIECE_BYTES_MAX, Result, too_long};
 use hayro_syntax::content::UntypedIter;
 use hayro_syntax::object::{Dict, Name, Object};
@@ -15,6 +15,9 @@ const FORM_DEPTH_MAX: usize = 8;
 const SAVED_MAX: usize = 256;
 /// The narrowest gap that separates words, as a share of the font size.
 const SPACE_MIN: f32 = 0.15;
+/// The narrowest gap that can separate the cells of a table, and how many of them a line records.
+const JUMP_MIN: f32 = 0.4;
+const JUMPS_MAX: usize = 32;
 
 type Matrix = [f32; 6];
 const IDENTITY: Matrix = [1.0, 0.0, 0.0, 1.0, 0.0, 0.0];
@@ -152,7 +155,8 @@ impl Interpreter {
             run.glyphs as f32 * state.char_spacing + run.text.matches(' ').count() as f32 * state.word_spacing;
         state.advance(run.width / 1_000.0 * state.size + spacing);
         let is_bold = font.is_bold || state.is_stroked;
-        let piece = Line { page: self.page, text: run.text, size, is_bold, y, left, right: state.position().0 };
+        let right = state.position().0;
+        let piece = Line { page: self.page, text: run.text, size, is_bold, y, left, right, ..Line::default() };
         self.add(piece, font.has_widths, out)
     }
 
@@ -168,6 +172,9 @@ impl Interpreter {
                 let is_joined = line.text.ends_with(is_unspaced) && piece.text.starts_with(is_unspaced);
                 if gap > piece.size * if is_joined { 1.0 } else { SPACE_MIN } {
                     line.text.push(' ');
+                }
+                if (piece.left - line.right).abs() > JUMP_MIN * piece.size && line.jumps.len() < JUMPS_MAX {
+                    line.jumps.push(Jump { at: line.text.len(), from: line.right, left: piece.left, y: piece.y });
                 }
                 line.text.push_str(&piece.text);
                 line.right = piece.right;

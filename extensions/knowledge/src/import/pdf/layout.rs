@@ -1,6 +1,6 @@
 //! Infers headings, paragraphs and lists from the positions and sizes of a PDF file's lines.
 
-use super::margins;
+use super::{margins, numbering};
 use crate::import::PIECE_BYTES_MAX;
 use crate::import::document::{Part, Parts, marked_question};
 use crate::import::text::{self, without_number};
@@ -16,11 +16,14 @@ const WRAP_DISTANCE_MAX: f32 = 2.5;
 const PARAGRAPH_DISTANCE_MIN: f32 = 1.7;
 /// A line that wraps is at least this wide, in font sizes.
 const WRAPPED_WIDTH_MIN: f32 = 16.0;
+/// The narrowest gap that separates cells even if nothing else shows a table, in font sizes.
+const CELL_GAP_MIN: f32 = 1.5;
 /// The escaped ones are Word's bullets in the fonts Symbol and Wingdings.
 const BULLETS: [char; 11] =
     ['•', '●', '▪', '◦', '\u{f0b7}', '\u{f0a7}', '\u{f06c}', '\u{f06e}', '\u{f075}', '\u{f0d8}', '\u{f0fc}'];
 
 /// Lengths are in points, and `y` grows upwards.
+#[derive(Clone, Default)]
 pub struct Line {
     pub page: usize,
     pub text: String,
@@ -29,6 +32,43 @@ pub struct Line {
     pub y: f32,
     pub left: f32,
     pub right: f32,
+    /// Valid until the text is changed.
+    pub jumps: Vec<Jump>,
+    pub kind: Kind,
+}
+
+/// A place where a line's text continues elsewhere than at its end.
+#[derive(Clone)]
+pub struct Jump {
+    /// The index of the byte with which it continues.
+    pub at: usize,
+    /// The right end of the text before.
+    pub from: f32,
+    pub left: f32,
+    pub y: f32,
+}
+
+/// The part that a line has in a table.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum Kind {
+    #[default]
+    Text,
+    Question,
+    Answer,
+    Row,
+}
+
+impl Line {
+    /// The wide gaps, except one after a bullet or a number.
+    pub fn cell_starts(&self) -> impl Iterator<Item = &Jump> {
+        let is_marker = |text: &str| text.len() < 12 && text.chars().filter(|c| c.is_alphabetic()).count() < 2;
+        let wide = self.jumps.iter().filter(|jump| jump.left - jump.from > CELL_GAP_MIN * self.size);
+        wide.filter(move |jump| !is_marker(&self.text[..jump.at]) && !self.text[jump.at..].trim().is_empty())
+    }
+
+    pub fn has_cells(&self) -> bool {
+        self.cell_starts().next().is_some()
+    }
 }
 
 pub fn parts(mut lines: Vec<Line>) -> Parts {
@@ -39,14 +79,19 @@ pub fn parts(mut lines: Vec<Line>) -> Parts {
     let body = sizes.iter().max_by_key(|(_, bytes)| **bytes).map_or(0, |(size, _)| *size);
     let larger: Vec<u32> = sizes.into_keys().rev().filter(|it| *it as f32 >= body as f32 * HEADING_SCALE_MIN).collect();
     let mut parts = Parts::new();
+    let mut previous = Kind::Text;
     for (line, is_apart) in paragraphs {
         let mut text = String::new();
         line.text.chars().for_each(|c| text.extend("\\`*[]".contains(c).then_some('\\').into_iter().chain([c])));
         let rank = larger.iter().position(|size| *size == half_points(&line));
         let is_code = text.starts_with(['+', '-', '/', '@']) || text.ends_with([';', '{', '}']);
-        let is_title = text.len() <= HEADING_BYTES_MAX && !is_code;
+        let is_title = text.len() <= HEADING_BYTES_MAX && !is_code && line.kind == Kind::Text;
+        let ends_table = std::mem::replace(&mut previous, line.kind) == Kind::Answer && line.kind == Kind::Text;
+        parts.extend(ends_table.then_some((line.page, Part::Break)));
         parts.extend(is_apart.then_some((line.page, Part::Blank)));
         let part = match (text.strip_prefix(BULLETS), rank) {
+            _ if line.kind == Kind::Question && marked_question(&text).is_none() => Part::Line(format!("Q: {text}")),
+            _ if line.kind == Kind::Row => Part::Line(format!("- {text}")),
             (Some(item), _) => Part::Line(format!("- {}", item.trim_start())),
             (_, Some(rank)) if is_title => Part::Heading(rank.min(4) + 1, text),
             _ if line.is_bold && is_title && !text.ends_with([':', '：', '.', '。']) => Part::Heading(6, text),
@@ -54,6 +99,7 @@ pub fn parts(mut lines: Vec<Line>) -> Parts {
         };
         parts.push((line.page, part));
     }
+    numbering::mark_headings(&mut parts);
     parts
 }
 
@@ -97,16 +143,19 @@ fn join_wrapped(lines: Vec<Line>) -> Vec<(Line, bool)> {
         };
         let distance = if last.page == line.page { (last.y - line.y) / line.size } else { 1.0 };
         let width = last.right - last.left;
-        let is_full = width >= WRAPPED_WIDTH_MIN * last.size && width >= 0.75 * widest[&last.page];
+        let is_full = width >= WRAPPED_WIDTH_MIN * last.size && width >= 0.75 * widest[&last.page]
+            || last.kind == Kind::Answer && distance < PARAGRAPH_DISTANCE_MIN;
         let starts_item = line.text.starts_with(BULLETS)
             || line.text.starts_with("- ")
             || without_number(&line.text) != line.text
+            || line.text.starts_with(['第', '（']) && numbering::split_number(&line.text).is_some()
             || marked_question(&line.text).is_some();
         let is_wrapped = (is_full || line.text.starts_with(char::is_lowercase))
             && distance <= WRAP_DISTANCE_MAX
             && (half_points(last), last.is_bold) == (half_points(&line), line.is_bold)
             && !last.text.ends_with(['.', '?', '!', ':', '。', '？', '！', '：'])
             && !starts_item
+            && matches!((last.kind, line.kind), (Kind::Text, Kind::Text) | (Kind::Answer, Kind::Answer))
             && last.text.len() < PIECE_BYTES_MAX;
         if is_wrapped {
             let is_unbroken = last.text.ends_with(|c| c == '-' || is_unspaced(c)) || line.text.starts_with(is_unspaced);
