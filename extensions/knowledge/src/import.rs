@@ -12,6 +12,7 @@ mod markdown;
 mod number_format;
 mod pdf;
 mod sitemap;
+mod web_page;
 mod xlsx;
 mod xml;
 mod zip;
@@ -21,10 +22,13 @@ mod document;
 mod table;
 
 mod collector;
+mod inline;
 mod links;
 mod text;
 
 pub use self::csv::{CSV_DELIMITERS, CsvField, csv_fields};
+pub use sitemap::gunzip;
+pub use web_page::{PageLink, PageLinks, RobotsTag, page_links};
 
 use crate::Entry;
 use collector::Collector;
@@ -148,7 +152,16 @@ pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
         [b'{', b'\\', b'r', b't', b'f', ..] => {
             return Err(unsupported("RTF files", "save the file as .docx or as plain text"));
         }
-        _ => read_text(&charset::decode(bytes, &mut out)?, stem, &extension.to_ascii_lowercase(), &mut out)?,
+        [0x1f, 0x8b, ..] => {
+            return Err(unsupported("compressed files", &format!("unpack it to at most {} MiB", FILE_BYTES_MAX >> 20)));
+        }
+        _ => {
+            let text = charset::decode(bytes, &mut out)?;
+            read_text(&text, stem, &extension.to_ascii_lowercase(), &mut out)?;
+            if is_page(&text) || options.is_fetched && extension == "html" {
+                return web_page::check_content(&text, options.is_fetched, out.finish());
+            }
+        }
     }
     out.finish()
 }
@@ -162,7 +175,7 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
     if json::is_json(start) {
         return json::read(text, out);
     }
-    let head = start[..start.floor_char_boundary(1_024)].to_ascii_lowercase();
+    let head = head_of(text);
     let has_markup = markdown::has_markup(text);
     let is_markdown = matches!(extension, "md" | "markdown" | "mdx");
     if head.starts_with("<?xml") && !head.contains("<html") {
@@ -171,8 +184,7 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
     if head.starts_with("mime-version:") || head.starts_with("from: <saved by") {
         return Err(unsupported("web archives (.mht)", "save the page as HTML only"));
     }
-    let is_page = head.starts_with('<') && (head.contains("<html") || head.contains("<!doctype html"));
-    if is_page {
+    if is_page(text) {
         return document::read(html::parts(text, out)?, stem, out);
     }
     let dialect = csv::sniff(text);
@@ -191,6 +203,17 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
     } else {
         document::read(markdown::parts(text, out)?, stem, out)
     }
+}
+
+/// The start of a text, in lower case.
+fn head_of(text: &str) -> String {
+    let start = text.trim_start();
+    start[..start.floor_char_boundary(1_024)].to_ascii_lowercase()
+}
+
+fn is_page(text: &str) -> bool {
+    let head = head_of(text);
+    head.starts_with('<') && (head.contains("<html") || head.contains("<!doctype html"))
 }
 
 /// Removes a code fence around the whole text, which is left when data is copied from a chat.

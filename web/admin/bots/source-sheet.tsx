@@ -8,14 +8,23 @@ import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { isTaken, suggestName, withScheme } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
-import { overlaps } from './source.ts'
+import { crawlSettings, overlaps } from './source.ts'
 import type { Source, SourcePreview } from './types.ts'
 import { VisibilityField } from './visibility-field.tsx'
 
 export const SOURCES_PATH = 'knowledge-sources'
 export const sourcePath = (name: string) => `${SOURCES_PATH}/${encodeURIComponent(name)}`
 
-const NEW_SOURCE = { name: '', url: '', prefixes: [], refresh_h: 24, headings: true, on: true }
+const NEW_SOURCE = {
+  name: '',
+  url: '',
+  prefixes: [],
+  refresh_h: 24,
+  headings: true,
+  on: true,
+  discover: true,
+  robots: true,
+}
 
 interface Props {
   source: Source | null
@@ -28,15 +37,25 @@ export function SourceSheet({ source, all, onClose }: Props) {
   const t = useWords()
   const site = useSite()
   const [initial] = useState(() => {
-    const { name, url, prefixes, refresh_h, headings, on } = source ?? NEW_SOURCE
+    const { name, url, prefixes, refresh_h, headings, on, discover = false, robots = false } = source ?? NEW_SOURCE
     const visibility = source?.visibility ?? 'bots'
-    return { name, url, prefixes: prefixes.join('\n'), hours: String(refresh_h), headings, on, visibility }
+    return {
+      name,
+      url,
+      prefixes: prefixes.join('\n'),
+      hours: String(refresh_h),
+      headings,
+      on,
+      visibility,
+      discover,
+      robots,
+    }
   })
   const [draft, setDraft] = useState(initial)
   const [read, setRead] = useState<{ key: string; preview: SourcePreview | null } | null>(null)
   const { act, problem, state } = useAction()
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
-  const { headings, on, visibility } = draft
+  const { headings, on, visibility, discover, robots } = draft
   const changesVisibility = visibility !== initial.visibility
   const url = withScheme(draft.url)
   const host = /\/\/(?:www\.)?([^/:?#]+)/.exec(url)?.[1] ?? ''
@@ -44,16 +63,18 @@ export function SourceSheet({ source, all, onClose }: Props) {
   const defaultName = suggestName(/[a-z0-9]/i.test(host) ? host : 'website', taken)
   const name = draft.name || defaultName
   const prefixes = draft.prefixes.split(/\s+/).filter(Boolean)
-  const duplicate = all.find(each => each.name !== source?.name && overlaps(each, { url, prefixes }))
+  const duplicate = all.find(each => each.name !== source?.name && overlaps(each, { url, prefixes, discover }))
   // A preview applies only to the settings with which it was read.
-  const key = JSON.stringify([url, prefixes, headings])
+  const scope = { url, prefixes, headings, ...crawlSettings(draft, source) }
+  const key = JSON.stringify(scope)
   const preview = read?.key === key ? read.preview : null
   const loadPreview = async () => {
     const path = `${sourcePath('preview')}?dry_run=true`
-    setRead({ key, preview: (await slowRequest<Source>(site, 'PUT', path, { url, prefixes, headings })).preview })
+    setRead({ key, preview: (await slowRequest<Source>(site, 'PUT', path, scope)).preview })
   }
   // Older nodes reject `visibility`, and a PUT without it keeps the stored value.
-  const body = { url, prefixes, refresh_h: Number(draft.hours), headings, on, ...(changesVisibility && { visibility }) }
+  const body = { ...scope, refresh_h: Number(draft.hours), on, ...(changesVisibility && { visibility }) }
+  const found = preview && t(preview.more_pages ? 'sources.found_so_far' : 'sources.found', { n: preview.pages })
   const messages = preview ? [...preview.errors, ...preview.warnings] : []
   return (
     <Sheet
@@ -69,11 +90,23 @@ export function SourceSheet({ source, all, onClose }: Props) {
         inputMode="url"
         required
         maxLength={512}
-        placeholder="https://shop.example/sitemap.xml"
+        placeholder="shop.example"
         value={draft.url}
         onText={url => change({ url })}
       />
       {duplicate && <Warning>{t('sources.duplicate', { name: duplicate.name })}</Warning>}
+      <Switch
+        label={t('sources.discover')}
+        hint={t('sources.discover_hint')}
+        isOn={discover}
+        onSwitch={discover => change({ discover })}
+      />
+      <Switch
+        label={t('sources.robots')}
+        hint={t('sources.robots_hint')}
+        isOn={robots}
+        onSwitch={robots => change({ robots })}
+      />
       <TextField
         label={t('sources.prefixes')}
         hint={t('sources.prefixes_hint')}
@@ -118,9 +151,7 @@ export function SourceSheet({ source, all, onClose }: Props) {
         <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(loadPreview)}>
           {t('sources.preview')}
         </button>
-        <span role="status">
-          {state === 'busy' ? t('sources.starting') : preview && t('sources.found', { n: preview.pages })}
-        </span>
+        <span role="status">{state === 'busy' ? t('sources.starting') : found}</span>
       </p>
       <ErrorMessage problem={problem} text="error.preview_failed" />
       {messages.length > 0 && <Warnings warnings={messages} />}

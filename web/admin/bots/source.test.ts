@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { overlaps } from './source.ts'
+import { crawlSettings, overlaps } from './source.ts'
 
 it.each([
   ['https://shop.example/sitemap.xml', [], true],
@@ -9,4 +9,16 @@ it.each([
   ['https://shop.example/terms.pdf', [], false],
 ])('%s with the paths %j overlaps a source of the help pages: %s', (url, prefixes, expected) => {
   expect(overlaps({ url, prefixes }, { url: 'https://shop.example/sitemap.xml', prefixes: ['/help/'] })).toBe(expected)
+})
+
+it('a source that discovers pages overlaps the sources below its address', () => {
+  const website = { url: 'https://shop.example', prefixes: [], discover: true }
+  const terms = { url: 'https://www.shop.example/terms', prefixes: [] }
+  expect([overlaps(website, terms), overlaps(terms, website)]).toEqual([true, true])
+  expect(overlaps({ ...website, discover: false }, terms)).toBe(false)
+})
+
+it('sends a crawl setting only if it is on or was on', () => {
+  expect(crawlSettings({ discover: true, robots: false }, null)).toEqual({ discover: true })
+  expect(crawlSettings({ discover: false, robots: false }, { robots: true })).toEqual({ robots: false })
 })

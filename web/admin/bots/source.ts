@@ -1,14 +1,29 @@
-// Compares the pages that knowledge sources read.
+// The settings that decide which pages a knowledge source reads.
 
 interface Scope {
   url: string
   prefixes: readonly string[]
+  discover?: boolean
+}
+
+interface CrawlSettings {
+  discover?: boolean
+  robots?: boolean
 }
 
 const addressOf = ({ url }: Scope) => url.toLowerCase().replace(/^https?:\/\/(www\.)?|\/*(#.*)?$/g, '')
 const pathsOf = ({ prefixes }: Scope) => (prefixes.length > 0 ? prefixes.map(each => each.replace(/^\/+/, '')) : [''])
 
-/** Whether two sources start at the same address and may read the same pages. */
+const covers = (website: Scope, other: Scope) =>
+  website.discover === true && addressOf(other).startsWith(`${addressOf(website)}/`)
+
+/** Whether two sources may read the same pages, because they start at the same address or one discovers the other. */
 export const overlaps = (one: Scope, other: Scope) =>
-  addressOf(one) === addressOf(other) &&
+  (addressOf(one) === addressOf(other) || covers(one, other) || covers(other, one)) &&
   pathsOf(one).some(a => pathsOf(other).some(b => a.startsWith(b) || b.startsWith(a)))
+
+/** Older nodes reject these fields, so a request has only those that are on, or that it turns off. */
+export const crawlSettings = ({ discover, robots }: CrawlSettings, stored: CrawlSettings | null): CrawlSettings => ({
+  ...((discover || stored?.discover) && { discover }),
+  ...((robots || stored?.robots) && { robots }),
+})

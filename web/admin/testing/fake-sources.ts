@@ -13,7 +13,16 @@ const run = {
   errors: [],
   warnings: [],
 }
-const source = { prefixes: [], refresh_h: 24, headings: true, on: true, running: false, preview: null }
+const source = {
+  prefixes: [],
+  refresh_h: 24,
+  headings: true,
+  on: true,
+  discover: false,
+  robots: false,
+  running: false,
+  preview: null,
+}
 
 export const sources: readonly Source[] = [
   {

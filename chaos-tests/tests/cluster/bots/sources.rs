@@ -151,6 +151,29 @@ async fn entries_follow_a_website_and_keep_edits() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn home_page_leads_to_the_pages_that_robots_txt_allows() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    let site = Website::start().await?;
+    site.set("/robots.txt", 200, "User-agent: *\nDisallow: /internal");
+    site.set("/", 200, "<html><nav><a href=/help>Help</a><a href=/internal>Staff</a><a href=/cart>Cart</a></nav>");
+    site.set("/help", 200, "<html><main><h2>Open?</h2>Daily</main><footer><a href=/faq>More</a></footer>");
+    site.set_faq("/faq", ["Gifts", "Pets"], 3);
+    let settings = json!({ "url": site.url, "discover": true, "robots": true });
+    let run = refresh(&shop, "", settings).await?;
+    ensure!(run["pages"] == 3 && run["added"] == 3 && run["errors"] == json!([]), "{run}");
+    ensure!(run["warnings"].to_string().contains("/internal: skipped, because robots.txt"), "{run}");
+    let log = site.log.lock().clone();
+    ensure!(log == ["/robots.txt 200", "/ 200", "/sitemap.xml 404", "/help 200", "/faq 200"], "{log:?}");
+
+    // Only the failing page links to the one that changes.
+    site.set("/help", 500, "");
+    site.set_faq("/faq", ["Gifts", "Pets"], 5);
+    let run = refresh(&shop, "", json!({})).await?;
+    ensure!(run["changed"] == 2 && run["turned_off"] == 0 && run["removals_held"] == 0, "{run}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn scheduled_run_downloads_only_changed_pages() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let clock = NodeClock::new(dir.path(), "n1", 0)?;

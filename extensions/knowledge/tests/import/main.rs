@@ -2,11 +2,13 @@
 
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
+mod crawling;
 mod documents;
 mod json;
 mod mutations;
 mod office;
 mod pages;
+mod pdf_layouts;
 mod tables;
 mod workbooks;
 

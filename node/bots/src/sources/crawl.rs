@@ -1,45 +1,71 @@
 //! Lists and reads the pages of a source.
-//! Invariant: every request goes to the origin of the source's URL, and they start at least a second apart.
+//! Invariant: every request goes to the host of the source's URL, with or without `www.`, and they start at least a
+//! second apart. A page that cannot be read never makes other pages look removed.
+
+mod listing;
+
+mod frontier;
+mod robots;
+mod scope;
+
+mod client;
+mod fetcher;
+mod report;
+
+#[cfg(test)]
+mod tests;
 
 use super::SourceSettings;
-use crate::{Bots, document_parser};
-use http::header::{CONTENT_TYPE, ETAG, IF_NONE_MATCH, LOCATION};
+use crate::Bots;
+use client::{Client, NodeClient};
+use fetcher::{Fetched, Fetcher, Reply};
+use frontier::{Frontier, PAGES_MAX, Rank};
 use knowledge::merge::Entries;
-use knowledge::{Content, Entry, FILE_BYTES_MAX, ImportOptions, PAGE_BYTES_MAX, Parsed};
-use node_base::util::egress;
+use knowledge::{Content, Entry, PageLinks, Parsed};
 use proto::ids::SiteId;
-use std::collections::{BTreeSet, VecDeque};
+use report::Report;
+use scope::Scope;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 use url::Url;
 
-const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const REDIRECTS_MAX: usize = 3;
-/// Maximum number of pages per source.
-const PAGES_MAX: usize = 500;
-/// Maximum number of sitemaps per source, counting their index.
-const SITEMAPS_MAX: usize = 50;
 /// Maximum number of entries per page.
 const PAGE_ENTRIES_MAX: usize = 1_200;
-/// Maximum number of errors and of warnings per run, and their length in bytes, so that they fit in one resource.
-const MESSAGES_MAX: usize = 12;
-const MESSAGE_BYTES_MAX: usize = 300;
-const ETAG_BYTES_MAX: usize = 200;
+/// How long a preview waits for a busy server in total.
+const PREVIEW_WAIT_MAX: Duration = Duration::from_secs(5);
+const EXCLUDED: &str = "robots.txt disallows it";
 
-pub struct Crawl {
-    bots: Arc<Bots>,
-    site: SiteId,
+/// One pass over a source. Call [`Crawl::list`], and then [`Crawl::read`] for each [`Crawl::next_page`].
+pub struct Crawl<C = NodeClient> {
     settings: SourceSettings,
-    root: Url,
-    next_request: Instant,
-    /// The content of the source's URL, if it is the only page.
-    single: Option<Fetched>,
-    /// Whether every request so far got a definite answer, and no page was left out.
-    pub is_complete: bool,
-    pub errors: Vec<String>,
-    pub warnings: Vec<String>,
+    fetcher: Fetcher<C>,
+    scope: Scope,
+    frontier: Frontier,
+    /// The page at the source's URL, until it is read.
+    start: Option<(Url, Fetched)>,
+    mode: Mode,
+    is_preview: bool,
+    /// Whether a page or sitemap that may lead to other pages could not be read.
+    has_gap: bool,
+    /// The pages that earlier runs imported. They are read after a gap, even if nothing links to them.
+    pub known: BTreeSet<String>,
+    /// Whether a discovered page had entries.
+    has_entries: bool,
+    pub report: Report,
+}
+
+/// How the pages are found.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    /// The source's URL is the only page.
+    Single,
+    /// A preview can leave sitemaps unread.
+    Sitemaps {
+        has_unread: bool,
+    },
+    Links,
 }
 
 /// The result of reading a page.
@@ -47,300 +73,246 @@ pub enum Read {
     /// The entries and the ETag.
     Entries(Entries, Option<String>),
     Unchanged,
-    /// The page no longer exists, or must not be indexed.
+    /// The page no longer exists, must not be indexed, or is read under another address.
     Gone,
     /// The page has arrived, but has no usable content.
     Unusable,
     Failed,
 }
 
-enum Fetched {
-    File(Parsed, Option<String>),
-    Unchanged,
-    Gone(String),
-    Unusable(String),
-    Failed(String),
+/// Decides which redirects are followed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Start,
+    Sitemap,
+    Page,
 }
 
-/// The addresses that a source's sitemaps list. Each set holds at most one more than its limit.
-struct Listing {
-    root: Url,
-    /// The sitemaps that are still to be read.
-    queue: VecDeque<Url>,
-    sitemaps: BTreeSet<Url>,
-    pages: BTreeSet<Url>,
-    /// The number of addresses that are on another host or too long.
-    foreign: usize,
-}
-
-impl Listing {
-    fn new(root: &Url) -> Listing {
-        let (queue, sitemaps) = (VecDeque::from([root.clone()]), BTreeSet::from([root.clone()]));
-        Listing { root: root.clone(), queue, sitemaps, pages: BTreeSet::new(), foreign: 0 }
-    }
-
-    fn add(&mut self, address: &str, is_index: bool, prefixes: &[String]) {
-        let Some(found) = on_origin(&self.root, address) else {
-            self.foreign += 1;
-            return;
-        };
-        if !is_index && self.pages.len() <= PAGES_MAX && has_prefix(&found, prefixes) {
-            self.pages.insert(found);
-        } else if is_index && self.sitemaps.len() <= SITEMAPS_MAX && self.sitemaps.insert(found.clone()) {
-            self.queue.extend((self.sitemaps.len() <= SITEMAPS_MAX).then_some(found));
-        }
-    }
-
-    /// Returns the pages to read, and whether a limit left any out.
-    fn finish(self) -> (Vec<Url>, bool) {
-        let is_truncated = self.pages.len() > PAGES_MAX || self.sitemaps.len() > SITEMAPS_MAX;
-        (self.pages.into_iter().take(PAGES_MAX).collect(), is_truncated)
-    }
+/// The result of a request and its redirects.
+struct Visit {
+    /// The last address.
+    url: Url,
+    fetched: Fetched,
+    /// `None` unless it is a web page, and the source discovers pages.
+    links: Option<PageLinks>,
 }
 
 impl Crawl {
     /// `root` is the URL in the settings.
     pub fn new(bots: Arc<Bots>, site: SiteId, settings: SourceSettings, root: Url) -> Crawl {
-        let (next_request, errors, warnings) = (Instant::now(), Vec::new(), Vec::new());
-        Crawl { bots, site, settings, root, next_request, single: None, is_complete: true, errors, warnings }
+        Crawl::with_client(NodeClient { bots, site }, settings, root)
+    }
+}
+
+impl<C: Client> Crawl<C> {
+    fn with_client(client: C, settings: SourceSettings, root: Url) -> Self {
+        Crawl {
+            fetcher: Fetcher::new(client, &settings),
+            scope: Scope::new(root, &settings),
+            frontier: Frontier::new(settings.discover),
+            settings,
+            start: None,
+            mode: Mode::Single,
+            is_preview: false,
+            has_gap: false,
+            known: BTreeSet::new(),
+            has_entries: false,
+            report: Report::default(),
+        }
     }
 
-    /// Returns the pages that the source's sitemaps list, or the source's URL if it is not a sitemap.
-    /// `etag` is from the last run, if that URL was a page then.
-    pub async fn list(&mut self, mut etag: Option<&str>) -> Vec<Url> {
-        let mut listing = Listing::new(&self.root);
-        while let Some(url) = listing.queue.pop_front() {
-            let (addresses, is_index) = match self.fetch(&url, etag.take()).await {
-                Fetched::File(Parsed { content: Content::Sitemap { addresses, is_index }, .. }, _) => {
-                    (addresses, is_index)
-                }
-                Fetched::Gone(why) | Fetched::Unusable(why) | Fetched::Failed(why) => {
-                    self.fail(&url, &why);
-                    continue;
-                }
-                single if url == self.root => {
-                    self.single = Some(single);
-                    return vec![url];
-                }
-                _ => {
-                    self.fail(&url, "the file is not a sitemap");
-                    continue;
-                }
-            };
-            for address in addresses {
-                listing.add(&address, is_index, &self.settings.prefixes);
-            }
-        }
-        let foreign = listing.foreign;
-        if foreign > 0 {
-            self.warn(format!(
-                "skipped {foreign} addresses that are on another host or longer than {PAGE_BYTES_MAX} bytes"
-            ));
-        }
-        let root = self.root.clone();
-        let (pages, is_truncated) = listing.finish();
-        if is_truncated {
-            self.fail(
-                &root,
-                &format!("only {PAGES_MAX} pages from {SITEMAPS_MAX} sitemaps are read; add path prefixes"),
-            );
-        } else if pages.is_empty() && self.is_complete {
-            self.fail(&root, "the sitemap lists no page on this host that matches the path prefixes");
-        }
-        pages
+    /// Makes the crawl quick: it discovers only a few sitemaps, and hardly waits for a busy server.
+    pub fn for_preview(mut self) -> Self {
+        self.is_preview = true;
+        self.fetcher.wait_left = PREVIEW_WAIT_MAX;
+        self
     }
 
-    /// Reads one of the pages that [`Crawl::list`] returned.
-    pub async fn read(&mut self, url: &Url, etag: Option<&str>) -> Read {
-        let fetched = match self.single.take() {
-            Some(single) => single,
-            None => self.fetch(url, etag).await,
+    /// The number of pages that were read or are waiting.
+    pub fn pages(&self) -> usize {
+        self.frontier.total().min(PAGES_MAX)
+    }
+
+    /// Whether unread pages or sitemaps may lead to further pages.
+    pub fn may_find_more(&self) -> bool {
+        let has_unread = match self.mode {
+            Mode::Single => false,
+            Mode::Sitemaps { has_unread } => has_unread,
+            Mode::Links => self.frontier.has_waiting(),
         };
+        has_unread && self.pages() < PAGES_MAX
+    }
+
+    /// Returns the next page to read. Reading it can add further pages.
+    pub async fn next_page(&mut self) -> Option<Url> {
+        if self.fetcher.has_given_up() {
+            return None;
+        }
+        if self.has_gap && !self.frontier.has_waiting() {
+            for address in std::mem::take(&mut self.known) {
+                self.add_listed(&address).await;
+            }
+            self.check_limit();
+        }
+        let next = self.frontier.pop();
+        if next.is_none() && self.settings.discover && !self.has_entries && !self.report.has_errors() {
+            self.report.fail_for_lack_of_text(&self.scope.root);
+        }
+        next
+    }
+
+    /// Reads the page that [`Crawl::next_page`] returned. `etag` is from the last run.
+    pub async fn read(&mut self, url: &Url, etag: Option<&str>) -> Read {
+        if let Some((_, fetched)) = self.start.take_if(|(start, _)| start == url) {
+            return self.record(url, fetched);
+        }
+        let follows_links = self.mode == Mode::Links;
+        // A 304 response has no links.
+        let etag = etag.filter(|_| !follows_links || scope::is_file(url));
+        let visit = self.visit(url, etag, Role::Page).await;
+        if follows_links {
+            self.has_gap |= matches!(visit.fetched, Fetched::Unusable(_) | Fetched::Failed(_));
+            self.add_links(&visit.url, &visit.links.unwrap_or_default(), Rank::Catalog).await;
+            self.check_limit();
+        }
+        self.record(url, visit.fetched)
+    }
+
+    pub fn warn(&mut self, message: String) {
+        self.report.warn(message);
+    }
+
+    fn record(&mut self, url: &Url, fetched: Fetched) -> Read {
         let why = match fetched {
             Fetched::File(Parsed { content: Content::Sitemap { .. }, .. }, _) => {
                 "it is a sitemap, not a page".to_owned()
             }
             Fetched::File(Parsed { content: Content::Unindexed, .. }, _) => {
-                self.warn(format!("{}: skipped, because it is marked noindex", url.path()));
+                self.report.skip(url, "it is marked noindex");
                 return Read::Gone;
             }
-            Fetched::File(Parsed { imported, .. }, etag) if imported.entries.len() <= PAGE_ENTRIES_MAX => {
+            Fetched::File(Parsed { content, imported, .. }, etag) if imported.entries.len() <= PAGE_ENTRIES_MAX => {
                 imported.warnings.iter().for_each(|warning| self.warn(format!("{}: {warning}", url.path())));
-                // A website supplies only text, even if it serves an export with actions.
-                let text = |Entry { questions, answer, .. }: Entry| Entry { questions, answer, ..Entry::default() };
+                // A website supplies only text, even if it serves an export with actions. The source of a document's
+                // entry has its title and headings.
+                let text = |Entry { questions, answer, source, .. }: Entry| {
+                    let source = source.filter(|_| content == Content::Document);
+                    Entry { questions, answer, source, ..Entry::default() }
+                };
+                self.has_entries = true;
                 return Read::Entries(imported.entries.into_iter().map(|(name, it)| (name, text(it))).collect(), etag);
             }
             Fetched::File(..) => format!("it has more than {PAGE_ENTRIES_MAX} entries; import it as a file"),
-            Fetched::Unchanged => return Read::Unchanged,
+            Fetched::Unchanged => {
+                self.has_entries = true;
+                return Read::Unchanged;
+            }
+            Fetched::Ignored => return Read::Gone,
             Fetched::Gone(why) => {
-                self.warn(format!("{}: {why}", url.path()));
+                self.report.skip(url, &why);
                 return Read::Gone;
             }
             Fetched::Unusable(why) => why,
             Fetched::Failed(why) => {
-                self.fail(url, &why);
+                self.report.fail(url, &why);
                 return Read::Failed;
             }
         };
-        add_message(&mut self.errors, format!("{}: {why}", url.path()));
+        // Every website has pages without text, and nobody chose a discovered one.
+        if self.settings.discover && self.mode != Mode::Single {
+            self.report.skip(url, &why);
+        } else {
+            self.report.error(url, &why);
+        }
         Read::Unusable
     }
 
-    pub fn warn(&mut self, message: String) {
-        add_message(&mut self.warnings, message);
+    /// Adds a page that a sitemap lists. Returns false if it is not on the source's origin.
+    async fn add_listed(&mut self, address: &str) -> bool {
+        let Some(url) = self.scope.resolve(&self.scope.root, address) else { return false };
+        if self.scope.contains(&url) {
+            let rank = if self.settings.discover { Rank::of(&url, "") } else { Rank::Other };
+            self.add(url, rank).await;
+        }
+        true
     }
 
-    /// Records an error after which missing entries may still exist.
-    pub fn fail(&mut self, url: &Url, why: &str) {
-        self.is_complete = false;
-        add_message(&mut self.errors, format!("{}: {why}", url.path()));
+    /// Adds the pages that `page` links to, if their rank is `rank_max` or better.
+    async fn add_links(&mut self, page: &Url, found: &PageLinks, rank_max: Rank) {
+        let base = page.join(&found.base).unwrap_or_else(|_| page.clone());
+        for link in &found.links {
+            let url = self.scope.resolve(&base, &link.href).and_then(scope::without_tracking);
+            let Some(url) = url.filter(|url| self.scope.contains(url)) else { continue };
+            let rank = Rank::of(&url, &link.text);
+            if rank <= rank_max && self.frontier.count_variant(&url) {
+                self.add(url, rank).await;
+            }
+        }
     }
 
-    async fn fetch(&mut self, url: &Url, etag: Option<&str>) -> Fetched {
-        let mut url = url.clone();
+    async fn add(&mut self, url: Url, rank: Rank) {
+        if self.frontier.admit(&url, rank) {
+            match self.is_allowed(&url).await {
+                Ok(true) => self.frontier.push(url, rank),
+                Ok(false) => self.report.skip(&url, EXCLUDED),
+                Err(why) => self.report.fail(&url, &why),
+            }
+            // A long robots.txt can take milliseconds for each address.
+            tokio::task::yield_now().await;
+        }
+    }
+
+    fn check_limit(&mut self) {
+        if self.frontier.has_just_overflowed() {
+            let order = if self.settings.discover { ", with help and policy pages first" } else { "" };
+            self.report.fail(&self.scope.root, &format!("only {PAGES_MAX} pages are read{order}; add path prefixes"));
+        }
+    }
+
+    async fn is_allowed(&mut self, url: &Url) -> Result<bool, String> {
+        Ok(!self.settings.robots || self.fetcher.robots(url).await?.allows(url))
+    }
+
+    async fn visit(&mut self, first: &Url, mut etag: Option<&str>, role: Role) -> Visit {
+        let mut url = first.clone();
         for redirects in 0..=REDIRECTS_MAX {
-            // An ETag applies to one URL, and the target of a redirect can change.
-            let etag = etag.filter(|_| redirects == 0);
-            tokio::time::sleep_until(self.next_request).await;
-            let _turn = self.bots.source_pages.acquire().await;
-            self.next_request = Instant::now() + REQUEST_INTERVAL;
-            let response = match self.request(&url, etag).await {
-                Ok(response) => response,
-                Err(host::FetchError::Refused(why)) => return Fetched::Unusable(why),
-                Err(error) => return Fetched::Failed(error.to_string()),
+            let reply = match self.is_allowed(&url).await {
+                Ok(true) => self.fetcher.get(&url, etag.take()).await,
+                Ok(false) => Reply::Done(Fetched::Gone(EXCLUDED.to_owned()), None),
+                Err(why) => Reply::Done(Fetched::Failed(why), None),
             };
-            match response.status().as_u16() {
-                200 => {
-                    let etag = Some(header(&response, ETAG.as_str()).to_owned());
-                    let etag = etag.filter(|it| redirects == 0 && (1..=ETAG_BYTES_MAX).contains(&it.len()));
-                    return self.parse(&url, &response, etag).await;
-                }
-                304 if etag.is_some() => return Fetched::Unchanged,
-                301 | 302 | 303 | 307 | 308 => {
-                    let target = header(&response, LOCATION.as_str());
-                    match url.join(target).ok().and_then(|next| on_origin(&self.root, next.as_str())) {
-                        Some(next) => url = next,
-                        None => return Fetched::Unusable(format!("it redirects to {target}, which is another site")),
+            match reply {
+                Reply::Done(mut fetched, links) => {
+                    // An ETag applies to one URL, and the target of a redirect can change.
+                    if let Fetched::File(_, etag) = &mut fetched {
+                        etag.take_if(|_| redirects > 0);
                     }
+                    return Visit { url, fetched, links };
                 }
-                status @ (404 | 410) => return Fetched::Gone(format!("the page does not exist (status {status})")),
-                status => return Fetched::Failed(format!("the server returned status {status}")),
+                Reply::Redirect(target) => match self.follow(&url, &target, role) {
+                    Ok(next) => url = next,
+                    Err(fetched) => return Visit { url, fetched: *fetched, links: None },
+                },
             }
         }
-        Fetched::Unusable("it redirects too often".to_owned())
+        Visit { url, fetched: Fetched::Unusable("it redirects too often".to_owned()), links: None }
     }
 
-    async fn request(&self, url: &Url, etag: Option<&str>) -> Result<host::Response, host::FetchError> {
-        let request =
-            etag.into_iter().fold(http::Request::get(url.as_str()), |it, etag| it.header(IF_NONE_MATCH, etag));
-        let request = request.body(Vec::new()).map_err(|_| host::FetchError::Refused("the URL is invalid".into()))?;
-        let attempt = self.bots.source_outbound.admit(&self.bots.site_name(self.site), request)?;
-        egress::read_body(attempt.send(RESPONSE_TIMEOUT).await?, FILE_BYTES_MAX).await.map_err(|error| match error {
-            host::FetchError::Refused(_) => host::FetchError::Refused(format!(
-                "the file exceeds {} MiB: split it into smaller files, or remove its images",
-                FILE_BYTES_MAX >> 20
-            )),
-            error => error,
-        })
-    }
-
-    async fn parse(&self, url: &Url, response: &host::Response, etag: Option<String>) -> Fetched {
-        if header(response, "x-robots-tag").to_ascii_lowercase().contains("noindex") && is_html(response) {
-            return Fetched::File(Parsed { content: Content::Unindexed, ..Parsed::default() }, None);
+    /// Returns the address that follows a redirect, or the result if it is not followed.
+    fn follow(&mut self, from: &Url, target: &str, role: Role) -> Result<Url, Box<Fetched>> {
+        if role == Role::Start {
+            self.scope.move_to(from, target);
         }
-        let name = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-        let file_name =
-            if is_html(response) { format!("{}.html", name.trim_end_matches(".html")) } else { name.into() };
-        let options =
-            ImportOptions { file_name, headings: self.settings.headings, base_url: url.to_string(), is_fetched: true };
-        let Some(_permit) = self.bots.batch_permit(self.site).await else {
-            return Fetched::Failed("the node was busy with other imports".to_owned());
+        let Some(next) = self.scope.resolve(from, target) else {
+            return Err(Fetched::Unusable(format!("it redirects to {target}, which is another site")).into());
         };
-        match document_parser::parse(&options, response.body()).await {
-            Ok(parsed) => Fetched::File(parsed, etag),
-            Err(problem) if problem.status == 422 => Fetched::Unusable(problem.detail),
-            Err(problem) => Fetched::Failed(problem.detail),
+        if !self.settings.discover {
+            return Ok(next);
         }
-    }
-}
-
-fn header<'a>(response: &'a host::Response, name: &str) -> &'a str {
-    response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
-}
-
-fn is_html(response: &host::Response) -> bool {
-    header(response, CONTENT_TYPE.as_str()).contains("html")
-}
-
-/// Returns the address without its fragment, if it is on the origin of `root` and not too long.
-fn on_origin(root: &Url, address: &str) -> Option<Url> {
-    let mut url = root.join(address).ok()?;
-    url.set_fragment(None);
-    (url.origin() == root.origin() && url.as_str().len() <= PAGE_BYTES_MAX).then_some(url)
-}
-
-fn has_prefix(url: &Url, prefixes: &[String]) -> bool {
-    let matches = |prefix: &String| {
-        let full = url.join("/").and_then(|origin| origin.join(prefix));
-        full.is_ok_and(|full| url.as_str().starts_with(full.as_str()))
-    };
-    prefixes.is_empty() || prefixes.iter().any(matches)
-}
-
-/// Keeps the first messages and the latest one, and marks the gap between them.
-fn add_message(messages: &mut Vec<String>, message: String) {
-    if messages.len() == MESSAGES_MAX {
-        messages.truncate(MESSAGES_MAX - 2);
-        messages.push("further messages are not shown".to_owned());
-    }
-    let message = message.replace(char::is_control, " ");
-    messages.push(message[..message.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned());
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn at_most_500_pages_are_read() {
-        for (listed, is_truncated) in [(500, false), (501, true), (2_000, true)] {
-            let mut listing = Listing::new(&Url::parse("https://shop.example/sitemap.xml").unwrap());
-            for page in 0..listed {
-                // Repeated addresses and those outside the prefixes do not count.
-                for address in [format!("/help/{page}"), format!("/help/{page}#top"), format!("/blog/{page}")] {
-                    listing.add(&address, false, &["/help/".to_owned()]);
-                }
-            }
-            assert!(listing.pages.len() <= 501);
-            let (pages, was_truncated) = listing.finish();
-            assert_eq!((pages.len(), was_truncated), (500, is_truncated), "{listed}");
+        if role == Role::Page && !self.scope.is_in_folder(&next) {
+            return Err(Fetched::Unusable("it redirects to a login, or out of the source's folder".to_owned()).into());
         }
-    }
-
-    #[test]
-    fn at_most_50_sitemaps_are_read_including_their_index() {
-        for (listed, is_truncated) in [(49, false), (50, true), (200, true)] {
-            let mut listing = Listing::new(&Url::parse("https://shop.example/sitemap.xml").unwrap());
-            for sitemap in 0..listed {
-                listing.add(&format!("/{sitemap}.xml"), true, &[]);
-            }
-            assert_eq!(listing.queue.len(), 50, "{listed}");
-            assert_eq!(listing.finish().1, is_truncated, "{listed}");
-        }
-    }
-
-    #[test]
-    fn only_pages_on_the_origin_and_under_a_prefix_are_read() {
-        let root = Url::parse("https://shop.example/maps/sitemap.xml").unwrap();
-        let prefixes = ["help/".to_owned(), "/帮助".to_owned()];
-        let is_read = |address: &str| on_origin(&root, address).is_some_and(|url| has_prefix(&url, &prefixes));
-        for address in ["https://shop.example/help/returns#top", "https://shop.example/%E5%B8%AE%E5%8A%A9/1"] {
-            assert!(is_read(address), "{address}");
-        }
-        for address in
-            ["https://shop.example/blog", "http://shop.example/help/", "//other.example/help/", "/help/../cart"]
-        {
-            assert!(!is_read(address), "{address}");
-        }
+        let is_new = self.frontier.mark_seen(&next) || frontier::key(&next) == frontier::key(from);
+        if is_new || role == Role::Start { Ok(next) } else { Err(Fetched::Ignored.into()) }
     }
 }

@@ -17,6 +17,7 @@ use proto::ids::{Epoch, SiteId};
 use proto::log::command::Target;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -36,10 +37,10 @@ const HOUR_MS: u64 = 3_600_000;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SourceSettings {
-    /// The address of a sitemap, a page, or a PDF or Word file.
+    /// The address of a website, a sitemap, a page, or a PDF or Word file. Without a scheme, `https` is assumed.
     #[schema(example = "https://shop.example/sitemap.xml")]
     pub url: String,
-    /// Reads only the pages of a sitemap whose path starts with one of these. If empty, reads all.
+    /// Reads only the listed or discovered pages whose path starts with one of these. If empty, reads all.
     #[schema(max_items = 20, example = json!(["/help/"]))]
     pub prefixes: Vec<String>,
     /// The hours between two runs. Default: 24.
@@ -53,6 +54,13 @@ pub struct SourceSettings {
     // Nodes of format version 5 cannot read settings with this field.
     #[serde(skip_serializing_if = "Visibility::is_default")]
     pub visibility: Visibility,
+    /// Whether a page's address stands for all pages in its folder, which are found by the website's sitemap or links.
+    /// Omitted while it is false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub discover: bool,
+    /// Whether the pages that the website's `robots.txt` disallows are skipped. Omitted while it is false.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub robots: bool,
 }
 
 /// A source as the meta group stores it.
@@ -72,7 +80,7 @@ pub struct SourceRun {
     pub started_ms: u64,
     /// Null while the run is in progress.
     pub finished_ms: Option<u64>,
-    /// The number of pages to read.
+    /// The number of pages to read. It grows while links are followed.
     pub pages: usize,
     pub pages_read: usize,
     pub added: usize,
@@ -103,11 +111,30 @@ impl Default for SourceSettings {
             headings: true,
             on: true,
             visibility: Visibility::Bots,
+            discover: false,
+            robots: false,
         }
     }
 }
 
 impl SourceSettings {
+    /// Trims the URL, and adds `https://` if it starts with a host name.
+    pub fn complete_url(&mut self) {
+        let url = self.url.trim();
+        let host = url.split(['/', '?', '#', ':']).next().unwrap_or_default();
+        let is_bare = (host.contains('.') || host == "localhost") && !url[host.len()..].starts_with("://");
+        self.url = if is_bare { format!("https://{url}") } else { url.to_owned() };
+    }
+
+    /// The format version from which nodes can read these settings.
+    pub fn version(&self) -> u16 {
+        match self.visibility {
+            _ if self.discover || self.robots => Feature::Websites.since(),
+            Visibility::Agents | Visibility::Public => Feature::AgentsOnly.since(),
+            Visibility::Bots => ConnectorKind::Source.version(),
+        }
+    }
+
     /// Checks the limits, and returns the parsed URL. The error is a message for the user.
     pub fn validate(&self) -> Result<Url, String> {
         let bytes_max = knowledge::PAGE_BYTES_MAX;
@@ -119,7 +146,7 @@ impl SourceSettings {
             return Err(format!("refresh_h must be 1 to {REFRESH_H_MAX}"));
         }
         Url::parse(&self.url).ok().filter(|url| url.as_str().len() <= bytes_max).ok_or_else(|| {
-            format!("url must be a complete URL of at most {bytes_max} bytes, such as https://shop.example/sitemap.xml")
+            format!("url must be a web address of at most {bytes_max} bytes, such as https://shop.example")
         })
     }
 }
@@ -197,6 +224,32 @@ async fn follow(bots: Weak<Bots>, key: ConnectorKey, source: Source) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bare_address_gets_https() {
+        let complete = |url: &str| {
+            let mut settings = SourceSettings { url: url.into(), ..SourceSettings::default() };
+            settings.complete_url();
+            settings.url
+        };
+        for bare in ["shop.example", "shop.example:8443/help?from=http://a.example", "localhost:3000"] {
+            assert_eq!(complete(&format!(" {bare} ")), format!("https://{bare}"));
+        }
+        for other in ["", "help", "/help.html", "http://shop.example", "mailto:a@shop.example", "a.b://c"] {
+            assert_eq!(complete(other), other);
+        }
+    }
+
+    #[test]
+    fn new_settings_are_stored_only_while_they_are_on() {
+        let old = SourceSettings::default();
+        let json = r#"{"url":"","prefixes":[],"refresh_h":24,"headings":true,"on":true}"#;
+        assert_eq!(serde_json::to_string(&old).unwrap(), json);
+        assert!(old.version() < Feature::Websites.since());
+        for new in [SourceSettings { discover: true, ..old.clone() }, SourceSettings { robots: true, ..old }] {
+            assert_eq!(new.version(), Feature::Websites.since());
+        }
+    }
 
     #[test]
     fn unfinished_and_newly_requested_runs_are_due_at_once() {

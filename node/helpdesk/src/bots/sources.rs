@@ -21,7 +21,6 @@ use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::time::Duration;
@@ -60,6 +59,8 @@ pub struct SourceView {
 pub struct SourcePreview {
     /// The number of pages that a run would read.
     pub pages: usize,
+    /// Whether a run may discover more pages than that.
+    pub more_pages: bool,
     /// Up to 20 entries from the first three pages.
     pub entries: Vec<EntryView>,
     pub errors: Vec<String>,
@@ -135,22 +136,19 @@ pub async fn set(
         None => (path.name.clone(), SourceSettings::default(), 0),
     };
     let mut settings: SourceSettings = merged(&old, fields, &["name", "running", "run", "preview"])?;
-    settings.url = settings.url.trim().to_owned();
+    settings.complete_url();
     let url = settings.validate().map_err(Problem::refused)?;
     let allowed = app.outbound.allowed_for(&bots.site_name(site));
     allowed.check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
-    let since = match settings.visibility {
-        Visibility::Bots => ConnectorKind::Source.version(),
-        Visibility::Agents | Visibility::Public => Feature::AgentsOnly.since(),
-    };
-    if app.cluster.version() < since {
+    if app.cluster.version() < settings.version() {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     if query.dry_run == Some(true) {
-        let crawl = Crawl::new(bots.clone().into_inner(), site, settings.clone(), url);
+        let crawl = Crawl::new(bots.clone().into_inner(), site, settings.clone(), url).for_preview();
         let busy = || Problem::unavailable("other previews of this site are still running: try again in a moment");
         let turn = bots.site(site).source_previews.clone().try_acquire_owned().map_err(|_| busy())?;
-        let read = Box::pin(async move { (tokio::time::timeout(PREVIEW_TIMEOUT, preview(crawl)).await.ok(), turn).0 });
+        let read = Box::pin(preview(crawl, settings.discover));
+        let read = Box::pin(async move { (tokio::time::timeout(PREVIEW_TIMEOUT, read).await.ok(), turn).0 });
         let preview = app.on_cluster_runtime(read).await.flatten();
         let preview = preview.ok_or_else(|| Problem::refused("the site responds too slowly for a preview"))?;
         return Ok(Json(SourceView { name, settings, running: false, run: None, preview: Some(preview) }));
@@ -191,15 +189,26 @@ async fn set_visibility(
     run(app, bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) }).await?
 }
 
-async fn preview(mut crawl: Crawl) -> SourcePreview {
-    let (pages, mut entries) = (crawl.list(None).await, Vec::new());
-    for url in pages.iter().take(PREVIEW_PAGES) {
-        if let Read::Entries(found, _) = crawl.read(url, None).await {
-            entries.extend(found.into_iter().map(|(name, entry)| EntryView { name, entry }));
+async fn preview(mut crawl: Crawl, discovers: bool) -> SourcePreview {
+    let mut entries = Vec::new();
+    crawl.list(None).await;
+    for _ in 0..PREVIEW_PAGES {
+        let Some(url) = crawl.next_page().await else { break };
+        if let Read::Entries(found, _) = crawl.read(&url, None).await {
+            // A long home page must leave room for the help pages that follow it.
+            let share = PREVIEW_ENTRIES.div_ceil(crawl.pages().min(PREVIEW_PAGES));
+            let count = if discovers { share } else { PREVIEW_ENTRIES };
+            entries.extend(found.into_iter().take(count).map(|(name, entry)| EntryView { name, entry }));
             entries.truncate(PREVIEW_ENTRIES);
         }
     }
-    SourcePreview { pages: pages.len(), entries, errors: crawl.errors, warnings: crawl.warnings }
+    if crawl.pages() <= PREVIEW_PAGES {
+        // Only the end of a crawl shows that no page had text.
+        crawl.next_page().await;
+    }
+    let errors = crawl.report.errors();
+    let warnings = crawl.report.warnings();
+    SourcePreview { pages: crawl.pages(), more_pages: crawl.may_find_more(), entries, errors, warnings }
 }
 
 /// Succeeds even if there is no such source. Its entries stay.
