@@ -454,6 +454,10 @@ bench-encoder: setup-build ## measure the encoder against onnxruntime on the sam
 bot-accuracy: build-server ## measure the bots' matcher on public data sets: make bot-accuracy CORPORA=DIR [ENCODER=DIR]
 	@python3 scripts/bot-accuracy.py '$(CORPORA)' '$(ENCODER)'
 
+.PHONY: website-accuracy
+website-accuracy: build-server ## measure bots that are built from saved websites: make website-accuracy SITES=DIR [ARGS="--encoder DIR"]
+	@python3 scripts/website-accuracy.py '$(SITES)' $(ARGS)
+
 .PHONY: bounce-accuracy
 bounce-accuracy: setup ## measure how many real bounces mark the reply: make bounce-accuracy SAMPLES=DIR (maildir/bsd of sisimai/set-of-emails)
 	@$(if $(SAMPLES),,$(error name a directory: make bounce-accuracy SAMPLES=DIR))

@@ -138,6 +138,7 @@ fn sla_clock_stops_outside_business_hours() {
 #[test]
 fn counting_a_late_backlog_reads_only_what_a_checkpoint_wrote() {
     let mut world = site(4);
+    world.play(false, (4..=20).map(|id| (1, open(id))));
     world.play(false, [(1, set_sla(None))]);
     world.play(false, (1..=20).map(|id| (1, say(id, VISITOR, 1, "hi"))));
     world.checkpoint();

@@ -2,15 +2,14 @@
 
 use crate::TextIndex;
 use crate::help_center::HelpCenter;
+use crate::pages::{self, Pages};
 use knowledge::Entry;
-use matcher::{Class, EntryIndex, Ranking};
+use matcher::{Class, Document, EntryIndex};
 use proto::model::resources::Item;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3;
 
-/// How many entries an LLM gets for each search, if the knowledge base is too large to send.
-const SOURCES_PER_SEARCH: usize = 10;
 /// Phrasings that are at least this similar are near-duplicates.
 const DUPLICATE_SIMILARITY_MIN: f32 = 0.8;
 /// Maximum number of near-duplicates that are reported for one entry.
@@ -28,15 +27,7 @@ pub struct KnowledgeBase {
     pub index: Arc<EntryIndex>,
     /// The public entries. Public routes read nothing else.
     pub help_center: HelpCenter,
-}
-
-/// The context that a follow-up question such as "how many days?" refers to.
-#[derive(Debug, Clone, Default)]
-pub struct LastTurn {
-    /// The visitor's message before the question.
-    pub question: String,
-    /// The entries of the bot's last answer.
-    pub entries: Vec<String>,
+    pub(crate) pages: Pages,
 }
 
 /// The phrasings that a model is trained on.
@@ -49,19 +40,26 @@ pub struct TrainingSet {
 }
 
 /// Without a bot, returns whether agents get the entry.
-fn applies_to_bot(entry: &Entry, bot: Option<&str>) -> bool {
+pub(crate) fn applies_to_bot(entry: &Entry, bot: Option<&str>) -> bool {
     let Some(bot) = bot else { return entry.on };
     let is_named = |name: &String| name.to_lowercase() == bot.to_lowercase();
     entry.is_for_bots() && (entry.bots.is_empty() || entry.bots.iter().any(is_named))
 }
 
-/// What an LLM reads instead of a flow's answer, which is only a template.
-fn describe_flow(entry: &Entry) -> String {
-    let mut text = String::from("This is a procedure that the system runs.");
-    for item in &entry.ask {
-        text += &format!("\nValue \"{}\": {} {}", item.attribute, item.prompt, item.choices.join(" / "));
-    }
-    text
+/// The entries that are on, in the order of their names.
+fn documents(entries: &BTreeMap<String, Entry>) -> impl Iterator<Item = Document<'_>> {
+    let titles = pages::titles(entries);
+    entries.iter().filter(|(_, entry)| entry.on).map(move |(name, entry)| {
+        let mut document = Document::from((name.as_str(), &entry.questions[..], entry.answer.as_str()));
+        if let Some(origin) = &entry.source {
+            document.is_section = !origin.title.is_empty() || origin.repeated;
+            document.page = pages::key(&origin.page);
+            document.titles = [&origin.title].into_iter().chain(&origin.headings).map(String::as_str).collect();
+            document.titles.retain(|title| !title.is_empty());
+            document.keywords = pages::keywords(origin, &titles);
+        }
+        document
+    })
 }
 
 impl KnowledgeBase {
@@ -70,11 +68,9 @@ impl KnowledgeBase {
         let bytes = items.iter().map(|item| item.name.len() + item.text.len()).sum();
         let read = |Item { name, text }| Some((name, serde_json::from_str::<Entry>(&text).ok()?));
         let entries: BTreeMap<String, Entry> = items.into_iter().filter_map(read).collect();
-        let on = entries.iter().filter(|(_, entry)| entry.on);
-        let index = EntryIndex::new(on.map(|(name, it)| (name.as_str(), &it.questions[..], it.answer.as_str())));
-        let index = Arc::new(index);
+        let index = Arc::new(EntryIndex::new(documents(&entries)));
         let help_center = HelpCenter::new(&entries, index.clone());
-        KnowledgeBase { revision, entries, bytes, index, help_center }
+        KnowledgeBase { revision, pages: Pages::new(&entries), entries, bytes, index, help_center }
     }
 
     /// The entry with this name, if `bot` may send its answer. Without a bot, all entries that agents get count.
@@ -91,34 +87,14 @@ impl KnowledgeBase {
         TrainingSet { chars: matcher::training_chars(&classes), classes, hash: hash.digest128() }
     }
 
-    /// The entries and passages that an LLM gets for a question, best first: all of them if they fit its budget.
-    /// Otherwise it gets the closest to the question, and for a follow-up, those of the conversation's last turn.
-    pub fn sources(&self, question: &str, ranking: &Ranking, last: &LastTurn, bot: Option<&str>) -> Vec<llm::Source> {
-        // An agent's draft is written for the visitor too, so it gets no entry that is for agents only.
-        let is_usable = |name: &str| {
-            let entry = self.entries.get(name).filter(|entry| entry.is_for_bots());
-            entry.is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()))
-        };
-        let searches: [Vec<&str>; 4] = [
-            self.index.search(question, SOURCES_PER_SEARCH, is_usable),
-            ranking.matches.iter().map(|found| found.name.as_str()).collect(),
-            last.entries.iter().map(String::as_str).collect(),
-            self.index.search(&last.question, SOURCES_PER_SEARCH, is_usable),
-        ];
-        // The searches take turns, so that the long entries of one cannot use up the budget.
-        let closest =
-            (0..SOURCES_PER_SEARCH).flat_map(|at| searches.iter().filter_map(move |names| names.get(at).copied()));
-        let source = |name: &str| {
-            let entry = &self.entries[name];
-            let procedure = entry.is_flow().then(|| describe_flow(entry));
-            let (questions, answer) = (&entry.questions, procedure.as_ref().unwrap_or(&entry.answer));
-            let text = questions.first().map_or_else(|| answer.clone(), |question| format!("{question}\n{answer}"));
-            llm::Source { name: name.to_owned(), text }
-        };
-        let all = || self.entries.keys().map(String::as_str).filter(|name| is_usable(name));
-        let rest = llm::Source::all_fit(all().map(source)).then(all).into_iter().flatten();
-        let mut seen = BTreeSet::new();
-        closest.chain(rest).filter(|name| is_usable(name) && seen.insert(*name)).map(source).collect()
+    /// Which entries of the index `bot` may use. Without a bot, those that agents get.
+    pub fn selection(&self, bot: Option<&str>) -> Vec<bool> {
+        self.entries.values().filter(|entry| entry.on).map(|entry| applies_to_bot(entry, bot)).collect()
+    }
+
+    /// The texts that the encoder reads for [`matcher::PassageVectors`].
+    pub fn passage_texts(&self) -> Vec<String> {
+        matcher::PassageVectors::texts(documents(&self.entries))
     }
 
     /// The phrasings of other entries that are nearly the same as one of `questions`, each with its entry's name.

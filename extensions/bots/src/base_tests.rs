@@ -1,7 +1,7 @@
 //! Tests which entries an LLM gets.
 
 use crate::{KnowledgeBase, LastTurn};
-use matcher::Ranking;
+use matcher::{Model, Ranker, Ranking, Scope};
 use proto::model::resources::Item;
 use serde_json::json;
 
@@ -10,14 +10,18 @@ fn sources(fillers: usize, question: &str, last: &LastTurn) -> Vec<String> {
     let fillers = (0..fillers).map(|number| item(&format!("Filler {number}"), &"lorem ipsum ".repeat(10)));
     let known = [item("Payment", "We take Klarna."), item("Returns", "A month."), item("Tents", "They resist rain.")];
     let base = KnowledgeBase::new(1, fillers.chain(known).collect());
-    base.sources(question, &Ranking::default(), last, None).into_iter().map(|source| source.name).collect()
+    let model = Model::train(&[], None).unwrap();
+    let selected = base.selection(None);
+    let scope = Scope { selected: Some(&selected), ..Scope::default() };
+    let ranking = Ranker { model: &model, index: Some(&base.index) }.rank_in(scope, question, None).ranking;
+    base.sources(&ranking, last, None).into_iter().map(|source| source.name).collect()
 }
 
 #[test]
-fn base_that_fits_the_budget_is_sent_whole() {
+fn base_that_fits_the_budget_is_sent_whole_and_in_one_order() {
     let names = sources(100, "Klarna?", &LastTurn::default());
-    assert_eq!((names.len(), names[0].as_str()), (103, "Payment"));
-    assert!(sources(100, "帐篷防雨吗", &LastTurn::default()).contains(&"Tents".to_owned()));
+    assert_eq!(names.len(), 103);
+    assert_eq!(sources(100, "帐篷防雨吗", &LastTurn::default()), names);
 }
 
 #[test]
@@ -37,7 +41,7 @@ fn entry_for_agents_reaches_no_bot_llm_or_help_center() {
     assert_eq!([None, Some("shop")].map(|bot| base.training_set(bot).classes.len()), [1, 0]);
     let last = LastTurn { question: "discount".into(), entries: vec!["Discount".into()] };
     for bot in [None, Some("shop")] {
-        assert!(base.sources("discount", &Ranking::default(), &last, bot).is_empty());
+        assert!(base.sources(&Ranking::default(), &last, bot).is_empty());
     }
     assert!(base.help_center.search("discount").is_empty());
 }

@@ -54,7 +54,8 @@ pub struct BotMessage {
     pub step: DialogStep,
     /// The open choices, with their labels.
     pub choices: Vec<(String, ChoiceTarget)>,
-    pub ends_with_question: bool,
+    /// Whether an LLM wrote it, and asks the visitor something.
+    pub is_llm_question: bool,
     /// The conversation attributes that were stored with the message.
     pub values: Vec<(String, String)>,
 }
@@ -126,9 +127,10 @@ impl Dialog {
                 seq: event.seq,
                 ts_ms: event.ts_ms,
                 record: record.clone(),
+                is_llm_question: record.step == Some(Step::Llm)
+                    && (stored.step == DialogStep::Clarification || sent.0.trim_end().ends_with(['?', '？'])),
                 step: stored.step,
                 choices: sent.1.iter().cloned().zip(stored.choices).collect(),
-                ends_with_question: sent.0.trim_end().ends_with(['?', '？']),
                 values: std::mem::take(&mut values),
             });
         }

@@ -145,7 +145,7 @@ impl<S: Services> Turn<'_, S> {
         response: Response,
     ) -> Response {
         let Some((name, entry)) = self.flow_entry(names) else {
-            return self.ask_for_feedback(self.send_entries(names, response));
+            return self.ask_for_feedback(self.link_sources(self.send_entries(names, response)));
         };
         let wanted = knowledge::without_rejected(question);
         let mut entities = detect::entities(question, self.bot.patterns);
@@ -286,7 +286,7 @@ impl<S: Services> Turn<'_, S> {
     }
 
     fn finish(&self, flow: &Flow<'_>, result: &dyn Fn(&str) -> Option<String>, response: Response) -> Response {
-        let (text, missing) = self.fill(flow, &flow.entry.answer, result);
+        let (text, missing) = self.fill(flow, &knowledge::article::to_chat(&flow.entry.answer), result);
         if let Some(name) = missing {
             return self.fail(flow, &format!("the response has no value for {name}"), response);
         }

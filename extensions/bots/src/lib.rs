@@ -17,6 +17,9 @@ mod flow_reply;
 mod flow_tests;
 pub mod help_center;
 mod http_action;
+mod llm_sources;
+mod llm_turn;
+mod pages;
 mod pipeline;
 #[cfg(test)]
 mod pipeline_tests;
@@ -24,11 +27,14 @@ mod question;
 mod replies;
 mod text_index;
 mod texts;
+#[cfg(test)]
+mod website_tests;
 
-pub use base::{KnowledgeBase, LastTurn, TrainingSet};
+pub use base::{KnowledgeBase, TrainingSet};
 pub use dialog::{ACTION_NOTE_PREFIX, BotMessage, Dialog, LastAnswer};
 pub use flow::{ActionOutcome, Origin};
 pub use http_action::{ActionRequest, ActionResult, HttpAction, Method};
+pub use llm_sources::LastTurn;
 pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 pub use question::EVENTS_MAX;
 pub use text_index::{TextIndex, group_similar};

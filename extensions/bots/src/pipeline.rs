@@ -2,9 +2,10 @@
 //! Invariant: every question gets a result. Only an entry's own answer is sent verbatim, and an LLM can do nothing but
 //! answer, hand off, or start a flow as the visitor could.
 
+use crate::llm_turn::Asked;
 use crate::texts::Texts;
 use crate::{
-    ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, LastTurn, Origin, TextName,
+    ActionOutcome, ActionRequest, BotMessage, CustomText, Dialog, HttpAction, KnowledgeBase, Origin, TextName,
 };
 use knowledge::detect::{self, LineClass, Pattern, Phrases};
 use matcher::Ranking;
@@ -117,6 +118,10 @@ pub struct Pipeline<'a> {
     pub threshold: f32,
     pub patterns: &'a [Pattern],
     pub has_llm: bool,
+    /// Whether the LLM gets every question that does not equal a phrasing.
+    pub llm_decides: bool,
+    /// Whether answers link to their pages.
+    pub source_links: bool,
     pub has_webhook: bool,
     pub base: &'a KnowledgeBase,
     pub feedback: bool,
@@ -126,6 +131,8 @@ pub struct Pipeline<'a> {
     pub phrases: &'a Phrases,
     /// Whether the site is outside its business hours.
     pub is_closed: bool,
+    /// The start of the help center's article URLs, if readers can open them.
+    pub articles_url: Option<&'a str>,
 }
 
 /// A pipeline at work on one question.
@@ -220,9 +227,7 @@ impl<S: Services> Turn<'_, S> {
     }
 
     async fn respond_to_class(&self, line: &Message, class: LineClass, mut response: Response) -> Response {
-        let last = self.dialog.last_turn.as_ref();
-        let llm_has_asked = last.is_some_and(|turn| turn.record.step == Some(Step::Llm) && turn.ends_with_question);
-        if llm_has_asked && matches!(class, LineClass::Yes | LineClass::No) {
+        if self.llm_has_asked() && matches!(class, LineClass::Yes | LineClass::No) {
             return self.answer(&line.text, response).await;
         }
         response.answer.record.steps.extend(self.bot.steps.knowledge.then_some(Step::Knowledge));
@@ -270,58 +275,25 @@ impl<S: Services> Turn<'_, S> {
         let ranking = self.services.rank(text).await;
         let found = self.search(text, &ranking).await;
         record.confidence = Some(f64::from(found.as_ref().map_or(ranking.confidence, |found| found.confidence)).into());
-        let seq = record.question_seq;
-        if let Some(found) = found {
-            if !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none()
-            {
-                return self.miss_again(&ranking, response);
-            }
-            return self.open(&found.entries, text, &[], response).await;
-        }
-        if self.bot.has_llm {
-            response.answer.record.steps.push(Step::Llm);
-            let sources = self.bot.base.sources(text, &ranking, &self.last_turn(), Some(self.bot.bot));
-            match self.services.ask_llm(seq, sources).await {
-                LlmOutcome::Reply(reply)
-                    if reply.action != llm::Action::Run || (reply.upset && self.bot.steps.sentiment) =>
-                {
-                    return self.answer_from_llm(reply, response);
+        let is_repeat = found.as_ref().is_some_and(|found| {
+            !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none()
+        });
+        let found = found.filter(|_| !is_repeat);
+        let prefers_llm = !ranking.is_exact && (self.bot.llm_decides || self.llm_has_asked());
+        if self.bot.has_llm && (found.is_none() || prefers_llm) {
+            match Box::pin(self.ask_llm(text, &ranking, &mut response)).await {
+                Asked::Responded(response) => return *response,
+                Asked::Outage if found.is_none() => {
+                    return self.hand_off(HandoffReason::Llm, TextName::NoAnswer, response);
                 }
-                LlmOutcome::Reply(reply) => {
-                    let names = reply.sources.get(..1).unwrap_or_default();
-                    if self.flow_entry(names).is_some() {
-                        return self.open(names, text, &reply.values, response).await;
-                    }
-                }
-                LlmOutcome::Outage => return self.hand_off(HandoffReason::Llm, TextName::NoAnswer, response),
-                LlmOutcome::Skipped => {}
+                Asked::Outage | Asked::Skipped => {}
             }
         }
-        Response { can_wait: true, ..self.miss(&ranking, response) }
-    }
-
-    /// What a follow-up question refers to.
-    fn last_turn(&self) -> LastTurn {
-        let answer = self.dialog.last_answer.as_ref();
-        let question = self.dialog.unanswered.last().or(answer.map(|last| &last.question));
-        LastTurn {
-            question: question.map(|line| line.text.clone()).unwrap_or_default(),
-            entries: answer.map(|last| last.sources.clone()).unwrap_or_default(),
+        match found {
+            Some(found) => self.open(&found.entries, text, &[], response).await,
+            None if is_repeat => self.miss_again(&ranking, response),
+            None => Response { can_wait: true, ..self.miss(&ranking, response) },
         }
-    }
-
-    fn answer_from_llm(&self, reply: llm::Reply, mut response: Response) -> Response {
-        if reply.upset && self.bot.steps.sentiment {
-            return self.hand_off(HandoffReason::Upset, TextName::Handoff, response);
-        }
-        if matches!(reply.action, llm::Action::Handoff) || reply.text.trim().is_empty() {
-            return self.hand_off(HandoffReason::Llm, TextName::Handoff, response);
-        }
-        let answer = &mut response.answer;
-        answer.acts.extend(reply.conversation_id.map(|id| attribute((CONVERSATION_ID.to_owned(), id))));
-        (answer.record.step, answer.record.entries) = (Some(Step::Llm), reply.sources);
-        (answer.text, answer.is_clarification) = (reply.text, matches!(reply.action, llm::Action::Clarify));
-        self.ask_for_feedback(response)
     }
 }
 

@@ -4,7 +4,7 @@ use crate::{ActionOutcome, ActionRequest, BotMessage, HttpAction, Origin};
 use crate::{CustomText, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services, Steps};
 use futures_util::FutureExt;
 use knowledge::detect::{Phrases, words};
-use matcher::{Model, Ranker, Ranking};
+use matcher::{Model, Ranker, Ranking, Scope};
 use proto::model::action::Act;
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
 use proto::model::resources::Item;
@@ -23,6 +23,9 @@ pub(crate) struct Shop {
     /// The LLM's next outcome. `None`: the bot has no LLM.
     pub llm: Mutex<Option<LlmOutcome>>,
     pub sources: Mutex<Vec<String>>,
+    pub llm_decides: bool,
+    pub visitor_page: &'static str,
+    pub pages: Mutex<Vec<String>>,
     pub user: Option<&'static str>,
     pub origin: Origin,
     pub action: Option<HttpAction>,
@@ -33,7 +36,11 @@ pub(crate) struct Shop {
 
 impl Services for Shop {
     async fn rank(&self, text: &str) -> Ranking {
-        let mut ranking = Ranker { model: &self.model, index: Some(&self.base.index) }.rank(text, None).ranking;
+        let selected = self.base.selection(Some("shop"));
+        let pages = self.pages.lock().unwrap().clone();
+        let scope = Scope { selected: Some(&selected), vectors: None, pages: &pages };
+        let ranker = Ranker { model: &self.model, index: Some(&self.base.index) };
+        let mut ranking = ranker.rank_in(scope, text, None).ranking;
         // At the highest threshold, only a stored phrasing matches, however the ranking changes.
         let mut phrasings = self.base.entries.values().flat_map(|entry| &entry.questions);
         if self.threshold >= 1.0 && !phrasings.any(|phrasing| words(phrasing) == words(text)) {
@@ -94,6 +101,9 @@ impl Shop {
             texts: Vec::new(),
             llm: Mutex::default(),
             sources: Mutex::default(),
+            llm_decides: false,
+            visitor_page: "",
+            pages: Mutex::default(),
             user: None,
             origin: Origin::Site,
             action: None,
@@ -110,12 +120,15 @@ impl Shop {
 
     pub fn respond(&self, question: &Question) -> Response {
         let (has_llm, phrases) = (self.llm.lock().unwrap().is_some(), Phrases::default());
+        *self.pages.lock().unwrap() = self.base.pages_in_view(&question.dialog, self.visitor_page);
         let pipeline = Pipeline {
             bot: "shop",
             steps: self.steps,
             threshold: self.threshold,
             patterns: &[],
             has_llm,
+            llm_decides: self.llm_decides,
+            source_links: true,
             has_webhook: false,
             base: &self.base,
             feedback: self.feedback,
@@ -123,6 +136,7 @@ impl Shop {
             texts: &self.texts,
             phrases: &phrases,
             is_closed: self.is_closed,
+            articles_url: None,
         };
         pipeline.run(question, self).now_or_never().flatten().unwrap()
     }
@@ -188,7 +202,7 @@ fn passages_and_other_bots_entries_are_never_sent_verbatim() {
     *shop.llm.lock().unwrap() = Some(LlmOutcome::Skipped);
     assert_eq!(shop.ask(&[UNKNOWN], false).record.step, Some(Step::Suggestions));
     let sources = shop.sources.lock().unwrap();
-    assert!(sources[0] == "Moons" && !sources.contains(&"Staff".to_owned()), "{sources:?}");
+    assert!(sources.contains(&"Moons".to_owned()) && !sources.contains(&"Staff".to_owned()), "{sources:?}");
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use crate::{Dialog, Message, Question, Response};
 use proto::ids::{BotId, SessionId};
 use proto::log::command::{Command, Event};
-use proto::model::dialog::DialogRecord;
+use proto::model::dialog::{DialogRecord, DialogStep};
+use proto::version::Feature;
 
 /// How many of a conversation's newest events a bot reads.
 pub const EVENTS_MAX: u64 = 100;
@@ -23,10 +24,13 @@ impl Question {
 }
 
 impl Response {
-    /// `stores_dialog` is false before the format version that has dialogs.
-    pub fn into_command(self, session: SessionId, bot: BotId, stores_dialog: bool) -> Command {
+    /// `version` is the format version of the conversation's shard.
+    pub fn into_command(mut self, session: SessionId, bot: BotId, version: u16) -> Command {
+        if self.dialog.step == DialogStep::Clarification && !Feature::LlmDecides.is_in(version) {
+            self.dialog.step = DialogStep::Plain;
+        }
         let answer = Box::new(self.answer);
-        if self.dialog == DialogRecord::default() || !stores_dialog {
+        if self.dialog == DialogRecord::default() || !Feature::Dialog.is_in(version) {
             Command::BotAnswer { session, bot, answer }
         } else {
             Command::BotTurn { session, bot, answer, dialog: Box::new(self.dialog) }

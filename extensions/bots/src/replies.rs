@@ -2,14 +2,19 @@
 //! not questions.
 
 use crate::TextName;
+use crate::pages::{self, Link};
 use crate::pipeline::{Response, Services, Turn};
+use knowledge::article::chat_text;
 use knowledge::detect::{self, LineClass};
 use knowledge::{Action, Entry};
 use matcher::Ranking;
-use proto::client::limits::{CHOICE_BYTES_MAX, CHOICES_MAX};
+use proto::client::limits::{CHOICE_BYTES_MAX, CHOICES_MAX, TEXT_BYTES_MAX};
 use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::dialog::{ChoiceTarget, DialogStep};
+
+/// Maximum number of pages that one message links to.
+const LINKS_MAX: usize = 3;
 
 impl Response {
     /// Adds a choice, unless there is no room or another has the same label.
@@ -79,11 +84,12 @@ impl<S: Services> Turn<'_, S> {
     /// Fills in the answers and actions of entries.
     pub(crate) fn send_entries(&self, names: &[String], mut response: Response) -> Response {
         let (answer, entries) = (&mut response.answer, names.iter().filter_map(|name| self.entry(name)));
-        answer.text = entries.clone().map(|entry| entry.answer.as_str()).collect::<Vec<_>>().join("\n\n");
+        let text = |name: &String| Some(chat_text(name, self.entry(name)?, self.bot.articles_url));
+        answer.text = names.iter().filter_map(text).collect::<Vec<_>>().join("\n\n");
+        answer.text.truncate(answer.text.floor_char_boundary(proto::client::limits::TEXT_BYTES_MAX));
         (answer.record.step, answer.record.entries) = (Some(Step::Knowledge), names.to_vec());
-        if !answer.record.steps.contains(&Step::Knowledge) {
-            answer.record.steps.push(Step::Knowledge);
-        }
+        answer.record.steps.retain(|step| *step != Step::Knowledge);
+        answer.record.steps.push(Step::Knowledge);
         for action in entries.clone().flat_map(|entry| entry.actions.iter().cloned()) {
             match action {
                 Action::Label(label) => answer.acts.push(Act::Label { label, on: true }),
@@ -104,6 +110,33 @@ impl<S: Services> Turn<'_, S> {
             }
         }
         response
+    }
+
+    /// Ends an answer with links to the pages of its entries.
+    pub(crate) fn link_sources(&self, mut response: Response) -> Response {
+        let answer = &mut response.answer;
+        let mut links = self.links(answer.record.entries.iter());
+        links.retain(|link| !answer.is_clarification && !answer.text.contains(&format!("({})", link.url)));
+        let label = self.texts.get(TextName::Source);
+        let colon = if self.texts.language == "zh" { "：" } else { ": " };
+        let list = links.iter().map(Link::to_markdown).collect::<Vec<_>>().join(", ");
+        let line = format!("\n\n{label}{colon}{list}");
+        if !links.is_empty() && answer.text.len() + line.len() <= TEXT_BYTES_MAX {
+            answer.text += &line;
+        }
+        response
+    }
+
+    /// The links to the first pages of these entries.
+    fn links<'n>(&self, names: impl Iterator<Item = &'n String>) -> Vec<Link> {
+        let usable = |name: &&String| self.bot.base.entries.get(*name).is_some_and(Entry::is_for_bots);
+        let mut links = Vec::new();
+        for link in names.filter(usable).filter_map(|name| self.bot.base.link(name)) {
+            if self.bot.source_links && links.len() < LINKS_MAX && !links.contains(&link) {
+                links.push(link);
+            }
+        }
+        links
     }
 
     /// Adds the choices "That helped" and "That didn't help" to a final answer.
@@ -129,7 +162,19 @@ impl<S: Services> Turn<'_, S> {
         }
         let response = self.suggest(ranking, &[], response);
         let has_entries = !response.answer.record.entries.is_empty();
-        self.say(if has_entries { TextName::Suggestions } else { TextName::Rephrase }, DialogStep::Plain, response)
+        let text = match has_entries {
+            true if ranking.is_tied => TextName::Which,
+            true => TextName::Suggestions,
+            false => TextName::Rephrase,
+        };
+        let mut response = self.say(text, DialogStep::Plain, response);
+        let closest = ranking.passages.iter().take(LINKS_MAX).map(|passage| &passage.entry);
+        let links = self.links(response.answer.record.entries.iter().chain(closest));
+        if has_entries && !ranking.is_tied && !links.is_empty() {
+            let list: String = links.iter().map(|link| format!("- {}\n", link.to_markdown())).collect();
+            response.answer.text = format!("{}\n{list}\n{}", self.texts.get(TextName::Pages), response.answer.text);
+        }
+        response
     }
 
     /// Responds to a question that matches the entry that was just sent.
@@ -193,12 +238,16 @@ impl<S: Services> Turn<'_, S> {
 
     /// Offers the closest entries and a person.
     fn suggest(&self, ranking: &Ranking, except: &[String], mut response: Response) -> Response {
-        let matches = ranking.plausible_matches().iter().filter(|_| self.bot.steps.suggestions);
-        for found in matches.filter(|found| !except.contains(&found.name)) {
-            if let Some(label) = self.entry(&found.name).and_then(|entry| self.label(entry))
-                && response.offer(label, ChoiceTarget::Entry(found.name.clone()))
-            {
-                response.answer.record.entries.push(found.name.clone());
+        let matches = if ranking.is_tied { &ranking.matches } else { ranking.plausible_matches() };
+        let matches = matches.iter().filter(|found| self.bot.steps.suggestions && !except.contains(&found.name));
+        let entries = matches.filter_map(|found| Some((&found.name, self.entry(&found.name)?)));
+        let entries: Vec<_> = entries.take(CHOICES_MAX - 1).collect();
+        for (name, entry) in &entries {
+            let Some(label) = self.label(entry) else { continue };
+            let twins = entries.iter().filter(|(_, other)| self.label(other).as_ref() == Some(&label));
+            let label = with_subject(label.clone(), entry, twins.map(|(_, other)| *other));
+            if response.offer(label, ChoiceTarget::Entry((*name).clone())) {
+                response.answer.record.entries.push((*name).clone());
             }
         }
         response.offer(self.texts.get(TextName::Person), ChoiceTarget::Person);
@@ -211,11 +260,31 @@ impl<S: Services> Turn<'_, S> {
     fn label(&self, entry: &Entry) -> Option<String> {
         let is_chinese = self.texts.language == "zh";
         let faults = |text: &&String| (detect::is_chinese(text) != is_chinese, text.len() > CHOICE_BYTES_MAX);
-        let mut label = entry.questions.iter().min_by_key(faults)?.replace(char::is_control, " ");
-        if label.len() > CHOICE_BYTES_MAX {
-            label.truncate(label.floor_char_boundary(CHOICE_BYTES_MAX - '…'.len_utf8()));
-            label.push('…');
-        }
-        Some(label).filter(|label| !label.trim().is_empty())
+        let label = entry.questions.iter().min_by_key(faults)?.replace(char::is_control, " ");
+        Some(shorten(label)).filter(|label| !label.trim().is_empty())
     }
+}
+
+/// Starts a label with its entry's page or section, so that the visitor sees what it is about. `twins` are the offered
+/// entries with that label.
+fn with_subject<'a>(label: String, entry: &Entry, twins: impl Iterator<Item = &'a Entry>) -> String {
+    let Some(own) = entry.source.as_ref().map(pages::subjects) else { return label };
+    let all: Vec<_> = twins.filter_map(|twin| twin.source.as_ref()).map(pages::subjects).collect();
+    let is_repeated = entry.source.as_ref().is_some_and(|origin| origin.repeated);
+    if all.len() == 1 && (is_repeated || label.contains(&own[0]) || pages::is_faq(&own[0])) {
+        return label;
+    }
+    let is_unique = |at: &usize| !own[*at].is_empty() && all.iter().filter(|other| other[*at] == own[*at]).count() == 1;
+    match (0..own.len()).find(is_unique) {
+        Some(at) => shorten(format!("{}: {label}", own[at])),
+        None => label,
+    }
+}
+
+fn shorten(mut label: String) -> String {
+    if label.len() > CHOICE_BYTES_MAX {
+        label.truncate(label.floor_char_boundary(CHOICE_BYTES_MAX - '…'.len_utf8()));
+        label.push('…');
+    }
+    label
 }

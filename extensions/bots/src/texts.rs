@@ -31,6 +31,8 @@ pub enum TextName {
     Waiting,
     NoValue,
     Unconfirmed,
+    Source,
+    Pages,
     Person,
     Helped,
     NotHelped,
@@ -98,7 +100,8 @@ impl CustomText {
 impl TextName {
     /// Whether a site can replace this text only from format version 6.
     pub fn needs_version_6(self) -> bool {
-        matches!(self, TextName::Unchanged | TextName::Waiting | TextName::NoValue | TextName::Unconfirmed)
+        use TextName::{NoValue, Pages, Source, Unchanged, Unconfirmed, Waiting};
+        matches!(self, Unchanged | Waiting | NoValue | Unconfirmed | Source | Pages)
     }
 
     /// The text in English and Chinese.
@@ -154,6 +157,8 @@ impl TextName {
             TextName::Unconfirmed => {
                 ("Nothing has been changed yet. Please choose an option.", "目前还没有做任何更改，请选择下方的选项。")
             }
+            TextName::Source => ("Source", "来源"),
+            TextName::Pages => ("These pages may help:", "这些页面可能对您有帮助："),
             TextName::Confirm => ("Confirm", "确认"),
             TextName::Cancel => ("Cancel", "取消"),
             TextName::Person => ("Talk to a person", "转人工"),

@@ -33,8 +33,9 @@ pub const PAGE_BYTES_MAX: usize = 512;
 const SOURCE_NAME_BYTES_MAX: usize = 64;
 /// Maximum length of a page's title or a heading in [`Origin`], in bytes of UTF-8.
 pub const TITLE_BYTES_MAX: usize = 200;
+pub const OTHER_TITLES_MAX: usize = 20;
 /// HTML has this many levels of headings.
-const HEADINGS_MAX: usize = 6;
+pub const HEADINGS_MAX: usize = 6;
 /// The fields of format version 4.
 const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
@@ -48,7 +49,7 @@ pub struct Entry {
     #[serde(default)]
     #[schema(max_items = 200, example = json!(["Where is my order?", "My package hasn't arrived"]))]
     pub questions: Vec<String>,
-    /// The answer, in Markdown: bold, lists, links and code.
+    /// The answer, in Markdown: bold, lists, links and code. The help center also shows headings, tables and images.
     #[schema(example = "You can track it under **Account > Orders**.")]
     pub answer: String,
     /// Actions that run in order after the answer is sent. An action that hands off or closes must be last.
@@ -124,20 +125,25 @@ pub struct Origin {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 6)]
     pub headings: Vec<String>,
-    /// Whether other pages have the same text, so that it is not about this page's subject.
+    /// Whether three or more pages have the same text.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub repeated: bool,
+    /// The titles of the other pages with that text. If there are more than 20, it is about the whole site, and this
+    /// list and `title` are empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 20)]
+    pub other_titles: Vec<String>,
 }
 
 impl Origin {
     /// Whether it has a field that needs `Feature::Websites`.
     pub fn has_context(&self) -> bool {
-        !self.title.is_empty() || !self.headings.is_empty() || self.repeated
+        !self.title.is_empty() || !self.headings.is_empty() || self.repeated || !self.other_titles.is_empty()
     }
 
     /// Removes the fields that need `Feature::Websites`.
     pub fn remove_context(&mut self) {
-        (self.title, self.headings, self.repeated) = Default::default();
+        (self.title, self.headings, self.repeated, self.other_titles) = Default::default();
     }
 }
 
@@ -214,6 +220,16 @@ impl Entry {
         self.public = visibility == Visibility::Public && !self.is_flow();
     }
 
+    /// Removes the title and headings if the entry is too large with them, and then a file's origin too.
+    pub(crate) fn fit_source(&mut self) {
+        if json_bytes(self) > ENTRY_BYTES_MAX {
+            self.source.iter_mut().for_each(Origin::remove_context);
+        }
+        if json_bytes(self) > ENTRY_BYTES_MAX {
+            self.source.take_if(|origin| origin.name.is_empty());
+        }
+    }
+
     /// Whether bots may show the entry's phrasings and answer to visitors.
     pub fn is_for_bots(&self) -> bool {
         self.on && !self.agents_only
@@ -256,16 +272,18 @@ impl Entry {
             return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
         }
         self.check_article()?;
-        if let Some(Origin { name, page, title, headings, .. }) = &self.source {
+        if let Some(Origin { name, page, title, headings, other_titles, .. }) = &self.source {
             let fits = |text: &str, bytes_max| text.is_empty() || is_line(text, bytes_max);
             if !fits(name, SOURCE_NAME_BYTES_MAX) || !fits(page, PAGE_BYTES_MAX) {
                 return Err(format!(
                     "a source's name must be at most {SOURCE_NAME_BYTES_MAX} bytes long, and its page {PAGE_BYTES_MAX}"
                 ));
             }
-            if headings.len() > HEADINGS_MAX || !headings.iter().chain([title]).all(|it| fits(it, TITLE_BYTES_MAX)) {
+            let all_fit = headings.iter().chain(other_titles).chain([title]).all(|it| fits(it, TITLE_BYTES_MAX));
+            if headings.len() > HEADINGS_MAX || other_titles.len() > OTHER_TITLES_MAX || !all_fit {
                 return Err(format!(
-                    "a source can have a title and {HEADINGS_MAX} headings, each one line of at most {TITLE_BYTES_MAX} bytes"
+                    "a source can have {HEADINGS_MAX} headings and {OTHER_TITLES_MAX} other titles, and each title \
+                     or heading must be one line of at most {TITLE_BYTES_MAX} bytes"
                 ));
             }
         }

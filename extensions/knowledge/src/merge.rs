@@ -2,6 +2,7 @@
 //! value that matches none of them is an admin's edit.
 //! Invariant: such a value is never replaced, and no entry is deleted.
 
+mod copies;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,8 @@ pub struct Merged {
     pub changed: usize,
     pub turned_off: usize,
     pub warnings: Vec<String>,
+    /// The pages whose copy of another page's text was left out. Read them in every run, in case the other page changes.
+    pub pages_with_copies: HashSet<String>,
 }
 
 /// An uploaded file.
@@ -76,9 +79,22 @@ pub fn keep_new_fields(stored: &Entry, entry: &mut Entry, cleared: &[String]) {
     }
 }
 
+/// The origin of an entry from an uploaded file, by which a later merge recognizes edits.
+pub fn file_origin(file: &str, name: &str, entry: &Entry) -> Origin {
+    origin("", page_of_file(file).as_str(), name, entry)
+}
+
+/// Gives an entry its origin, unless it belongs to a source, or has no room for one.
+pub fn set_file_origin(entry: &mut Entry, origin: Origin) {
+    if entry.source.as_ref().is_none_or(|old| old.name.is_empty()) {
+        entry.source = Some(origin);
+        entry.fit_source();
+    }
+}
+
 pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: Entries) -> Merged {
-    let page = file.name.replace(char::is_control, "");
-    let page = page[..page.floor_char_boundary(PAGE_BYTES_MAX)].trim();
+    let page = page_of_file(file.name);
+    let page = page.as_str();
     let mut merger = Merger::new(stored, "");
     let known: Vec<_> = entries.iter().map(|(name, _)| merger.claim_imported(page, name)).collect();
     for ((name, entry), known) in entries.into_iter().zip(known) {
@@ -94,10 +110,10 @@ pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: En
 }
 
 /// `is_deleted` tells whether an admin has deleted or detached the entry with this page and [`key`].
-pub fn merge_pages(
-    stored: &BTreeMap<String, Entry>,
-    source: &str,
-    pages: &[Page],
+pub fn merge_pages<'a>(
+    stored: &'a BTreeMap<String, Entry>,
+    source: &'a str,
+    pages: &'a [Page],
     missing: Missing,
     is_deleted: impl Fn(&str, u32) -> bool,
 ) -> Result<Merged, MostlyGone> {
@@ -106,50 +122,47 @@ pub fn merge_pages(
     let mut imported = Vec::new();
     for page in pages {
         for (name, entry) in page.entries.iter().flatten() {
-            imported.push((page, name, entry, merger.claim_imported(&page.address, name)));
+            let found = merger.claim_imported(&page.address, name);
+            let is_deleted = found.is_none() && is_deleted(&page.address, key(name));
+            imported.push(Candidate { page: &page.address, name, entry: entry.clone(), found, is_deleted });
         }
     }
     let own = || stored.iter().filter_map(|(name, it)| Some((name.as_str(), it, origin_in(it, source)?)));
     let is_lost = |name: &str, origin: &Origin, claimed: &HashSet<&str>| {
         missing != Missing::Keep && !claimed.contains(name) && !kept.contains(origin.page.as_str())
     };
-    // An entry follows its heading to another page. Even an incomplete run shows that a page that it read has lost one.
+    let unread = own().filter(|(_, _, origin)| kept.contains(origin.page.as_str()) && !origin.gone);
+    let copies = copies::remove(&mut imported, stored, unread.map(|(name, _, _)| name));
+    // Even an incomplete run shows that a page that it read has lost an entry.
     let read: HashSet<&str> = pages.iter().filter(|it| it.entries.is_some()).map(|it| it.address.as_str()).collect();
-    let mut lost: HashMap<u32, &str> = own()
-        .filter(|(name, _, origin)| {
-            is_lost(name, origin, &merger.claimed)
-                || read.contains(origin.page.as_str()) && !merger.claimed.contains(name)
-        })
-        .filter_map(|(name, _, origin)| Some((*origin.hashes.first()?, name)))
-        .collect();
-    // A reworded heading looks like a new entry, which must not reveal what was for agents only.
-    let internal = lost.values().map(|name| &stored[*name]).filter(|entry| entry.agents_only);
-    let internal_pages: HashSet<&str> =
-        internal.filter_map(|entry| entry.source.as_ref()).filter(|it| !it.gone).map(|it| it.page.as_str()).collect();
-    for (page, name, entry, found) in imported {
-        if found.is_some() || !is_deleted(&page.address, key(name)) {
-            let found = found.or_else(|| lost.remove(&key(name)));
-            merger.claimed.extend(found);
-            let mut entry = entry.clone();
-            if found.is_none() && internal_pages.contains(page.address.as_str()) {
-                entry.agents_only = true;
-                let warning = format!("\"{name}\" is for agents only, like an entry that its page no longer has");
-                merger.merged.warnings.push(warning);
-            }
-            merger.add(found, (&page.address, name), entry, true, false);
-        }
-    }
+    let lost = own().filter(|(name, _, origin)| {
+        is_lost(name, origin, &merger.claimed) || read.contains(origin.page.as_str()) && !merger.claimed.contains(name)
+    });
+    let lost: Vec<_> = lost.map(|(name, _, origin)| (name, origin)).collect();
+    merger.add_pages(imported, &lost);
     let live = || own().filter(|(_, entry, origin)| entry.on && !origin.gone);
-    let gone: Vec<_> = live().filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed)).collect();
+    let mut gone: Vec<_> = live().filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed)).collect();
     if missing == Missing::TurnOffFew && 2 * gone.len() > live().count() {
         return Err(MostlyGone { gone: gone.len(), total: live().count() });
     }
-    merger.merged.turned_off = gone.len();
+    gone.extend(live().filter(|(name, _, _)| copies.stored.contains(name)));
+    (merger.merged.turned_off, merger.merged.pages_with_copies) = (gone.len(), copies.pages);
     for (name, entry, origin) in gone {
         let source = Some(Origin { gone: true, ..origin.clone() });
         merger.merged.entries.push((name.to_owned(), Entry { on: false, source, ..entry.clone() }));
     }
     Ok(merger.merged)
+}
+
+/// An entry that a page has now.
+struct Candidate<'a> {
+    page: &'a str,
+    name: &'a str,
+    entry: Entry,
+    /// The name of the stored entry that it continues.
+    found: Option<&'a str>,
+    /// Whether an admin has deleted or detached it.
+    is_deleted: bool,
 }
 
 struct Merger<'a> {
@@ -182,6 +195,34 @@ impl<'a> Merger<'a> {
         found
     }
 
+    /// Adds the entries of pages. A new one continues a `lost` one that had its answer on the same page, or else its
+    /// heading on any page, so that edits and article URLs stay.
+    fn add_pages(&mut self, imported: Vec<Candidate<'a>>, lost: &[(&'a str, &'a Origin)]) {
+        let mut by_key = HashMap::new();
+        let mut by_hash = HashMap::new();
+        // An entry that is still on comes last, and wins.
+        for (name, origin) in lost.iter().filter(|it| it.1.gone).chain(lost.iter().filter(|it| !it.1.gone)) {
+            by_key.extend(origin.hashes.first().map(|key| (*key, *name)));
+            let page = Some(origin.page.as_str()).filter(|_| !origin.repeated);
+            by_hash.extend(origin.hashes.iter().map(|hash| ((page, *hash), *name)));
+        }
+        // A rewritten section looks like a new entry, which must not reveal what was for agents only.
+        let internal = lost.iter().filter(|(name, origin)| self.stored[*name].agents_only && !origin.gone);
+        let internal_pages: HashSet<&str> = internal.map(|(_, origin)| origin.page.as_str()).collect();
+        for Candidate { page, name, mut entry, found, .. } in imported.into_iter().filter(|it| !it.is_deleted) {
+            let answer = answer_hash(&entry);
+            let earlier = [by_hash.get(&(Some(page), answer)), by_hash.get(&(None, answer)), by_key.get(&key(name))];
+            let found = found.or_else(|| earlier.into_iter().flatten().copied().find(|it| !self.claimed.contains(it)));
+            self.claimed.extend(found);
+            if found.is_none() && internal_pages.contains(page) {
+                entry.agents_only = true;
+                let warning = format!("\"{name}\" is for agents only, like an entry that its page no longer has");
+                self.merged.warnings.push(warning);
+            }
+            self.add(found, (page, name), entry, true, false);
+        }
+    }
+
     /// Adds an imported entry, or updates the stored one that was `found` for it.
     fn add(
         &mut self,
@@ -191,8 +232,7 @@ impl<'a> Merger<'a> {
         has_origin: bool,
         is_private: bool,
     ) {
-        let origin =
-            Origin { name: self.source.into(), page: page.into(), hashes: hashes(name, &imported), ..Origin::default() };
+        let origin = origin(self.source, page, name, &imported);
         let stored = self.stored;
         let old = found.map(|found| &stored[found]);
         let name = found.map_or_else(|| self.unused_name(name, page), str::to_owned);
@@ -205,9 +245,7 @@ impl<'a> Merger<'a> {
         // If a file changes an entry of a website, that counts as an edit.
         if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {
             entry.source = Some(origin);
-            if self.source.is_empty() && entry.validate().is_err() {
-                entry.source = None;
-            }
+            entry.fit_source();
         }
         if let Err(error) = entry.validate() {
             return self.merged.warnings.push(format!("\"{name}\" was skipped, because {error}"));
@@ -270,15 +308,30 @@ impl<'a> Merger<'a> {
     }
 }
 
+/// The title and headings come from the entry as it was imported.
+fn origin(source: &str, page: &str, name: &str, imported: &Entry) -> Origin {
+    let context = imported.source.clone().unwrap_or_default();
+    Origin { name: source.into(), page: page.into(), hashes: hashes(name, imported), gone: false, ..context }
+}
+
+fn page_of_file(name: &str) -> String {
+    let page = name.replace(char::is_control, "");
+    page[..page.floor_char_boundary(PAGE_BYTES_MAX)].trim().to_owned()
+}
+
 fn origin_in<'a>(entry: &'a Entry, source: &str) -> Option<&'a Origin> {
     entry.source.as_ref().filter(|origin| origin.name == source)
 }
 
 /// The key comes first. The other hashes are those of each field and each phrasing.
 fn hashes(name: &str, entry: &Entry) -> Vec<u32> {
-    let fields = entry.fields().into_iter().filter(|(field, _)| field != "questions");
+    let fields = entry.fields().into_iter().filter(|(field, _)| !matches!(field.as_str(), "questions" | "source"));
     let fields = fields.map(|(field, value)| hash(&field, &value.to_string()));
     [key(name)].into_iter().chain(fields).chain(entry.questions.iter().map(|it| hash("question", it))).collect()
+}
+
+fn answer_hash(entry: &Entry) -> u32 {
+    hash("answer", &Value::from(entry.answer.as_str()).to_string())
 }
 
 fn hash(field: &str, value: &str) -> u32 {

@@ -1,49 +1,72 @@
-//! Finds the words of a question in the names, phrasings and answers of entries.
+//! Finds the words of a question in the titles, phrasings and passages of entries.
 //!
 //! Answers are indexed instead of trained on, because long answers make the classifier worse.
 //! Invariant: an entry that is not selected for a search has no effect on its result.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
+use std::ops::Range;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::text::{self, Role};
+use crate::document::{Document, passage_hash, without_addresses};
+use crate::terms::{Form, Term, answer_terms, terms, words};
+use crate::text;
 
-/// Words are cut to this many letters, so that most derived forms match.
-const STEM_CHARS: usize = 6;
 /// In an answer with this many terms, a term that occurs once has half of a title's strength.
 const ANSWER_TERMS_TYPICAL: f32 = 100.0;
-/// A word with more digits is probably an order or phone number, so it does not matter if no entry has it.
-const WORD_DIGITS_MAX: usize = 3;
+/// BM25's `k1` and `b`.
+const SATURATION: f32 = 1.2;
+const LENGTH_EFFECT: f32 = 0.6;
+/// How many uses in each of the entry's passages a term of its heading, or of its page's titles, counts as.
+const HEADING_USES: f32 = 2.0;
+const CONTEXT_USES: f32 = 1.0;
+/// BM25 scores this many of a question's terms, the rarest first, which limits the time of a long question.
+const SCORED_TERMS_MAX: usize = 48;
+/// The values of [`Posting::part`] for the name and phrasings, and for the titles and keywords.
+const HEADING: u8 = u8::MAX;
+const CONTEXT: u8 = u8::MAX - 1;
 
-/// An inverted index over content words, Han characters and pairs of Han characters.
+/// An inverted index. Entries have the positions in which they were added.
 #[derive(Default)]
 pub struct EntryIndex {
     pub(crate) entries: Vec<IndexedEntry>,
     pub(crate) positions: HashMap<String, usize>,
-    /// Sorted by term.
+    pub(crate) passages: Vec<IndexedPassage>,
+    /// Sorted by term, position and part.
     postings: Vec<Posting>,
 }
 
-/// A term in one entry. The largest knowledge base has 11 million of these, so they are kept small.
+/// A term in one part of an entry. The largest knowledge base has 11 million of these, so they are kept small.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Posting {
     term: u32,
     position: u16,
-    /// From 0 to `u16::MAX`.
-    strength: u16,
-}
-
-impl Posting {
-    fn strength(&self) -> f32 {
-        f32::from(self.strength) / f32::from(u16::MAX)
-    }
+    /// The number of the passage, `HEADING` or `CONTEXT`.
+    part: u8,
+    uses: u8,
 }
 
 pub(crate) struct IndexedEntry {
-    name: String,
+    pub name: String,
     /// The words of each phrasing.
     pub phrasings: Vec<Vec<u32>>,
+    /// The terms of the titles and keywords, sorted.
+    pub context: Vec<u32>,
+    /// Whether it is a section of a page or a document, instead of an entry of an FAQ.
+    pub is_section: bool,
+    pub page: Box<str>,
+    pub answer_hash: u64,
+    /// The positions of its passages.
+    pub passages: Range<usize>,
+    pub answer_terms: f32,
+}
+
+pub(crate) struct IndexedPassage {
+    pub entry: usize,
+    /// Its bytes in the answer.
+    pub range: Range<usize>,
+    pub hash: u64,
+    terms: f32,
 }
 
 /// How much of a question the selected entries contain.
@@ -56,122 +79,187 @@ pub(crate) struct Cover {
     pub unknown: f32,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Term {
-    hash: u32,
-    /// False for a pair of Han characters and for a long number.
-    is_word: bool,
+/// A question's distinct terms, and the entries in which to find them.
+pub(crate) struct Query<'a> {
+    pub index: &'a EntryIndex,
+    pub selected: &'a [bool],
+    pub terms: Vec<Term>,
 }
 
 impl EntryIndex {
-    /// Indexes each entry's name, phrasings and answer. There is room for more entries than a model can have.
-    pub fn new<'a>(entries: impl IntoIterator<Item = (&'a str, &'a [String], &'a str)>) -> Self {
+    /// There is room for more entries than a model can have.
+    pub fn new<'a>(documents: impl IntoIterator<Item = impl Into<Document<'a>>>) -> Self {
         let mut index = Self::default();
-        for (position, (name, phrasings, answer)) in (0..=u16::MAX).zip(entries) {
-            let phrasings: Vec<Vec<Term>> = phrasings.iter().map(|phrasing| terms(&text::key(phrasing))).collect();
-            let in_answer = terms(&text::normalize(answer));
-            let mut strengths = HashMap::new();
-            for same in in_answer.chunk_by(|a, b| a.hash == b.hash) {
-                let uses = same.len() as f32;
-                strengths.insert(same[0].hash, uses / (uses + in_answer.len() as f32 / ANSWER_TERMS_TYPICAL));
-            }
-            strengths.extend(terms(&text::key(name)).iter().map(|term| (term.hash, 1.0)));
-            strengths.extend(phrasings.iter().flatten().map(|term| (term.hash, 1.0)));
-            for (term, strength) in strengths {
-                index.postings.push(Posting { term, position, strength: (strength * f32::from(u16::MAX)) as u16 });
-            }
-            index.positions.insert(name.to_owned(), usize::from(position));
-            let phrasings = phrasings.iter().map(|terms| words(terms)).collect();
-            index.entries.push(IndexedEntry { name: name.to_owned(), phrasings });
+        for (position, document) in (0..=u16::MAX).zip(documents) {
+            index.add(position, &document.into());
         }
-        index.postings.sort_unstable_by_key(|posting| (posting.term, posting.position));
+        index.postings.sort_unstable();
         index.postings.shrink_to_fit();
         index
     }
 
     /// The names of up to `limit` selected entries that share a term with `text`, best first.
     pub fn search(&self, text: &str, limit: usize, is_selected: impl Fn(&str) -> bool) -> Vec<&str> {
-        let selected: Vec<bool> = self.entries.iter().map(|entry| is_selected(&entry.name)).collect();
-        let scores = self.cover(&text::key(text), &selected).scores;
-        let mut found: Vec<usize> = (0..scores.len()).filter(|&position| scores[position] > 0.0).collect();
-        found.sort_by(|&a, &b| scores[b].total_cmp(&scores[a]));
-        found.into_iter().take(limit).map(|position| self.entries[position].name.as_str()).collect()
+        let selected = self.select(is_selected);
+        let query = self.query(text, &selected, Form::Literal);
+        let cover = query.cover().scores;
+        let passages = query.bm25();
+        let scores: Vec<f32> = cover.iter().zip(self.best_of(&passages)).map(|(cover, best)| cover + best).collect();
+        best_first(&scores, limit).into_iter().map(|position| self.entries[position].name.as_str()).collect()
     }
 
+    /// Whether each entry is selected, by its position.
+    fn select(&self, is_selected: impl Fn(&str) -> bool) -> Vec<bool> {
+        self.entries.iter().map(|entry| is_selected(&entry.name)).collect()
+    }
+
+    /// The query has no terms of the form `except`.
+    pub(crate) fn query<'a>(&'a self, text: &str, selected: &'a [bool], except: Form) -> Query<'a> {
+        let mut terms = terms(&text::key(text));
+        terms.retain(|term| term.form != except);
+        terms.dedup_by_key(|term| term.hash);
+        Query { index: self, selected, terms }
+    }
+
+    /// The best score among each entry's passages.
+    pub(crate) fn best_of(&self, by_passage: &[f32]) -> Vec<f32> {
+        self.entries.iter().map(|it| by_passage[it.passages.clone()].iter().copied().fold(0.0, f32::max)).collect()
+    }
+
+    fn add(&mut self, position: u16, document: &Document<'_>) {
+        let phrasings: Vec<Vec<Term>> = document.phrasings.iter().map(|it| terms(&text::key(it))).collect();
+        let mut heading = [terms(&text::key(document.name)), phrasings.concat()].concat();
+        let mut context = terms(&text::normalize(&[&document.titles[..], &[&document.keywords]].concat().join(" / ")));
+        heading.sort_unstable();
+        heading.dedup();
+        context.dedup();
+        self.add_postings(position, HEADING, &heading);
+        self.add_postings(position, CONTEXT, &context);
+        let first = self.passages.len();
+        for (part, range) in (0..CONTEXT).zip(document.passages()) {
+            let terms = answer_terms(&without_addresses(&document.answer[range.clone()]));
+            self.add_postings(position, part, &terms);
+            let hash = passage_hash(&document.titled(range.clone()));
+            let terms = terms.iter().filter(|term| term.form != Form::Synonym).count() as f32;
+            self.passages.push(IndexedPassage { entry: position.into(), range, hash, terms });
+        }
+        self.positions.insert(document.name.to_owned(), usize::from(position));
+        self.entries.push(IndexedEntry {
+            name: document.name.to_owned(),
+            phrasings: phrasings.iter().map(|terms| words(terms, Form::Synonym)).collect(),
+            context: context.iter().map(|term| term.hash).collect(),
+            is_section: document.is_section,
+            page: document.page.into(),
+            answer_hash: xxh3_64(document.answer.as_bytes()),
+            passages: first..self.passages.len(),
+            answer_terms: self.passages[first..].iter().map(|passage| passage.terms).sum(),
+        });
+    }
+
+    fn add_postings(&mut self, position: u16, part: u8, sorted: &[Term]) {
+        for same in sorted.chunk_by(|a, b| a.hash == b.hash) {
+            let uses = u8::try_from(same.len()).unwrap_or(u8::MAX);
+            self.postings.push(Posting { term: same[0].hash, position, part, uses });
+        }
+    }
+
+    fn postings(&self, term: u32) -> &[Posting] {
+        let from = &self.postings[self.postings.partition_point(|posting| posting.term < term)..];
+        &from[..from.partition_point(|posting| posting.term == term)]
+    }
+}
+
+impl Query<'_> {
     /// An entry's score is the mean strength of the question's terms in it. Rare terms weigh more.
-    pub(crate) fn cover(&self, normalized: &str, selected: &[bool]) -> Cover {
-        let mut terms = terms(normalized);
-        terms.dedup();
-        let entries = selected.iter().filter(|is_selected| **is_selected).count() as f32;
-        let (mut scores, mut weights, mut unknown) = (vec![0.0_f32; self.entries.len()], 0.0_f32, 0_usize);
-        for term in &terms {
-            let from = &self.postings[self.postings.partition_point(|posting| posting.term < term.hash)..];
-            let postings = &from[..from.partition_point(|posting| posting.term == term.hash)];
-            let postings = postings.iter().filter(|posting| selected[usize::from(posting.position)]);
-            let strength: f32 = postings.clone().map(Posting::strength).sum();
-            let weight = (entries / strength.max(1.0)).ln_1p();
-            postings.for_each(|posting| scores[usize::from(posting.position)] += weight * posting.strength());
+    pub fn cover(&self) -> Cover {
+        let entries = self.selected.iter().filter(|is_selected| **is_selected).count() as f32;
+        let mut scores = vec![0.0_f32; self.index.entries.len()];
+        let mut weights = 0.0_f32;
+        let mut unknown = 0_usize;
+        for term in &self.terms {
+            let strength = |(position, postings): (usize, &[Posting])| (position, self.strength(position, postings));
+            let strengths: Vec<(usize, f32)> = self.entries_with(term).map(strength).collect();
+            let sum: f32 = strengths.iter().map(|(_, strength)| strength).sum();
+            let weight = (entries / sum.max(1.0)).ln_1p();
+            strengths.iter().for_each(|(position, strength)| scores[*position] += weight * strength);
             weights += weight;
-            unknown += usize::from(term.is_word && strength <= 0.0);
+            unknown += usize::from(term.is_word && strengths.is_empty());
         }
         scores.iter_mut().for_each(|score| *score /= weights.max(f32::MIN_POSITIVE));
-        let words = words(&terms);
+        let words: Vec<u32> = self.terms.iter().filter(|term| term.is_word).map(|term| term.hash).collect();
         Cover { scores, unknown: unknown as f32 / words.len().max(1) as f32, words }
     }
-}
 
-fn words(terms: &[Term]) -> Vec<u32> {
-    let mut words: Vec<u32> = terms.iter().filter(|term| term.is_word).map(|term| term.hash).collect();
-    words.dedup();
-    words.shrink_to_fit();
-    words
-}
-
-/// The terms of a text without its function and courtesy words, sorted and with repetitions.
-fn terms(normalized: &str) -> Vec<Term> {
-    let term = |text: &str, is_word: bool| Term { hash: xxh3_64(text.as_bytes()) as u32, is_word };
-    let (mut terms, mut previous) = (Vec::new(), None::<&str>);
-    for unit in text::units(normalized) {
-        let is_content = unit.role == Role::Content;
-        let han = (is_content && unit.text.starts_with(text::is_han_or_kana)).then_some(unit.text);
-        if let (Some(first), Some(second)) = (previous, han) {
-            terms.push(term(&[first, second].concat(), false));
+    /// Each passage's BM25 score, as a share of the highest possible one.
+    pub fn bm25(&self) -> Vec<f32> {
+        let EntryIndex { entries, passages, .. } = self.index;
+        let selected = passages.iter().filter(|passage| self.selected[passage.entry]);
+        let (count, length) = selected.fold((0.0_f32, 0.0_f32), |(count, sum), it| (count + 1.0, sum + it.terms));
+        let mean_length = (length / count.max(1.0)).max(1.0);
+        let mut terms: Vec<&Term> = self.terms.iter().collect();
+        if terms.len() > SCORED_TERMS_MAX {
+            terms.sort_by_cached_key(|term| self.entries_with(term).count().wrapping_sub(1));
+            terms.truncate(SCORED_TERMS_MAX);
         }
-        previous = han;
-        if is_content {
-            let is_number = unit.text.bytes().filter(u8::is_ascii_digit).count() > WORD_DIGITS_MAX;
-            terms.push(if is_number { term(unit.text, false) } else { term(&stem(unit.text), true) });
+        let mut scores = vec![0.0_f32; passages.len()];
+        let mut weights = 0.0_f32;
+        let mut found = Vec::new();
+        for term in terms {
+            for (position, postings) in self.entries_with(term) {
+                let uses =
+                    |part| postings.iter().find(|it| usize::from(it.part) == part).map_or(0.0, |it| it.uses.into());
+                let in_titles = HEADING_USES * uses(HEADING.into()) + CONTEXT_USES * uses(CONTEXT.into());
+                for (part, at) in entries[position].passages.clone().enumerate() {
+                    let length = 1.0 - LENGTH_EFFECT + LENGTH_EFFECT * passages[at].terms / mean_length;
+                    let uses = in_titles + uses(part) / length;
+                    found.extend((uses > 0.0).then_some((at, uses / (uses + SATURATION))));
+                }
+            }
+            let containing = found.len().max(1) as f32;
+            let weight = ((count - containing + 0.5).max(0.5) / (containing + 0.5)).ln_1p();
+            found.drain(..).for_each(|(at, score)| scores[at] += weight * score);
+            weights += weight;
         }
+        scores.iter_mut().for_each(|score| *score /= weights.max(f32::MIN_POSITIVE));
+        scores
     }
-    terms.sort_unstable();
-    terms
+
+    /// The positions of the selected entries that have the term.
+    pub fn positions_with(&self, term: &Term) -> Vec<usize> {
+        self.entries_with(term).map(|(position, _)| position).collect()
+    }
+
+    /// The position of each selected entry that has the term, and its postings.
+    fn entries_with(&self, term: &Term) -> impl Iterator<Item = (usize, &[Posting])> {
+        let entries = self.index.postings(term.hash).chunk_by(|a, b| a.position == b.position);
+        entries.map(|postings| (usize::from(postings[0].position), postings)).filter(|(at, _)| self.selected[*at])
+    }
+
+    /// From 0 to 1.
+    fn strength(&self, position: usize, postings: &[Posting]) -> f32 {
+        if postings.last().is_some_and(|last| last.part >= CONTEXT) {
+            return 1.0;
+        }
+        let uses: f32 = postings.iter().map(|posting| f32::from(posting.uses)).sum();
+        uses / (uses + self.index.entries[position].answer_terms / ANSWER_TERMS_TYPICAL)
+    }
 }
 
-/// Removes English endings, so that "ships", "shipped" and "shipping" are one term.
-fn stem(word: &str) -> Cow<'_, str> {
-    let long = |rest: &&str| rest.len() >= 3;
-    let word = word.strip_suffix('s').filter(|rest| long(rest) && !rest.ends_with('s')).unwrap_or(word);
-    let word = ["ing", "ed", "e"].into_iter().find_map(|ending| word.strip_suffix(ending).filter(long)).unwrap_or(word);
-    let word = match word.as_bytes() {
-        [_, _, .., before, last] if before == last && last.is_ascii_alphabetic() => &word[..word.len() - 1],
-        _ => word,
-    };
-    let word = word.char_indices().nth(STEM_CHARS).map_or(word, |(end, _)| &word[..end]);
-    // "Policy" must match what remains of "policies".
-    word.strip_suffix('y').map_or(Cow::Borrowed(word), |rest| Cow::Owned(format!("{rest}i")))
+/// The positions of up to `limit` scores above 0, highest first.
+pub(crate) fn best_first(scores: &[f32], limit: usize) -> Vec<usize> {
+    let mut found: Vec<usize> = (0..scores.len()).filter(|&position| scores[position] > 0.0).collect();
+    let order = |a: &usize, b: &usize| scores[*b].total_cmp(&scores[*a]).then(a.cmp(b));
+    if found.len() > limit {
+        found.select_nth_unstable_by(limit, order);
+        found.truncate(limit);
+    }
+    found.sort_unstable_by(order);
+    found
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn inflected_words_share_a_stem() {
-        assert_eq!(["ship", "ships", "shipped", "shipping"].map(stem), ["ship"; 4]);
-        assert_eq!(["price", "prices", "pricing"].map(stem), ["pric"; 3]);
-        assert_eq!(["policy", "policies", "apply", "applied"].map(stem), ["polici", "polici", "appli", "appli"]);
-        assert_eq!(["bed", "gas", "退", "доставка"].map(stem), ["bed", "gas", "退", "достав"]);
-    }
 
     #[test]
     fn search_prefers_titles_and_skips_unselected_entries() {

@@ -1,11 +1,11 @@
 //! Measures a model's accuracy on labeled questions, or on a knowledge base's own phrasings.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use crate::train::distinct_phrasings;
+use crate::vector_cache::CachingEmbedder;
 use crate::{Class, Embedder, EntryIndex, Error, Model, Ranker, text};
 
 const THRESHOLDS: [f64; 9] = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9];
@@ -74,7 +74,7 @@ pub fn evaluate(ranker: Ranker<'_>, questions: &[Question], embed: Option<&dyn E
 /// A class's only phrasing is never held out. A large knowledge base is trained fewer times and tested on a sample.
 /// `answers` has each class's answer. If it is empty, only the classifier is tested.
 pub fn cross_validate(classes: &[Class], answers: &[&str], embed: Option<&dyn Embedder>) -> Result<Report, Error> {
-    let memo = embed.map(|embed| CachingEmbedder { embed, vectors: RefCell::default() });
+    let memo = embed.map(CachingEmbedder::new);
     let embed = memo.as_ref().map(|memo| memo as &dyn Embedder);
     let phrasings: Vec<Vec<&str>> =
         classes.iter().map(|class| distinct_phrasings(class).map(|(text, _)| text).collect()).collect();
@@ -183,25 +183,4 @@ impl Tally {
 /// Rounded to one decimal.
 fn percent(part: usize, whole: usize) -> Option<f64> {
     (whole > 0).then(|| (1000.0 * part as f64 / whole as f64).round() / 10.0)
-}
-
-/// Encodes each text once for all folds.
-struct CachingEmbedder<'a> {
-    embed: &'a dyn Embedder,
-    vectors: RefCell<HashMap<String, Vec<f32>>>,
-}
-
-impl Embedder for CachingEmbedder<'_> {
-    fn hash(&self) -> &str {
-        self.embed.hash()
-    }
-
-    fn encode(&self, text: &str) -> Result<Vec<f32>, Error> {
-        if let Some(vector) = self.vectors.borrow().get(text) {
-            return Ok(vector.clone());
-        }
-        let vector = self.embed.encode(text)?;
-        self.vectors.borrow_mut().insert(text.to_owned(), vector.clone());
-        Ok(vector)
-    }
 }

@@ -24,9 +24,19 @@ mod model;
 mod suggest;
 
 #[cfg(not(target_arch = "wasm32"))]
+mod document;
+#[cfg(not(target_arch = "wasm32"))]
 mod entry_index;
 #[cfg(not(target_arch = "wasm32"))]
+mod passage_vectors;
+#[cfg(not(target_arch = "wasm32"))]
 mod ranker;
+#[cfg(not(target_arch = "wasm32"))]
+mod sections;
+#[cfg(not(target_arch = "wasm32"))]
+mod subject;
+#[cfg(not(target_arch = "wasm32"))]
+mod terms;
 
 mod file;
 #[cfg(not(target_arch = "wasm32"))]
@@ -48,13 +58,17 @@ use browser as unicode;
 #[cfg(not(target_arch = "wasm32"))]
 pub use budget::{first_phrasings, training_chars};
 #[cfg(not(target_arch = "wasm32"))]
+pub use document::Document;
+#[cfg(not(target_arch = "wasm32"))]
 pub use entry_index::EntryIndex;
 #[cfg(not(target_arch = "wasm32"))]
 pub use evaluation::{Confusion, Question, Report, ThresholdRow, cross_validate, evaluate};
 pub use file::MODEL_BYTES_MAX;
-pub use model::{DEFAULT_THRESHOLD, Match, Model, Ranking};
+pub use model::{DEFAULT_THRESHOLD, Match, Model, Passage, Ranking};
 #[cfg(not(target_arch = "wasm32"))]
-pub use ranker::{Ranked, Ranker};
+pub use passage_vectors::PassageVectors;
+#[cfg(not(target_arch = "wasm32"))]
+pub use ranker::{Ranked, Ranker, Scope};
 pub use suggest::{Suggester, Suggestion};
 pub use text::normalize;
 #[cfg(not(target_arch = "wasm32"))]

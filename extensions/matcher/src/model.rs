@@ -31,6 +31,19 @@ pub struct Ranking {
     /// From 0 to 1: how far the best match is ahead. It is not a probability.
     pub confidence: f32,
     pub used_encoder: bool,
+    /// Whether the question equals a phrasing of the first match, and no other entry has a claim to it.
+    pub is_exact: bool,
+    /// Whether the matches are the same question on different pages, so that the visitor must choose one.
+    pub is_tied: bool,
+    /// The passages that are closest to the question, best first, also of entries without phrasings.
+    pub passages: Vec<Passage>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Passage {
+    pub entry: String,
+    /// Its bytes in the entry's answer.
+    pub range: std::ops::Range<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -109,7 +122,13 @@ impl Model {
         let confidence = (2.0 * score(0) - score(1).min(1.0) - 0.5).clamp(0.0, 1.0);
         let matches =
             best.iter().map(|&(class, score)| Match { name: self.classes[class].clone(), score: score.min(1.0) });
-        Ranking { matches: matches.collect(), confidence, used_encoder }
+        Ranking {
+            matches: matches.collect(),
+            confidence,
+            used_encoder,
+            is_exact: score(0).is_infinite(),
+            ..Ranking::default()
+        }
     }
 }
 

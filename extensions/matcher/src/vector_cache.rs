@@ -3,7 +3,8 @@
 //! The file has an XXH3 checksum seeded by the encoder's hash, the number of dimensions, and then each text's hash and
 //! vector. Vectors are stored unrounded, so a model is the same with and without the cache.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -65,6 +66,33 @@ impl Embedder for VectorCache {
         }
         let vector = self.encoder.encode(text)?;
         self.vectors.lock().insert(hash, Cached { vector: vector.clone(), is_used: true });
+        Ok(vector)
+    }
+}
+
+/// Encodes each text once, and keeps its vector only in memory.
+pub(crate) struct CachingEmbedder<'a> {
+    embed: &'a dyn Embedder,
+    vectors: RefCell<HashMap<String, Vec<f32>>>,
+}
+
+impl<'a> CachingEmbedder<'a> {
+    pub fn new(embed: &'a dyn Embedder) -> Self {
+        Self { embed, vectors: RefCell::default() }
+    }
+}
+
+impl Embedder for CachingEmbedder<'_> {
+    fn hash(&self) -> &str {
+        self.embed.hash()
+    }
+
+    fn encode(&self, text: &str) -> Result<Vec<f32>, Error> {
+        if let Some(vector) = self.vectors.borrow().get(text) {
+            return Ok(vector.clone());
+        }
+        let vector = self.embed.encode(text)?;
+        self.vectors.borrow_mut().insert(text.to_owned(), vector.clone());
         Ok(vector)
     }
 }

@@ -73,7 +73,7 @@ pub fn document() -> OpenApi {
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
 
 /// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
-/// regular expression match, so these come first, in this order. No other route may match them.
+/// regular expression match, so these come first, in this order. They must not take requests from another route.
 const FREQUENT_PATHS: [&str; 16] = [
     "/v1/inbox",
     "/v1/inbox/counts",
@@ -135,7 +135,9 @@ mod tests {
         for path in FREQUENT_PATHS {
             assert!(TABLES.0.iter().any(|route| route.path == path), "{path}");
             for other in &others {
-                let overlaps = ResourceDef::new(path).is_match(other) || ResourceDef::new(*other).is_match(path);
+                // A fixed path must come before a pattern that matches it in any order of the table.
+                let overlaps = ResourceDef::new(path).is_match(other)
+                    || path.contains('{') && ResourceDef::new(*other).is_match(path);
                 assert!(!overlaps, "{path} and {other}");
             }
         }

@@ -39,6 +39,9 @@ pub fn to_items<'a>(
         if !Feature::TypedFlows.is_in(version) && entry.ask.iter().any(|prompt| prompt.value_type.is_some()) {
             return Err(Problem::refused(format!("{name}: ask: type: {UPGRADE_PENDING_TEXT}")));
         }
+        if !Feature::Websites.is_in(version) && entry.source.as_ref().is_some_and(knowledge::Origin::has_context) {
+            return Err(Problem::refused(format!("{name}: source: title and headings: {UPGRADE_PENDING_TEXT}")));
+        }
         let (text, old) = (json(entry), base.entries.get(name).map(json));
         count += usize::from(old.is_none());
         bytes = (bytes + name.len() + text.len()).saturating_sub(old.as_ref().map_or(0, |old| name.len() + old.len()));

@@ -22,7 +22,6 @@ mod origin;
 mod patterns;
 mod plugin_step;
 mod questions;
-mod ranking;
 pub mod settings;
 mod site;
 pub mod sources;
@@ -31,10 +30,9 @@ mod webhook;
 
 pub use demo::seed as seed_demo;
 pub use model_cache::ModelState;
-pub use models::{ModelStatus, model_chunks};
+pub use models::{ModelStatus, Search, model_chunks};
 pub use opening::Opening;
 pub use questions::{turns, user_of};
-pub use ranking::Search;
 pub use site::Site;
 pub use webhook::QUESTION_KIND;
 

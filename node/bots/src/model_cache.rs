@@ -1,7 +1,7 @@
 //! The models of a site's bots. The most recently used ones are in memory, and the others only on this node's disk.
 //! Invariant: a site's models in memory fit in `LOADED_BYTES_MAX`, however many bots it has.
 
-use matcher::Model;
+use matcher::{Model, PassageVectors};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -14,6 +14,8 @@ pub(super) struct Models {
     pub by_bot: BTreeMap<Option<String>, ModelState>,
     /// For each round of training, the hash of the plan that it last completed.
     pub plans: [u128; 2],
+    /// The vectors of the knowledge base's passages, and the hash of what they were made from.
+    pub passages: Option<(u128, Arc<PassageVectors>)>,
     /// The most recently used one is first.
     loaded: Vec<Loaded>,
 }

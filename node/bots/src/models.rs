@@ -1,12 +1,16 @@
 //! Trains the models of a site's bots in the background, and caches them on this node's disk.
 //! Invariant: a bot's old model answers until its new one is ready.
 
+mod ranking;
+
+pub use ranking::Search;
+
 use super::{Bots, ModelState, Site};
 use base64ct::{Base64, Encoding};
 use bots::{KnowledgeBase, TrainingSet};
 use chat::limits::BOT_MODEL_PIECE_BYTES_MAX;
 use encoder::Encoder;
-use matcher::{Embedder, Model, Ranker, Ranking, Report, VectorCache};
+use matcher::{Embedder, Model, PassageVectors, Report, VectorCache};
 use proto::model::resources::ItemKind;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -15,13 +19,12 @@ use std::time::Duration;
 use utoipa::ToSchema;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// After waiting this long for the encoder, a question is matched by words only.
-const ENCODER_WAIT_MAX: Duration = Duration::from_millis(100);
 /// Training has two rounds, which run independently. The first builds everything that needs no encoder, including a
 /// word-based model for each bot that has none, because the second can take minutes.
 const WORDS_ROUND: usize = 0;
 const ENCODER_ROUND: usize = 1;
 const VECTORS_FILE: &str = "vectors";
+const PASSAGES_FILE: &str = "passages";
 /// A model is trained on at most this many characters of phrasings, which limits the memory of training.
 const TRAINED_CHARS_MAX: usize = 5_000_000;
 /// With more characters of phrasings, training takes more than a few seconds.
@@ -143,6 +146,10 @@ impl Bots {
                 }
             });
         }
+        if round == ENCODER_ROUND {
+            let passages = Box::pin(self.encode_passages(site, plan.encoder.clone().zip(dir.clone()))).await;
+            site.models.send_modify(|models| models.passages = passages);
+        }
         site.models.send_modify(|models| {
             models.plans[round] = plan.hash;
             models.by_bot.retain(|name, _| round != WORDS_ROUND || plan.bots.iter().any(|(bot, _)| bot == name));
@@ -150,7 +157,9 @@ impl Bots {
         });
         let Some(dir) = dir.filter(|_| round == ENCODER_ROUND) else { return Some(()) };
         let mut keep: Vec<String> = site.models.borrow().by_bot.values().map(|state| file_name(state.key)).collect();
-        keep.extend((!site.base()?.entries.is_empty()).then(|| VECTORS_FILE.to_owned()));
+        if !site.base()?.entries.is_empty() {
+            keep.extend([VECTORS_FILE, PASSAGES_FILE].map(str::to_owned));
+        }
         self.compute(move || {
             if let Some(Err(error)) = vectors.map(|vectors| vectors.save()) {
                 tracing::warn!(%error, "cannot cache the vectors of a knowledge base");
@@ -158,6 +167,36 @@ impl Bots {
             delete_others(&dir, &keep);
         })
         .await
+    }
+
+    /// The vectors of the site's passages, and the hash of what they were made from. Only new passages are encoded.
+    async fn encode_passages(
+        &self,
+        site: &Site,
+        encoder: Option<(Arc<Encoder>, PathBuf)>,
+    ) -> Option<(u128, Arc<PassageVectors>)> {
+        let ((encoder, dir), base) = encoder.zip(site.base())?;
+        let encoder_hash = encoder.hash().to_owned();
+        let read = move || {
+            let texts = base.passage_texts();
+            (hash_of(&(&texts, encoder_hash)), texts.iter().map(String::len).sum::<usize>(), texts)
+        };
+        let (key, bytes, texts) = self.compute(read).await.filter(|(_, _, texts)| !texts.is_empty())?;
+        let known = site.models.borrow().passages.clone();
+        if let Some(known) = known.filter(|(known, _)| *known == key) {
+            return Some(known);
+        }
+        let turns = if bytes > SMALL_TRAINING_CHARS_MAX { &self.large_trainings } else { &self.trainings };
+        let _turn = turns[ENCODER_ROUND].acquire().await;
+        let encode = move || {
+            let cache = VectorCache::open(&dir.join(PASSAGES_FILE), encoder);
+            let vectors = PassageVectors::encode(&texts, &cache);
+            if let Err(error) = cache.save() {
+                tracing::warn!(%error, "cannot cache the vectors of a knowledge base");
+            }
+            vectors.inspect_err(|error| tracing::error!(%error, "passages are matched only by words")).ok()
+        };
+        Some((key, Arc::new(self.compute(encode).await??)))
     }
 
     /// The model with this key from memory or from the disk.
@@ -291,32 +330,6 @@ impl Bots {
 
     fn encoder_for(&self, hash: Option<&str>) -> Option<Arc<Encoder>> {
         self.encoder.get().filter(|encoder| hash == Some(encoder.hash()))
-    }
-
-    /// Ranks the entries for a question. The encoder runs on a background thread, and only if matching by words is not
-    /// confident enough.
-    /// `base` adds titles and answers to the ranking. Pass `None` for a model file.
-    pub async fn rank(
-        &self,
-        site: &Site,
-        bot: Option<&str>,
-        base: Option<Arc<KnowledgeBase>>,
-        text: &str,
-        threshold: f32,
-    ) -> Ranking {
-        let Some(model) = self.load_model(site, bot).await else { return Ranking::default() };
-        let by_words = Ranker { model: &model, index: base.as_ref().map(|base| &*base.index) }.rank(text, None);
-        let Some(encoder) = self.encoder_for(model.encoder_hash()).filter(|_| by_words.needs_encoder(threshold)) else {
-            return by_words.ranking;
-        };
-        let Ok(_turn) = tokio::time::timeout(ENCODER_WAIT_MAX, self.encoder.turns.acquire()).await else {
-            return by_words.ranking;
-        };
-        let text = text.to_owned();
-        let by_both = move || {
-            Ranker { model: &model, index: base.as_ref().map(|base| &*base.index) }.rank(&text, Some(&*encoder))
-        };
-        self.compute(by_both).await.unwrap_or(by_words).ranking
     }
 
     /// Cross-validates a bot's entries on the calling thread, which takes seconds.

@@ -5,7 +5,7 @@ use super::actions::StoredAction;
 use super::llm_calls::{Llm, LlmError, Purpose, answer_timeout};
 use super::settings::Bot;
 use super::typing::Typing;
-use super::{Bots, ModelState, Site};
+use super::{Bots, ModelState, Search, Site};
 use bots::{ActionOutcome, ActionRequest, BotMessage, EVENTS_MAX, HttpAction, Origin};
 use bots::{CONVERSATION_ID, Dialog, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Response, Services};
 use chat::SessionView;
@@ -44,6 +44,10 @@ struct Run<'a> {
     llm: Option<Llm>,
     /// The action of this run. It is read once, so that its headers go to the URL that they were stored with.
     action: OnceLock<Option<StoredAction>>,
+    /// Why the LLM gave no reply.
+    llm_error: OnceLock<String>,
+    /// See [`Bots::articles_url`].
+    articles_url: Option<String>,
     question: Question,
     /// The messages of the conversation so far, with their seqs.
     history: Vec<(u64, Turn)>,
@@ -116,6 +120,8 @@ impl Bots {
             site: &site,
             bot: &bot,
             action: OnceLock::new(),
+            llm_error: OnceLock::new(),
+            articles_url: self.articles_url_for(site.id, &base).await,
             model: self.model_of(&site, Some(&bot.name)).await,
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
             question,
@@ -137,7 +143,7 @@ impl Bots {
             *started += held.elapsed();
         }
         let step = record.step.or(record.steps.last().copied()).unwrap_or(Step::Fallback);
-        let command = response.into_command(session, bot.id, run.stores_dialog());
+        let command = response.into_command(session, bot.id, shard.peek(|state, _| state.version()));
         match self.call(Target::Session(session), ShardCall::Propose(command)).await {
             ShardReply::Done => {
                 metrics::histogram!("chat_bot_answer_seconds", "step" => step.name()).record(started.elapsed())
@@ -159,8 +165,8 @@ impl Bots {
         find()
     }
 
-    /// What a bot would do with a visitor's first message, and how it ranks the entries. Nothing is stored. `None`: a
-    /// custom bot would get it.
+    /// What a bot would do with a visitor's first message, how it ranks the entries, and why its LLM gave no reply.
+    /// Nothing is stored. There is no answer if a custom bot would get the message.
     pub async fn test(
         self: &Arc<Self>,
         site: &Arc<Site>,
@@ -168,7 +174,7 @@ impl Bots {
         base: &KnowledgeBase,
         text: String,
         can_read_actions: bool,
-    ) -> (Option<BotAnswer>, Ranking) {
+    ) -> (Option<BotAnswer>, Ranking, Option<String>) {
         let (message, mut dialog) = (Message::new(1, &text), Dialog::default());
         dialog.note_language(&text);
         let run = Run {
@@ -177,6 +183,8 @@ impl Bots {
             site,
             bot,
             action: OnceLock::new(),
+            llm_error: OnceLock::new(),
+            articles_url: self.articles_url_for(site.id, base).await,
             model: site.model(Some(&bot.name)).unwrap_or_default(),
             llm: bot.settings().llm.as_ref().and_then(|name| self.llm(site.id, name)).filter(|llm| llm.settings.on),
             history: vec![(1, Turn { from_visitor: true, text })],
@@ -187,7 +195,10 @@ impl Bots {
         if let Some(answer) = answer.as_mut().filter(|_| !can_read_actions && run.action.get().is_some()) {
             answer.text = "This entry calls an action. To see its request, a key needs actions:read.".to_owned();
         }
-        (answer, run.rank(&run.question.messages[0].text).await)
+        let is_llm_missing = bot.settings().llm_decides && run.llm.is_none();
+        let missing = is_llm_missing.then(|| "the bot has no LLM, or its LLM is turned off".to_owned());
+        let llm_error = run.llm_error.get().cloned().or(missing);
+        (answer, run.rank(&run.question.messages[0].text).await, llm_error)
     }
 
     /// Adds a private note with a summary after a handoff, if the bot has an LLM. The handoff never waits for it.
@@ -239,6 +250,12 @@ impl Run<'_> {
         self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| Feature::Dialog.is_in(state.version())))
     }
 
+    fn pages_in_view(&self, base: &KnowledgeBase) -> Vec<String> {
+        let facts = self.conversation.iter().flat_map(|(_, _, view)| &view.facts);
+        let mut page = facts.filter(|(name, _)| name == "page").map(|(_, address)| address.as_str());
+        base.pages_in_view(&self.question.dialog, page.next().unwrap_or_default())
+    }
+
     async fn answer(&self, base: &KnowledgeBase) -> Option<Response> {
         let patterns = self.bots.patterns_of(self.site, self.bot).await;
         let is_closed = self.site.desk.lock().is_closed;
@@ -249,6 +266,8 @@ impl Run<'_> {
             threshold: settings.threshold as f32,
             patterns: &patterns.all,
             has_llm: self.llm.is_some(),
+            llm_decides: settings.llm_decides,
+            source_links: settings.source_links,
             has_webhook: settings.webhook,
             base,
             feedback: settings.feedback,
@@ -256,11 +275,12 @@ impl Run<'_> {
             texts: &settings.texts,
             phrases: &self.bot.phrases,
             is_closed: is_closed && self.stores_dialog(),
+            articles_url: self.articles_url.as_deref(),
         };
         pipeline.run(&self.question, self).await
     }
 
-    /// Uses the cache for a conversation's first question, whose answer depends on nothing but its text.
+    /// Uses the cache for a conversation's first question, whose answer depends only on its text and page.
     async fn cached_answer(&self, base: &KnowledgeBase) -> Option<Response> {
         let is_first = self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1
             && self.question.dialog.last_turn.is_none();
@@ -271,8 +291,10 @@ impl Run<'_> {
             return self.answer(base).await;
         };
         let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
-        let made_from = (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, self.model.key);
+        let made_from =
+            (self.site.id, &self.bot.name, &self.bot.json, llm, base.revision, &self.articles_url, self.model.key);
         let history: Vec<String> = self.history.iter().map(|(_, turn)| cache_key_text(&turn.text)).collect();
+        let history = (history, self.pages_in_view(base));
         // The labels of the feedback buttons depend on the language.
         let language = (!self.bot.settings().texts.is_empty()).then_some(&self.question.browser_language);
         let key = xxh3_128(&proto::codec::encode_bare(&(made_from, language, history, cache_key_text(&message.text))));
@@ -298,8 +320,12 @@ impl Run<'_> {
 impl Services for Run<'_> {
     async fn rank(&self, text: &str) -> Ranking {
         let base = self.site.base().filter(|_| self.bot.stored.model_file.is_none());
-        let threshold = self.bot.settings().threshold as f32;
-        let ranking = std::pin::pin!(self.bots.rank(self.site, Some(&self.bot.name), base, text, threshold));
+        let settings = self.bot.settings();
+        // The encoder also finds the sources of an LLM that decides.
+        let threshold = if settings.llm_decides && self.llm.is_some() { 1.0 } else { settings.threshold as f32 };
+        let pages = base.as_ref().map(|base| self.pages_in_view(base)).unwrap_or_default();
+        let search = Search { bot: Some(&self.bot.name), base, text, threshold, pages };
+        let ranking = std::pin::pin!(self.bots.rank(self.site, search));
         cpu_time::measure_future((self.site.id, None), ranking).await
     }
 
@@ -347,6 +373,9 @@ impl Services for Run<'_> {
             }
             None => call.await,
         };
+        if let Err(error) = &result {
+            self.llm_error.get_or_init(|| error.to_string());
+        }
         match result {
             Ok(reply) => LlmOutcome::Reply(reply),
             Err(LlmError::Outage(_) | LlmError::Unterminated(_)) => LlmOutcome::Outage,

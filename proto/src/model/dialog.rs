@@ -61,6 +61,8 @@ pub enum DialogStep {
     },
     /// The visitor has signed in as the record's entry requested, so its flow continues. Version 6.
     SignedIn,
+    /// An LLM asks the visitor a question, so it gets the reply. Version 6.
+    Clarification,
 }
 
 /// What happens when the visitor picks a choice.

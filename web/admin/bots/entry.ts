@@ -19,12 +19,14 @@ export const entryPath = (name: string) => `knowledge/${encodeURIComponent(name)
 export interface EntryFilter {
   category?: string
   visibility?: Visibility | ''
+  source?: string
+  page?: string
 }
 
 export function pagePath(limit: number, query = '', after: string | null = null, filter: EntryFilter = {}): string {
-  const { category = '', visibility } = filter
+  const { category = '', visibility, source = '', page = '' } = filter
   const flags = visibility ? VISIBILITY_FILTERS[visibility] : {}
-  const all = Object.entries({ limit: String(limit), q: query, after: after ?? '', category, ...flags })
+  const all = Object.entries({ limit: String(limit), q: query, after: after ?? '', category, source, page, ...flags })
   return `knowledge?${new URLSearchParams(all.filter(([, value]) => value))}`
 }
 

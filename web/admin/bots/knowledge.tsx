@@ -130,7 +130,7 @@ export function Knowledge() {
             </EmptyState>
           ) : (
             <>
-              <EntryFilters search={search} categories={page.categories ?? []} />
+              <EntryFilters search={search} choices={page} />
               {page.entries.length === 0 ? (
                 <EmptyState title={t('empty.no_results')} />
               ) : (

@@ -19,7 +19,7 @@ export function useEntrySearch(pageSize: number) {
   const path = pagePath(pageSize, query, cursors.at(-1), filter)
   const resource = useResource<EntryPage>(path)
   const shown = useRef<{ page: EntryPage; query: string; isFiltered: boolean; offset: number } | null>(null)
-  const isFiltered = Boolean(query || filter.category || filter.visibility)
+  const isFiltered = [query, ...Object.values(filter)].some(Boolean)
   if (resource.value) shown.current = { page: resource.value, query, isFiltered, offset: cursors.length * pageSize }
   const previous = cursors.length > 0 ? () => setPosition({ query, cursors: cursors.slice(0, -1) }) : null
   const cursor = resource.value?.next

@@ -58,7 +58,10 @@ export function entryPage(all: readonly CountedEntry[], query: URLSearchParams):
   const category = query.get('category')
   const flags = (['public', 'agents_only'] as const).filter(flag => query.has(flag))
   const categories = [...new Set(all.flatMap(each => each.category || []))].sort()
+  const source = query.get('source')
+  const address = query.get('page')
   const found = all
+    .filter(each => (!source || each.source?.name === source) && (!address || each.source?.page === address))
     .filter(
       each =>
         (!category || each.category === category) && flags.every(flag => `${each[flag] ?? false}` === query.get(flag)),
@@ -69,6 +72,8 @@ export function entryPage(all: readonly CountedEntry[], query: URLSearchParams):
   const page = rest.slice(0, Number(query.get('limit')))
   return {
     categories,
+    sources: [...new Set(all.flatMap(each => each.source?.name || []))].sort(),
+    pages: [...new Set(all.flatMap(each => (each.source?.name === source ? (each.source.page ?? []) : [])))].sort(),
     entries: page,
     total: found.length,
     next: rest.length > page.length ? (page.at(-1)?.name ?? null) : null,

@@ -950,6 +950,8 @@ export interface components {
             readonly categories: readonly string[];
             readonly entries: readonly components["schemas"]["CountedEntry"][];
             readonly next?: string | null;
+            readonly pages: readonly string[];
+            readonly sources: readonly string[];
             readonly total: number;
         };
         readonly EntryPrompt: {

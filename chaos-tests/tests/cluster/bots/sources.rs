@@ -165,6 +165,9 @@ async fn home_page_leads_to_the_pages_that_robots_txt_allows() -> anyhow::Result
     let log = site.log.lock().clone();
     ensure!(log == ["/robots.txt 200", "/ 200", "/sitemap.xml 404", "/help 200", "/faq 200"], "{log:?}");
 
+    let list = shop.get(&format!("/v1/knowledge?source=shop&page={}/faq", site.url)).await?;
+    ensure!(list["total"] == 2 && list["sources"] == json!(["shop"]) && items(&list["pages"]).len() == 2, "{list}");
+
     // Only the failing page links to the one that changes.
     site.set("/help", 500, "");
     site.set_faq("/faq", ["Gifts", "Pets"], 5);

@@ -59,6 +59,8 @@ impl Site {
             threshold: DEFAULT_THRESHOLD,
             patterns: &[],
             has_llm: false,
+            llm_decides: false,
+            source_links: true,
             has_webhook: false,
             base: &FAQ.base,
             feedback: false,
@@ -66,9 +68,10 @@ impl Site {
             texts: &[],
             phrases: &Phrases::default(),
             is_closed: false,
+            articles_url: None,
         };
         let response = ready(pipeline.run(&Question::new(pending, &events, &view.facts), &*FAQ))?;
-        self.shards.apply(response.into_command(session, state.bot, true));
+        self.shards.apply(response.into_command(session, state.bot, proto::version::Feature::LlmDecides.since()));
         let events = self.shards.events(session);
         let added = events.iter().filter(|event| event.seq > view.head);
         let mut texts = added.filter_map(|event| text_of(event, Party::Bot(state.bot)));

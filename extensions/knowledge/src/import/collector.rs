@@ -6,7 +6,10 @@ use super::{
     Result, too_large,
 };
 use crate::entry::json_bytes;
-use crate::{ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name};
+use crate::entry::{HEADINGS_MAX, TITLE_BYTES_MAX};
+use crate::{
+    ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, Origin, QUESTION_BYTES_MAX, QUESTIONS_MAX, check_name,
+};
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Display;
 
@@ -27,6 +30,8 @@ pub struct Draft {
     pub is_exact: bool,
     /// See [`Parsed::cleared`].
     pub cleared: Vec<String>,
+    /// The headings above the entry, outermost first.
+    pub headings: Vec<String>,
 }
 
 #[derive(Default)]
@@ -35,6 +40,10 @@ pub struct Collector {
     pub content: Content,
     /// What the numbers of a document's parts count, if not lines.
     pub unit: Option<&'static str>,
+    /// The text of a web page's `title` element.
+    pub page_title: String,
+    /// Whether a heading within an answer stays a heading. Otherwise it becomes a bold line.
+    pub keeps_headings: bool,
     drafts: Vec<Draft>,
     /// Drafts by title, answer and `on`.
     by_content: HashMap<(String, String, bool), usize>,
@@ -129,11 +138,16 @@ impl Collector {
         let mut passages = 0;
         for draft in std::mem::take(&mut self.drafts) {
             let (place, is_exact, fields) = (draft.place.clone(), draft.is_exact, draft.cleared.clone());
+            let context = (content == Content::Document).then(|| self.context(&draft)).filter(Origin::has_context);
             let (base, parts) = self.fit(draft);
-            for (part, entry) in parts.into_iter().enumerate() {
+            for (part, mut entry) in parts.into_iter().enumerate() {
                 if let Err(error) = entry.validate() {
                     self.warn(&place, format_args!("skipped, because {error}"));
                     continue;
+                }
+                if context.is_some() {
+                    entry.source.clone_from(&context);
+                    entry.fit_source();
                 }
                 let name = names.unique(&base);
                 if part == 0 && name != base {
@@ -159,6 +173,13 @@ impl Collector {
             )));
         }
         Ok(Parsed { content, imported: Imported { entries, warnings: self.into_warnings(passages) }, cleared })
+    }
+
+    /// The page's title and the headings above a draft.
+    fn context(&self, draft: &Draft) -> Origin {
+        let line = |text: &String| shorten(&one_line(&text::clean(text)), TITLE_BYTES_MAX);
+        let headings = draft.headings.iter().map(line).filter(|heading| !heading.is_empty()).take(HEADINGS_MAX);
+        Origin { title: line(&self.page_title), headings: headings.collect(), ..Origin::default() }
     }
 
     fn into_warnings(mut self, passages: usize) -> Vec<String> {

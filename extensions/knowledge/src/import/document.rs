@@ -25,7 +25,7 @@ pub enum Part {
     Break,
     Line(String),
     Blank,
-    /// A line of a code block, including its fences.
+    /// A line that is copied unchanged: of a code block, including its fences, or of a Markdown table.
     Code(String),
     Table(Box<Table>),
 }
@@ -59,7 +59,11 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     if out.content == Content::Records {
         out.content = Content::Document;
     }
-    let mut reader = Reader { file_stem, headings: Vec::new(), section: Section::default(), out };
+    // Many templates put an article's heading in a header, which is skipped.
+    let lacks_title = out.options.is_fetched && !parts.iter().any(|(_, part)| matches!(part, Part::Heading(1, _)));
+    let heading = Some(text::one_line(&out.page_title)).filter(|title| lacks_title && !title.is_empty());
+    let mut reader =
+        Reader { file_stem, headings: Vec::new(), section: Section { heading, ..Section::default() }, out };
     let mut follows_question = false;
     let list_questions = list_questions(&parts);
     for (at, (line, part)) in parts.into_iter().enumerate() {
@@ -164,6 +168,10 @@ impl Reader<'_> {
         if !reads_as_question && (is_nested || self.section.is_enclosed) {
             match marked_answer(&format!("{markdown}:")).filter(|_| self.section.body.is_empty()) {
                 Some(rest) => append(&mut self.section.body, &Part::Line(rest.trim_end_matches(':').into())),
+                None if self.out.keeps_headings => {
+                    append(&mut self.section.body, &Part::Blank);
+                    append(&mut self.section.body, &Part::Line(format!("{} {markdown}", "#".repeat(level))));
+                }
                 None => append(&mut self.section.body, &Part::Heading(level, markdown.into())),
             }
             return Ok(());
@@ -251,9 +259,13 @@ impl Reader<'_> {
             [.., (_, outer), (_, inner)] => format!("{}: {inner}", text::shorten(outer, crate::NAME_BYTES_MAX / 2)),
         };
         let is_phrasing = |heading: &String| self.out.options.headings && heading.len() <= crate::QUESTION_BYTES_MAX;
-        questions.extend(heading.filter(is_phrasing));
+        let mut headings: Vec<String> = self.headings.iter().map(|(_, heading)| heading.clone()).collect();
+        if let Some(phrasing) = heading.filter(is_phrasing) {
+            questions.push(phrasing);
+            headings.pop();
+        }
         let place = format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1));
         let entry = Entry { questions, answer: body, ..Entry::default() };
-        self.out.add(Draft { place, title, entry, ..Draft::default() })
+        self.out.add(Draft { place, title, entry, headings, ..Draft::default() })
     }
 }

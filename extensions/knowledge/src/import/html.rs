@@ -1,6 +1,7 @@
 //! Splits HTML into the parts of a document, without scripts and navigation, and converts its formatting to Markdown.
 //! Invariant: time is linear in the input, because no tree is built.
 
+mod clutter;
 mod page;
 
 use super::document::{self, Part, Parts};
@@ -8,6 +9,7 @@ use super::table::{Merged, Row, Table};
 use super::text::{self, regex};
 use super::{Collector, Content, PIECE_BYTES_MAX, Result, check_length, json, links, too_long};
 use crate::markdown::to_plain;
+use clutter::{Clutter, LinkKind};
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 use page::Outline;
 use regex::Regex;
@@ -78,6 +80,9 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
                 json::read_structured_data(&String::from_utf8_lossy(&json), &format!("line {}", writer.number), out)?;
             }
             Token::String(text) if writer.hidden.is_none() => writer.write(&String::from_utf8_lossy(&text)),
+            Token::String(text) if writer.is_in_page_title() && out.page_title.is_empty() => {
+                out.page_title = String::from_utf8_lossy(&text).into_owned();
+            }
             _ => {}
         }
         if writer.line.len() > PIECE_BYTES_MAX {
@@ -90,7 +95,13 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
     while !writer.tables.is_empty() {
         writer.end_table();
     }
-    Ok(if writer.is_page { writer.outline.apply(writer.parts, out.options.is_fetched) } else { writer.parts })
+    if !writer.is_page {
+        return Ok(writer.parts);
+    }
+    if out.options.is_fetched {
+        writer.clutter.blank_out(&mut writer.parts);
+    }
+    Ok(writer.outline.apply(writer.parts, out.options.is_fetched))
 }
 
 /// Runs before the tokenizer, which keeps an error for each invalid character of a tag until the tag ends.
@@ -133,6 +144,7 @@ struct Writer {
     /// The address of the page, for relative links.
     base: String,
     outline: Outline,
+    clutter: Clutter,
 }
 
 #[derive(PartialEq)]
@@ -155,6 +167,10 @@ struct OpenTable {
 }
 
 impl Writer {
+    fn is_in_page_title(&self) -> bool {
+        self.is_page && self.hidden.as_ref().is_some_and(|(name, _)| name == "title")
+    }
+
     fn open(&mut self, name: &str, tag: &StartTag<usize>, out: &mut Collector) -> Result {
         let attribute =
             |key: &str| tag.attributes.get(key.as_bytes()).map(|it| String::from_utf8_lossy(it)).unwrap_or_default();
@@ -163,13 +179,17 @@ impl Writer {
             *depth += usize::from(hidden == name);
             return Ok(());
         }
-        if page::is_hidden(name, |key| attribute(key).into_owned(), self.is_page && self.articles == 0) {
+        let is_label = self.is_page && self.clutter.open(name, &attribute("type"), self.parts.len());
+        if is_label || page::is_hidden(name, |key| attribute(key).into_owned(), self.is_page && self.articles == 0) {
             self.hidden = (!tag.self_closing).then(|| (name.to_owned(), 1));
             return Ok(());
         }
         self.articles += usize::from(matches!(name, "main" | "article" | "section" | "details"));
         if name == "main" {
             self.end_paragraph();
+        }
+        if name == "a" {
+            self.clutter.link = LinkKind::of(&attribute("href"), &self.base);
         }
         self.outline.open(name, self.parts.len());
         match name {
@@ -203,7 +223,9 @@ impl Writer {
                 if let Some(url) = links::resolve(&self.base, &attribute("src"), out).filter(|_| self.styles.is_empty())
                 {
                     self.start_style(Style::Link(url));
+                    let link = self.clutter.link.replace(LinkKind::Image);
                     self.write(&attribute("alt"));
+                    self.clutter.link = link;
                     self.end_style(|_| true);
                 }
             }
@@ -306,6 +328,7 @@ impl Writer {
             _ => {}
         }
         self.outline.close(name, self.parts.len());
+        self.clutter.close(name, self.parts.len());
     }
 
     fn write(&mut self, text: &str) {
@@ -317,6 +340,7 @@ impl Writer {
                 self.has_space = true;
                 continue;
             }
+            self.clutter.add_char(c, self.line.is_empty());
             if std::mem::take(&mut self.has_space) && !self.line.is_empty() {
                 self.line.push(' ');
             }
@@ -375,6 +399,7 @@ impl Writer {
             self.styles.retain(|style| !matches!(style, Style::Link(_)));
             // Two adjacent bold elements form one.
             let line = std::mem::take(&mut self.marker) + &std::mem::take(&mut self.line).replace("****", "");
+            self.clutter.end_line(self.parts.len());
             self.parts.push((self.number, Part::Line(line)));
         }
     }
@@ -397,6 +422,7 @@ impl Writer {
                 self.outline.add_question(level, &self.parts);
             }
             let part = if level == 0 { Part::Question(title.into()) } else { Part::Heading(level, title.into()) };
+            self.clutter.end_line(self.parts.len());
             self.parts.push((self.number, part));
         }
     }
@@ -421,6 +447,7 @@ impl Writer {
             return;
         }
         let mut table = Table { row_name: "line".into(), is_markdown: true, ..Table::default() };
+        self.clutter.forget_from(start);
         let mut parts = self.parts.split_off(start.min(self.parts.len())).into_iter().peekable();
         let (mut sources, mut spans) = (Vec::new(), Vec::new());
         for (at, &(row, column, rows, first)) in cells.iter().enumerate() {

@@ -131,13 +131,81 @@ fn only_a_complete_run_turns_entries_off_and_they_return() {
 }
 
 #[test]
-fn reworded_heading_stays_for_agents_only() {
+fn rewritten_section_stays_for_agents_only() {
     let mut base = Base::new();
     refresh(&mut base, &[page("/a", &[("Discount?", "10%"), ("Open?", "Yes")])], Missing::TurnOffAll);
     base.get_mut("Discount?").unwrap().agents_only = true;
-    let pages = [page("/a", &[("Which discount?", "10%"), ("Open?", "Yes")]), page("/b", &[("Ship?", "Yes")])];
+    let pages = [page("/a", &[("Which discount?", "15%"), ("Open?", "Yes")]), page("/b", &[("Ship?", "Yes")])];
     for _ in 0..2 {
         refresh(&mut base, &pages, Missing::TurnOffAll);
         assert_eq!(["Which discount?", "Open?", "Ship?"].map(|name| base[name].agents_only), [true, false, false]);
+    }
+}
+
+fn product(title: &str, pairs: &[(&str, &str)]) -> Page {
+    let mut page = page(&format!("/{title}"), pairs);
+    let origin = Origin { title: title.into(), ..Origin::default() };
+    page.entries.iter_mut().flatten().for_each(|(_, entry)| entry.source = Some(origin.clone()));
+    page
+}
+
+fn live(base: &Base) -> Vec<&str> {
+    base.iter().filter(|(_, entry)| entry.on).map(|(name, _)| name.as_str()).collect()
+}
+
+#[test]
+fn reworded_heading_keeps_its_article() {
+    let mut base = Base::new();
+    refresh(&mut base, &[page("/a", &[("Returns?", "30 days")])], Missing::TurnOffFew);
+    base.get_mut("Returns?").unwrap().public = true;
+    for _ in 0..2 {
+        refresh(&mut base, &[page("/a", &[("Can I return it?", "30 days")])], Missing::TurnOffFew);
+        assert_eq!(live(&base), ["Returns?"]);
+        assert!(base["Returns?"].is_article() && base["Returns?"].questions == ["Can I return it?"]);
+    }
+}
+
+#[test]
+fn text_on_three_pages_is_one_entry_that_outlives_its_page() {
+    let read = |titles: &[&str]| -> Vec<Page> {
+        titles.iter().map(|title| product(title, &[("Shipping", "Free"), (title, "Own text")])).collect()
+    };
+    let mut base = Base::new();
+    refresh(&mut base, &read(&["A", "B", "C", "D"]), Missing::TurnOffFew);
+    assert_eq!(live(&base), ["A", "B", "C", "D", "Shipping"]);
+    assert!(base["Shipping"].source.as_ref().is_some_and(|origin| origin.repeated && origin.page == "/A"));
+    base.get_mut("Shipping").unwrap().agents_only = true;
+
+    let mut pages = read(&["A", "B", "C", "D"]);
+    pages[0].entries = None;
+    assert_eq!(refresh(&mut base, &pages, Missing::TurnOffFew), [0; 4]);
+    refresh(&mut base, &read(&["B", "C", "D"]), Missing::TurnOffFew);
+    assert_eq!(live(&base), ["B", "C", "D", "Shipping"]);
+    assert!(base["Shipping"].agents_only);
+
+    base.remove("Shipping");
+    let is_deleted = |page: &str, found: u32| page == "/B" && found == key("Shipping");
+    let merged = merge_pages(&base, "shop", &read(&["B", "C", "D"]), Missing::TurnOffFew, is_deleted).unwrap();
+    assert_eq!((merged.added, merged.pages_with_copies.len()), (0, 3));
+}
+
+#[test]
+fn two_products_keep_their_own_copy_of_an_answer() {
+    let mut base = Base::new();
+    refresh(&mut base, &["A", "B"].map(|title| product(title, &[("Waterproof?", "Yes")])), Missing::TurnOffFew);
+    assert_eq!(live(&base), ["Waterproof?", "Waterproof? (B)"]);
+}
+
+#[test]
+fn stored_copies_are_turned_off_unless_an_admin_changed_them() {
+    let titles = ["A", "B", "C", "D", "E"];
+    let text = [("Shipping", "Free")];
+    let mut base = Base::new();
+    refresh(&mut base, &titles.map(|title| page(&format!("/{title}"), &text)), Missing::TurnOffFew);
+    base.get_mut("Shipping (B)").unwrap().public = true;
+    base.get_mut("Shipping (C)").unwrap().answer = "Free above 50 euros".into();
+    for turned_off in [3, 0] {
+        let counts = refresh(&mut base, &titles.map(|title| product(title, &text)), Missing::TurnOffFew);
+        assert_eq!((counts[2], live(&base)), (turned_off, vec!["Shipping (B)", "Shipping (C)"]));
     }
 }

@@ -73,3 +73,27 @@ fn struck_and_raised_prices_keep_their_meaning() {
     let page = "<html><h2>Cost?</h2><p><s></s><del>$20</del> $15<sup>99</sup> from May 1<sup>st</sup></p>";
     check("a.html", page, &["Cost? [Cost?] ~~$20~~ $15^99 from May 1st"], &[]);
 }
+
+#[test]
+fn forms_cards_and_lists_of_links_are_not_entries() {
+    let page = "<html><h1>Tent</h1><p><a href=#a>Size</a><p><a href=#b>Care</a><p><a href=#c>Price</a><p>Light.
+        <form><label>Color</label><input type=radio></form><p><a href='https://git.example/edit'>Edit this page</a>
+        <form><h2>Write a review</h2><label>Rating Required</label><textarea></textarea>Be fair.</form>
+        <h2>Categories</h2><ul><li><a href=/tents>Tents</a><li><a href=/stoves>Stoves</a></ul>
+        <h3><a href=/stove>Stove</a></h3><p>$19<h2>Manual</h2><a href=/tent.pdf>PDF</a>
+        <h2>Where is the store?</h2><a href=/map>Map</a>";
+    let entries = [
+        "Tent [Tent] Light.",
+        "Tent: Manual [Manual] [PDF](https://a.example/tent.pdf)",
+        "Where is the store? [Where is the store?] [Map](https://a.example/map)",
+    ];
+    assert_eq!(read_fetched(page).1, entries);
+}
+
+#[test]
+fn entries_have_their_page_title_and_headings() {
+    let page =
+        "<html><title> Alpine\n tent </title><svg><title>Logo</title></svg><h1>Alpine</h1><h2>FAQ</h2><h3>Dry?</h3>Yes";
+    let origin = knowledge::import("a.html", page.as_bytes()).unwrap().entries.remove(0).1.source.unwrap();
+    assert_eq!((origin.title.as_str(), origin.headings), ("Alpine tent", vec!["Alpine".to_owned(), "FAQ".to_owned()]));
+}

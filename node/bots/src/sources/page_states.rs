@@ -52,6 +52,12 @@ impl PageStates {
         Some(Page { address: address.to_owned(), entries })
     }
 
+    /// Makes the next run read a page again.
+    pub fn forget_etag(&mut self, address: &str) {
+        let name = self.name(address);
+        self.listed.get_mut(&name).into_iter().flatten().for_each(|state| state.etag = None);
+    }
+
     /// Forgets the ETags that the merge is about to outdate: those of pages that are gone or were read.
     pub fn before_merging(&mut self, missing: Missing) -> Writes {
         let outdated = self.stored.extract_if(.., |name, stored| match self.listed.get(name) {

@@ -8,6 +8,7 @@ use super::{Source, SourceRun, StoredRun};
 use crate::Bots;
 use crate::entry_writes::to_items;
 use cluster::shard::now_ms;
+use knowledge::Origin;
 use knowledge::merge::{self, Missing, MostlyGone, Page};
 use node_base::http::problem::Problem;
 use node_sockets::calls::shards::done;
@@ -15,6 +16,7 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::ConnectorKey;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use url::Url;
@@ -52,7 +54,7 @@ pub(super) async fn run(bots: &Arc<Bots>, key: &ConnectorKey, source: &Source, s
     let mut runner = Runner { bots, key, source, crawl, stored };
     match runner.refresh(&root).await {
         Err(problem) if problem.status == 503 => return,
-        Err(problem) => runner.crawl.fail(&root, &problem.detail),
+        Err(problem) => runner.crawl.report.fail(&root, &problem.detail),
         Ok(()) => {}
     }
     (runner.stored.run.finished_ms, runner.stored.served) = (Some(now_ms()), source.request);
@@ -68,10 +70,15 @@ impl Runner<'_> {
         let mut items = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
         items.retain(|item| item.name.starts_with(&prefix));
         let stored = node_services::resources::parse(items).into_iter().collect();
-        let mut states = PageStates::new(&self.key.name, self.source.request, stored);
-        let urls = self.crawl.list(states.etag(root.as_str())).await;
-        let pages = self.read(&urls, &mut states).await?;
-        let missing = match self.crawl.is_complete {
+        // Pages are read again once their entries can have titles.
+        let has_titles = self.bots.node().ok_or_else(no_leader)?.has(Feature::Websites);
+        let mut states = PageStates::new(&self.key.name, self.source.request ^ u64::from(has_titles) << 63, stored);
+        if self.source.settings.discover {
+            self.crawl.known = self.known_pages().await?;
+        }
+        self.crawl.list(states.etag(root.as_str())).await;
+        let pages = self.read(&mut states).await?;
+        let missing = match self.crawl.report.is_complete() {
             false => Missing::Keep,
             true if self.source.accepts_removals && self.stored.served != self.source.request => Missing::TurnOffAll,
             true => Missing::TurnOffFew,
@@ -89,12 +96,19 @@ impl Runner<'_> {
         self.store(states.after_merging(missing)).await
     }
 
-    async fn read(&mut self, urls: &[Url], states: &mut PageStates) -> Result<Vec<Page>, Problem> {
+    /// The pages from which the source has entries.
+    async fn known_pages(&self) -> Result<BTreeSet<String>, Problem> {
+        let base = self.bots.refresh(&self.bots.site(self.key.site)).await.ok_or_else(no_leader)?;
+        let origins = base.entries.values().filter_map(|entry| entry.source.as_ref());
+        Ok(origins.filter(|it| it.name == self.key.name && !it.gone).map(|it| it.page.clone()).collect())
+    }
+
+    async fn read(&mut self, states: &mut PageStates) -> Result<Vec<Page>, Problem> {
         let (mut pages, mut bytes, mut failures) = (Vec::new(), 0, Failures::default());
-        self.stored.run.pages = urls.len();
-        for url in urls {
+        while let Some(url) = self.crawl.next_page().await {
+            self.stored.run.pages = self.crawl.pages();
             self.report().await?;
-            let read = self.crawl.read(url, states.etag(url.as_str())).await;
+            let read = self.crawl.read(&url, states.etag(url.as_str())).await;
             let must_stop = failures.add(&read);
             self.stored.run.pages_read += usize::from(!matches!(read, Read::Failed));
             let Some(page) = states.add(url.as_str(), read) else { continue };
@@ -106,7 +120,7 @@ impl Runner<'_> {
             }
             pages.push(page);
             if must_stop {
-                self.crawl.fail(url, "stopped here, because the server keeps failing");
+                self.crawl.report.fail(&url, "stopped here, because the server keeps failing");
                 break;
             }
         }
@@ -127,6 +141,9 @@ impl Runner<'_> {
             let is_deleted = |page: &str, key: u32| records.contains(&record_name(&name, page, key));
             merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
                 let mut entries = std::mem::take(&mut merged.entries);
+                if !Feature::Websites.is_in(version) {
+                    entries.iter_mut().filter_map(|(_, entry)| entry.source.as_mut()).for_each(Origin::remove_context);
+                }
                 for (_, entry) in
                     entries.iter_mut().filter(|(name, entry)| !entry.agents_only && !stored.entries.contains_key(name))
                 {
@@ -139,6 +156,7 @@ impl Runner<'_> {
         match plan {
             Ok((items, merged)) => {
                 let items = items?;
+                merged.pages_with_copies.iter().for_each(|address| states.forget_etag(address));
                 self.store(states.before_merging(missing)).await?;
                 self.bots.replace_entries(self.key.site, &base, items).await?;
                 let run = &mut self.stored.run;
@@ -162,8 +180,8 @@ impl Runner<'_> {
     }
 
     async fn report(&mut self) -> Result<(), Problem> {
-        self.stored.run.errors.clone_from(&self.crawl.errors);
-        self.stored.run.warnings.clone_from(&self.crawl.warnings);
+        self.stored.run.errors = self.crawl.report.errors();
+        self.stored.run.warnings = self.crawl.report.warnings();
         self.put(ItemKind::SourceRun, &self.key.name, serde_json::to_string(&self.stored).ok()).await
     }
 

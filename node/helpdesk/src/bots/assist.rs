@@ -9,12 +9,13 @@ use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Json, Path, ReqData};
 use bots::{KnowledgeBase, LastTurn};
 use chat::limits::TEXT_BYTES_MAX;
+use knowledge::article::chat_text;
 use llm::{Call, Style, Task};
 use matcher::{DEFAULT_THRESHOLD, Ranking};
 use node_base::http::problem::Problem;
 use node_base::shedding::{self, Work};
 use node_bots::llm_calls::{Llm, Purpose};
-use node_bots::{Bots, Site, turns, user_of};
+use node_bots::{Bots, Search, Site, turns, user_of};
 use node_services::app::App;
 use node_services::auth::access::{Caller, Who};
 use node_services::http::extractors::Answer;
@@ -55,7 +56,7 @@ pub struct Suggestions {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SuggestedReply {
     pub entry: String,
-    /// The entry's answer in Markdown.
+    /// The entry's answer, in the Markdown of chat messages.
     pub answer: String,
     pub score: f32,
     /// Whether the entry is internal, and not meant to be sent as it is.
@@ -105,8 +106,8 @@ pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Opti
     if !base.entries.is_empty() {
         let _ = tokio::time::timeout(MODEL_WAIT, bots.model_of(site, None)).await;
     }
-    let ranking = bots.rank(site, None, Some(base.clone()), text, DEFAULT_THRESHOLD).await;
-    Some((base, ranking))
+    let search = Search { bot: None, base: Some(base.clone()), text, threshold: DEFAULT_THRESHOLD, pages: Vec::new() };
+    Some((base, bots.rank(site, search).await))
 }
 
 pub async fn suggestions(
@@ -125,10 +126,15 @@ pub async fn suggestions(
         Some(text) => text,
         None => last_question(&last_conversation(&app, site, session).await?),
     };
-    let (base, ranking) = run(&app, &bots, site, |bots, site| async move { rank(&bots, &site, &text).await }).await?;
+    let (articles_url, base, ranking) = run(&app, &bots, site, |bots, site| async move {
+        let (base, ranking) = rank(&bots, &site, &text).await?;
+        Some((bots.articles_url_for(site.id, &base).await, base, ranking))
+    })
+    .await?;
+    let text_of = |name: &str| chat_text(name, &base.entries[name], articles_url.as_deref()).into_owned();
     let reply = |found: &matcher::Match| {
         let entry = base.answer(&found.name, None).filter(|entry| !entry.is_flow())?;
-        let answer = is_for_visitor(entry, &bot_names).then(|| entry.answer.clone())?;
+        let answer = is_for_visitor(entry, &bot_names).then(|| text_of(&found.name))?;
         Some(SuggestedReply { entry: found.name.clone(), answer, score: found.score, agents_only: entry.agents_only })
     };
     let mut suggestions: Vec<SuggestedReply> = ranking.plausible_matches().iter().filter_map(reply).collect();
@@ -138,7 +144,7 @@ pub async fn suggestions(
         entry.agents_only && entry.questions.is_empty() && is_for_visitor(entry, &bot_names)
     };
     for name in base.index.search(&query, SUGGESTIONS_MAX.saturating_sub(suggestions.len()), is_internal_passage) {
-        let answer = base.entries[name].answer.clone();
+        let answer = text_of(name);
         suggestions.push(SuggestedReply { entry: name.to_owned(), answer, score: 0.0, agents_only: true });
     }
     // A program may pass its suggestions on to the visitor.
@@ -236,7 +242,7 @@ pub async fn assist(
                     question: before.map(|turn| turn.text.clone()).unwrap_or_default(),
                     entries: Vec::new(),
                 };
-                *sources = base.sources(&question, &ranking, &last, None);
+                *sources = base.sources(&ranking, &last, None);
                 sources.retain(|source| base.entries.get(&source.name).is_none_or(|it| is_for_visitor(it, &bot_names)));
             }
             let (user, send) = (user_of(session, true), |event: Value| drop(sender.try_send(event)));

@@ -27,6 +27,8 @@ use utoipa::{IntoParams, ToSchema};
 
 const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 200;
+/// Maximum number of a source's pages in a response.
+const SOURCE_PAGES_MAX: usize = 1_000;
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -43,6 +45,12 @@ pub struct EntriesQuery {
     /// Returns only the entries that are for agents only, or only the others.
     #[param(nullable = false)]
     agents_only: Option<bool>,
+    /// Returns only the entries that the source with this name imported.
+    #[param(nullable = false)]
+    source: Option<String>,
+    /// Returns only the entries whose `source.page` is this address or file name.
+    #[param(nullable = false)]
+    page: Option<String>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 100, nullable = false)]
     after: Option<String>,
@@ -83,6 +91,10 @@ pub struct EntryPage {
     pub next: Option<String>,
     /// The categories of all entries, sorted.
     pub categories: Vec<String>,
+    /// The names of the sources of all entries, sorted.
+    pub sources: Vec<String>,
+    /// Up to 1,000 pages from which the request's `source` has entries, sorted.
+    pub pages: Vec<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -109,7 +121,7 @@ pub async fn list(
     Tenant(site): Tenant,
     query: Query<EntriesQuery>,
 ) -> Answer<EntryPage> {
-    let EntriesQuery { q, category, public, agents_only, after, limit } = query.into_inner();
+    let EntriesQuery { q, category, public, agents_only, source, page, after, limit } = query.into_inner();
     let (limit, q) = (limit.unwrap_or(PAGE_DEFAULT), q.unwrap_or_default());
     if !(1..=PAGE_MAX).contains(&limit) || q.chars().count() > 256 {
         return Err(Problem::bad_request("limit must be 1 to 200, and q at most 256 characters"));
@@ -124,9 +136,14 @@ pub async fn list(
             category.as_ref().is_none_or(|it| *it == entry.category)
                 && public.is_none_or(|it| it == entry.public)
                 && agents_only.is_none_or(|it| it == entry.agents_only)
+                && source.as_ref().is_none_or(|it| entry.source.as_ref().is_some_and(|origin| origin.name == *it))
+                && page.as_ref().is_none_or(|it| entry.source.as_ref().is_some_and(|origin| origin.page == *it))
         };
-        let categories: BTreeSet<&String> = base.entries.values().map(|entry| &entry.category).collect();
-        let categories: Vec<String> = categories.into_iter().filter(|it| !it.is_empty()).cloned().collect();
+        let origins = || base.entries.values().filter_map(|entry| entry.source.as_ref());
+        let mut pages = distinct(origins().filter(|it| Some(&it.name) == source.as_ref()).map(|it| &it.page));
+        pages.truncate(SOURCE_PAGES_MAX);
+        let categories = distinct(base.entries.values().map(|entry| &entry.category));
+        let choices = [categories, distinct(origins().map(|it| &it.name)), pages];
         let found: Vec<_> =
             base.entries.iter().filter(is_selected).filter(|entry| words.is_empty() || has_words(entry)).collect();
         let rest = &found[found.partition_point(|(name, _)| Some(*name) <= after.as_ref())..];
@@ -134,9 +151,9 @@ pub async fn list(
             .iter()
             .take(limit as usize)
             .map(|(name, entry)| EntryView { name: (*name).clone(), entry: (*entry).clone() });
-        (page.collect::<Vec<_>>(), found.len(), rest.len() > limit as usize, categories)
+        (page.collect::<Vec<_>>(), found.len(), rest.len() > limit as usize, choices)
     };
-    let (page, total, has_more, categories) = background::run(search).await.ok_or_else(failed)?;
+    let (page, total, has_more, [categories, sources, pages]) = background::run(search).await.ok_or_else(failed)?;
     let next = page.last().filter(|_| has_more).map(|last| last.name.clone());
     let counts = reports::entry_stats(&app, site).await;
     let counted = |entry: EntryView| {
@@ -144,7 +161,12 @@ pub async fn list(
             counts.get(&chat::label_id(&entry.name)).copied().unwrap_or_default();
         EntryWithStats { entry, answered, handed_off, helped, not_helped }
     };
-    Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next, categories }))
+    Ok(Json(EntryPage { entries: page.into_iter().map(counted).collect(), total, next, categories, sources, pages }))
+}
+
+/// Returns the values that are not empty, sorted and without duplicates.
+fn distinct<'a>(values: impl Iterator<Item = &'a String>) -> Vec<String> {
+    values.filter(|value| !value.is_empty()).collect::<BTreeSet<_>>().into_iter().cloned().collect()
 }
 
 /// Returns the name from a path with the spelling that the knowledge base stores.

@@ -7,7 +7,7 @@ use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, Query, ReqData};
 use bots::KnowledgeBase;
 use chat::text::is_same;
-use knowledge::merge::{Entries, File, Merged, keep_new_fields, merge_file};
+use knowledge::merge::{Entries, File, Merged, file_origin, keep_new_fields, merge_file, set_file_origin};
 use knowledge::{Content, ImportOptions, Imported, Parsed, Visibility};
 use node_base::http::problem::Problem;
 use node_bots::entry_writes::to_items;
@@ -99,6 +99,9 @@ pub async fn import(
         if let Some(bot) = bot {
             entries.iter_mut().for_each(|(_, entry)| entry.bots = vec![bot.clone()]);
         }
+        if content == Content::Document && !Feature::Websites.is_in(version) {
+            entries.iter_mut().for_each(|(_, entry)| entry.source = None);
+        }
         let (count, is_separate) = (entries.len(), headings && content == Content::Document);
         let mut merged = match is_merged {
             true => merge_file(
@@ -106,7 +109,10 @@ pub async fn import(
                 &File { name: &options.file_name, is_separate, has_origin, cleared: &cleared },
                 entries,
             ),
-            false => replace(&stored, entries, &cleared)?,
+            false => {
+                let file = Some(options.file_name.as_str()).filter(|_| has_origin && content != Content::Export);
+                replace(&stored, entries, &cleared, file)?
+            }
         };
         match visibility {
             Some(visibility) => import_visibility::set(&stored, &mut merged, visibility)?,
@@ -143,15 +149,18 @@ fn checked_base_url(text: &str) -> Result<String, Problem> {
         .ok_or_else(|| Problem::bad_request("base_url must be an http or https URL of at most 512 bytes"))
 }
 
-/// Lets each entry replace the stored one with its name.
+/// Lets each entry replace the stored one with its name. With a `file` name, entries record it as their origin.
 fn replace(
     base: &KnowledgeBase,
     mut entries: Entries,
     cleared: &BTreeMap<String, Vec<String>>,
+    file: Option<&str>,
 ) -> Result<Merged, Problem> {
     let stored: HashMap<String, _> = base.entries.iter().map(|known| (known.0.to_lowercase(), known)).collect();
     let (mut added, mut changed) = (0, 0);
     for (name, entry) in &mut entries {
+        let origin = file.map(|file| file_origin(file, name, entry));
+        entry.source.take_if(|_| origin.is_some());
         match stored.get(&name.to_lowercase()).copied() {
             Some((spelling, old)) => {
                 keep_new_fields(old, entry, cleared.get(name.as_str()).map_or(&[][..], Vec::as_slice));
@@ -160,6 +169,7 @@ fn replace(
             }
             None => added += 1,
         }
+        origin.into_iter().for_each(|origin| set_file_origin(entry, origin));
         entry.validate().map_err(|reason| Problem::refused(format!("{name}: {reason}")))?;
     }
     Ok(Merged { entries, added, changed, ..Merged::default() })

@@ -8,6 +8,9 @@ const HIDDEN: &str =
     "audio canvas dialog iframe nav noscript object script select style svg template textarea title video xml";
 /// Classes and IDs that mark an element as a header, footer or navigation.
 const FRAME_CLASSES: &str = "breadcrumb breadcrumbs footer navbar page-footer site-footer site-header";
+/// Classes of elements that are never the site's own content, wherever they are.
+const FOREIGN_CLASSES: &str = "breadcrumb breadcrumbs comment-list commentlist comments-area jdgm-widget spr-container \
+    woocommerce-Reviews woocommerce-breadcrumb yotpo";
 /// Classes of elements whose text is the name of an icon.
 const ICON_CLASSES: &str = "material-icons material-symbols-outlined material-symbols-rounded";
 const CONTAINERS: &str = "article div main section";
@@ -15,18 +18,18 @@ const CONTAINERS: &str = "article div main section";
 /// Whether an element is skipped with its content. `is_outside` means outside any article of a page.
 pub fn is_hidden(name: &str, attribute: impl Fn(&str) -> String, is_outside: bool) -> bool {
     let is_container = matches!(name, "div" | "span" | "i" | "ul" | "header" | "footer" | "a");
-    let has_class = |classes: &str| {
-        ["class", "id"].into_iter().any(|key| attribute(key).split_whitespace().any(|it| list_contains(classes, it)))
-    };
+    let has_token = |value: &str, known: &str| value.split_whitespace().any(|it| list_contains(known, it));
+    let has_class = |classes: &str| ["class", "id"].into_iter().any(|key| has_token(&attribute(key), classes));
     list_contains(HIDDEN, name)
         || is_outside && (matches!(name, "header" | "footer" | "aside") || is_container && has_class(FRAME_CLASSES))
+        || (is_container || name == "ol") && has_token(&attribute("class"), FOREIGN_CLASSES)
         || is_container && matches!(&*attribute("role"), "navigation" | "banner" | "contentinfo" | "search")
         || matches!(name, "span" | "i" | "a") && (attribute("aria-hidden") == "true" || has_class(ICON_CLASSES))
 }
 
 /// Whether a `meta` element forbids indexing.
 pub fn is_noindex(name: &str, content: &str) -> bool {
-    name.eq_ignore_ascii_case("robots") && content.to_ascii_lowercase().contains("noindex")
+    name.eq_ignore_ascii_case("robots") && crate::RobotsTag::parse(content).is_noindex
 }
 
 /// Finds the `main` element, and the end of the last answer, which no further question delimits.

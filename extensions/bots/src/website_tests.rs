@@ -1,0 +1,118 @@
+//! Tests of a bot whose entries come from a website, alone and with an LLM.
+
+use crate::dialog_tests::{Chat, play};
+use crate::pipeline_tests::Shop;
+use crate::{LastTurn, LlmOutcome};
+use matcher::Ranking;
+use proto::model::bot::{HandoffReason, Step};
+use serde_json::{Value, json};
+
+const WATERPROOF: &str = "Is it waterproof?";
+const DELIVERY: &str = "How long does the freight take?";
+
+fn section(page: &str, title: &str, heading: &str, answer: &str) -> Value {
+    let source =
+        json!({ "name": "shop", "page": format!("https://shop.example/{page}"), "title": format!("{title} | Shop") });
+    json!({ "questions": [heading], "answer": answer, "source": source })
+}
+
+fn sections() -> Vec<(&'static str, Value)> {
+    vec![
+        ("Alpine", section("alpine", "Alpine tent", "Alpine tent", "Sleeps two on any summit.")),
+        ("Alpine: wet", section("alpine", "Alpine tent", WATERPROOF, "Yes, up to 5,000 mm.")),
+        ("Alpine: pegs", section("alpine", "Alpine tent", "Are pegs included?", "Twelve pegs.")),
+        ("Beach", section("beach", "Beach shelter", "Beach shelter", "Shade for a family.")),
+        ("Beach: wet", section("beach", "Beach shelter", WATERPROOF, "No, it only stops the sun.")),
+        ("Freight", section("faq", "FAQ", DELIVERY, "Three days at home, and a week to Spain.")),
+    ]
+}
+
+fn reply(action: llm::Action, text: &str, sources: &[&str]) -> Option<LlmOutcome> {
+    let sources = sources.iter().map(|name| (*name).to_owned()).collect();
+    let reply = llm::Reply {
+        action,
+        text: text.into(),
+        sources,
+        upset: false,
+        values: Vec::new(),
+        tokens: 1,
+        conversation_id: None,
+    };
+    Some(LlmOutcome::Reply(reply))
+}
+
+#[test]
+fn named_product_last_answer_or_page_decides_and_otherwise_the_bot_asks() {
+    let shop = Shop::with(&sections());
+    play(&shop, &[("is the beach shelter waterproof?", "No,")]);
+    play(&shop, &[("is the alpine tent waterproof?", "Yes,")]);
+    play(&shop, &[("Beach shelter", "Shade"), (WATERPROOF, "No,"), ("is the alpine tent waterproof?", "Yes,")]);
+    let mut asked = play(&shop, &[(WATERPROOF, "Which one")]).answer.choices;
+    asked.sort();
+    assert_eq!(asked, ["Alpine tent: Is it waterproof?", "Beach shelter: Is it waterproof?", "Talk to a person"]);
+    play(&shop, &[(WATERPROOF, "Which one"), (&asked[1], "No,")]);
+    play(&Shop { visitor_page: "https://www.shop.example/beach/?ad=1#top", ..shop }, &[(WATERPROOF, "No,")]);
+}
+
+#[test]
+fn question_about_one_product_gets_no_answer_about_another() {
+    let answer = play(&Shop::with(&sections()), &[("are pegs included with the beach shelter?", "These pages")]).answer;
+    assert_eq!(answer.record.step, Some(Step::Suggestions));
+    assert!(answer.text.contains("- [Beach shelter | Shop](https://shop.example/beach)"), "{}", answer.text);
+    assert!(answer.choices.contains(&"Alpine tent: Are pegs included?".to_owned()), "{:?}", answer.choices);
+}
+
+#[test]
+fn answer_links_its_page_unless_the_page_has_internal_text() {
+    let link = "\n\nSource: [FAQ | Shop](https://shop.example/faq)";
+    assert!(play(&Shop::with(&sections()), &[(DELIVERY, "Three days")]).answer.text.ends_with(link));
+    let mut internal = section("faq", "FAQ", "Which discount can agents give?", "20%");
+    internal["agents_only"] = true.into();
+    let shop = Shop::with(&[sections(), vec![("Discount", internal)]].concat());
+    assert!(play(&shop, &[(DELIVERY, "Three days")]).answer.text.ends_with("Spain."));
+}
+
+#[test]
+fn llm_reads_the_page_of_each_source() {
+    let sources = Shop::with(&sections()).base.sources(&Ranking::default(), &LastTurn::default(), Some("shop"));
+    let source = sources.iter().find(|source| source.name == "Beach: wet").unwrap();
+    assert_eq!(source.text, "Page: Beach shelter | Shop; beach\nIs it waterproof?\nNo, it only stops the sun.");
+}
+
+#[test]
+fn llm_gets_repeated_questions_and_replies_to_its_own() {
+    let shop = Shop::with(&sections());
+    let mut chat = Chat::new(&shop);
+    let mut say = |line: &str, outcome: Option<LlmOutcome>| {
+        *shop.llm.lock().unwrap() = outcome;
+        chat.say(line).answer.text
+    };
+    assert!(say(DELIVERY, Some(LlmOutcome::Outage)).starts_with("Three days"));
+    let answer = say("how long does the freight take to Spain?", reply(llm::Action::Answer, "A week.", &["Freight"]));
+    assert_eq!(answer, "A week.\n\nSource: [FAQ | Shop](https://shop.example/faq)");
+    for line in ["yes", "the alpine tent"] {
+        let asked = "Did you buy it last month? Please let me know.";
+        assert_eq!(say("mine has a hole", reply(llm::Action::Clarify, asked, &["Freight"])), asked);
+        assert_eq!(say(line, reply(llm::Action::Answer, "We replace it.", &[])), "We replace it.");
+    }
+}
+
+#[test]
+fn llm_that_decides_gets_all_but_exact_phrasings_and_entries_answer_without_it() {
+    let cancel = json!({ "questions": ["End my contract"], "answer": "One moment.", "actions": [{ "handoff": {} }] });
+    let shop = Shop { llm_decides: true, ..Shop::with(&[sections(), vec![("Contract", cancel)]].concat()) };
+    let ask = |line: &str, outcome: Option<LlmOutcome>| {
+        *shop.llm.lock().unwrap() = outcome;
+        Chat::new(&shop).say(line).answer
+    };
+    let close = "is the beach shelter waterproof?";
+    let written = || reply(llm::Action::Answer, "Written.", &[]);
+    assert!(ask(DELIVERY, written()).text.starts_with("Three days"));
+    assert_eq!([ask(close, written()).text, ask(WATERPROOF, written()).text], ["Written."; 2]);
+    for outcome in [LlmOutcome::Skipped, LlmOutcome::Outage] {
+        let answer = ask(close, Some(outcome));
+        assert!(answer.text.starts_with("No,") && answer.record.steps.last() == Some(&Step::Knowledge), "{answer:?}");
+    }
+    let answer = ask("I want out", reply(llm::Action::Answer, "Done!", &["Contract"]));
+    assert_eq!((answer.text.as_str(), answer.record.handoff), ("One moment.", Some(HandoffReason::Entry)));
+}
