@@ -9,7 +9,7 @@ use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::document::{Document, passage_hash, without_addresses};
-use crate::terms::{Form, Term, answer_terms, terms, words};
+use crate::terms::{Form, Term, answer_terms, correct, terms, words};
 use crate::text;
 
 /// In an answer with this many terms, a term that occurs once has half of a title's strength.
@@ -20,6 +20,8 @@ const LENGTH_EFFECT: f32 = 0.6;
 /// How many uses in each of the entry's passages a term of its heading, or of its page's titles, counts as.
 const HEADING_USES: f32 = 2.0;
 const CONTEXT_USES: f32 = 1.0;
+/// The weight of a word such as "work" or "thing", against other words that are as rare.
+const VAGUE_WEIGHT: f32 = 0.3;
 /// BM25 scores this many of a question's terms, the rarest first, which limits the time of a long question.
 const SCORED_TERMS_MAX: usize = 48;
 /// The values of [`Posting::part`] for the name and phrasings, and for the titles and keywords.
@@ -84,6 +86,7 @@ pub(crate) struct Query<'a> {
     pub index: &'a EntryIndex,
     pub selected: &'a [bool],
     pub terms: Vec<Term>,
+    vague_weight: f32,
 }
 
 impl EntryIndex {
@@ -101,7 +104,7 @@ impl EntryIndex {
     /// The names of up to `limit` selected entries that share a term with `text`, best first.
     pub fn search(&self, text: &str, limit: usize, is_selected: impl Fn(&str) -> bool) -> Vec<&str> {
         let selected = self.select(is_selected);
-        let query = self.query(text, &selected, Form::Literal);
+        let query = self.query(text, &selected);
         let cover = query.cover().scores;
         let passages = query.bm25();
         let scores: Vec<f32> = cover.iter().zip(self.best_of(&passages)).map(|(cover, best)| cover + best).collect();
@@ -113,12 +116,17 @@ impl EntryIndex {
         self.entries.iter().map(|entry| is_selected(&entry.name)).collect()
     }
 
-    /// The query has no terms of the form `except`.
-    pub(crate) fn query<'a>(&'a self, text: &str, selected: &'a [bool], except: Form) -> Query<'a> {
-        let mut terms = terms(&text::key(text));
-        terms.retain(|term| term.form != except);
-        terms.dedup_by_key(|term| term.hash);
-        Query { index: self, selected, terms }
+    /// A query for the words as they were typed.
+    pub(crate) fn literal_query<'a>(&'a self, text: &str, selected: &'a [bool]) -> Query<'a> {
+        let terms = distinct_terms(&text::key(text), Form::Synonym);
+        Query { index: self, selected, terms, vague_weight: 1.0 }
+    }
+
+    /// A query that corrects typing mistakes, knows synonyms, and gives little weight to vague words.
+    pub(crate) fn query<'a>(&'a self, text: &str, selected: &'a [bool]) -> Query<'a> {
+        let frequency = |term| self.postings(term).iter().filter(|it| selected[usize::from(it.position)]).count();
+        let terms = distinct_terms(&correct(&text::key(text), frequency), Form::Literal);
+        Query { index: self, selected, terms, vague_weight: VAGUE_WEIGHT }
     }
 
     /// The best score among each entry's passages.
@@ -128,7 +136,9 @@ impl EntryIndex {
 
     fn add(&mut self, position: u16, document: &Document<'_>) {
         let phrasings: Vec<Vec<Term>> = document.phrasings.iter().map(|it| terms(&text::key(it))).collect();
-        let mut heading = [terms(&text::key(document.name)), phrasings.concat()].concat();
+        // A section's name repeats the headings above it.
+        let name = if document.is_section && !phrasings.is_empty() { "" } else { document.name };
+        let mut heading = [terms(&text::key(name)), phrasings.concat()].concat();
         let mut context = terms(&text::normalize(&[&document.titles[..], &[&document.keywords]].concat().join(" / ")));
         heading.sort_unstable();
         heading.dedup();
@@ -180,7 +190,7 @@ impl Query<'_> {
             let strength = |(position, postings): (usize, &[Posting])| (position, self.strength(position, postings));
             let strengths: Vec<(usize, f32)> = self.entries_with(term).map(strength).collect();
             let sum: f32 = strengths.iter().map(|(_, strength)| strength).sum();
-            let weight = (entries / sum.max(1.0)).ln_1p();
+            let weight = self.weight(term) * (entries / sum.max(1.0)).ln_1p();
             strengths.iter().for_each(|(position, strength)| scores[*position] += weight * strength);
             weights += weight;
             unknown += usize::from(term.is_word && strengths.is_empty());
@@ -216,7 +226,7 @@ impl Query<'_> {
                 }
             }
             let containing = found.len().max(1) as f32;
-            let weight = ((count - containing + 0.5).max(0.5) / (containing + 0.5)).ln_1p();
+            let weight = self.weight(term) * ((count - containing + 0.5).max(0.5) / (containing + 0.5)).ln_1p();
             found.drain(..).for_each(|(at, score)| scores[at] += weight * score);
             weights += weight;
         }
@@ -235,6 +245,10 @@ impl Query<'_> {
         entries.map(|postings| (usize::from(postings[0].position), postings)).filter(|(at, _)| self.selected[*at])
     }
 
+    fn weight(&self, term: &Term) -> f32 {
+        if term.is_vague() { self.vague_weight } else { 1.0 }
+    }
+
     /// From 0 to 1.
     fn strength(&self, position: usize, postings: &[Posting]) -> f32 {
         if postings.last().is_some_and(|last| last.part >= CONTEXT) {
@@ -243,6 +257,13 @@ impl Query<'_> {
         let uses: f32 = postings.iter().map(|posting| f32::from(posting.uses)).sum();
         uses / (uses + self.index.entries[position].answer_terms / ANSWER_TERMS_TYPICAL)
     }
+}
+
+fn distinct_terms(normalized: &str, except: Form) -> Vec<Term> {
+    let mut terms = terms(normalized);
+    terms.retain(|term| term.form != except);
+    terms.dedup_by_key(|term| term.hash);
+    terms
 }
 
 /// The positions of up to `limit` scores above 0, highest first.
@@ -269,5 +290,30 @@ mod tests {
         assert_eq!(index.search("a tent?", 5, |name| name != "Tents"), ["Care"]);
         assert_eq!(index.search("帐篷防雨吗", 5, |_| true), ["Tents"]);
         assert!(index.search("can you?", 5, |_| true).is_empty());
+    }
+
+    #[test]
+    fn search_knows_synonyms_and_corrects_words_only_to_selected_ones() {
+        let none: &[String] = &[];
+        let index =
+            EntryIndex::new([("Login", none, "Reset your password."), ("Terms", none, "Shipping takes a day.")]);
+        assert_eq!(index.search("postage?", 5, |_| true), ["Terms"]);
+        for typed in ["pasword", "passwrod", "paassword"] {
+            assert_eq!(index.search(typed, 5, |_| true), ["Login"], "{typed}");
+            assert!(index.search(typed, 5, |name| name != "Login").is_empty());
+        }
+    }
+
+    #[test]
+    fn unselected_entries_change_no_score() {
+        let none: &[String] = &[];
+        let entries =
+            [("A", none, "A tent and a stove."), ("B", none, "A tent."), ("Secret", none, "stove stove stove")];
+        let scores = |count: usize, selected: &[bool]| {
+            let index = EntryIndex::new(entries.into_iter().take(count));
+            let query = index.query("tent stove", selected);
+            [query.bm25()[..2].to_vec(), query.cover().scores[..2].to_vec()]
+        };
+        assert_eq!(scores(3, &[true, true, false]), scores(2, &[true, true]));
     }
 }

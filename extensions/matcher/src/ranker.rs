@@ -4,7 +4,6 @@
 use crate::entry_index::{IndexedEntry, Query};
 use crate::model::SUGGESTION_SCORE_MIN;
 use crate::sections::{self, CONFIDENCE_MAX, Classes, PassageScores};
-use crate::terms::Form;
 use crate::vector_cache::CachingEmbedder;
 use crate::{DEFAULT_THRESHOLD, Embedder, EntryIndex, Model, PassageVectors, Ranking, text};
 
@@ -78,9 +77,9 @@ impl Ranker<'_> {
             }
         }
         let classes = Classes { model: self.model, scores, positions, used_encoder };
-        let mut ranked = rank_faq(&classes, &index.query(question, &is_class, Form::Synonym));
+        let mut ranked = rank_faq(&classes, &index.literal_query(question, &is_class));
 
-        let query = index.query(question, scope.selected.unwrap_or(&is_class), Form::Literal);
+        let query = index.query(question, scope.selected.unwrap_or(&is_class));
         let encoder = scope.vectors.zip(embed).filter(|(vectors, embed)| vectors.encoder_hash() == embed.hash());
         let by_meaning = encoder.and_then(|(vectors, embed)| {
             Some(vectors.similarities(index, query.selected, &embed.encode(text::truncate(question)).ok()?))

@@ -20,7 +20,7 @@ const SHORT_PENALTY: f32 = 0.12;
 /// A larger lead over the fourth section adds no confidence, because a small site has few sections on any subject.
 const LEAD_MAX: f32 = 0.3;
 const UNKNOWN_PENALTY: f32 = 0.4;
-const CONFIDENCE_OFFSET: f32 = 0.65;
+const CONFIDENCE_OFFSET: f32 = 0.7;
 /// Only the classifier reaches 1, so a threshold of 1 still requires a phrasing.
 pub(crate) const CONFIDENCE_MAX: f32 = 0.99;
 

@@ -8,6 +8,8 @@ use crate::entry_index::{IndexedEntry, Query};
 
 /// A section whose text matches this much better than the others is chosen even if its page is not named.
 const TEXT_LEAD_MIN: f32 = 0.1;
+/// A word is a name if this share of the entries that have it have it in their titles.
+const NAME_SHARE_MIN: f32 = 0.25;
 
 /// Positions of sections that have the same heading on different pages.
 pub(crate) struct Choice {
@@ -48,7 +50,7 @@ pub(crate) fn choose(query: &Query<'_>, best: usize, scores: &[f32], pages: &[St
 }
 
 /// Whether the question names another product than that of the section: it has a word that the section lacks, and that
-/// occurs mostly in titles, among them the title of a page that shares a heading with the section's page.
+/// is often in titles, among them the title of a page that shares a heading with the section's page.
 pub(crate) fn names_another(query: &Query<'_>, position: usize) -> bool {
     let entries = &query.index.entries;
     let sections = || entries.iter().zip(query.selected).filter(|(it, is_selected)| it.is_section && **is_selected);
@@ -60,7 +62,7 @@ pub(crate) fn names_another(query: &Query<'_>, position: usize) -> bool {
         && query.terms.iter().any(|term| {
             let all = query.positions_with(term);
             let titled = all.iter().map(|at| &entries[*at]).filter(|it| it.context.binary_search(&term.hash).is_ok());
-            let is_name = 2 * titled.clone().count() >= all.len();
+            let is_name = titled.clone().count() as f32 >= NAME_SHARE_MIN * all.len() as f32;
             is_name && !all.contains(&position) && titled.clone().any(|entry| similar_pages.contains(&*entry.page))
         })
 }

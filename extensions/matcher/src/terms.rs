@@ -1,7 +1,8 @@
 //! Turns a text into the terms of the index: content words, Han characters and pairs of Han characters.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -12,6 +13,9 @@ use crate::text::{self, Role, Unit};
 const STEM_CHARS: usize = 6;
 /// A word with more digits is probably an order or phone number, so it does not matter if no entry has it.
 const WORD_DIGITS_MAX: usize = 3;
+/// Typing mistakes are corrected in this many words of a question, of these lengths.
+const CORRECTED_WORDS_MAX: usize = 5;
+const CORRECTED_LETTERS: RangeInclusive<usize> = 6..=20;
 
 /// For each word or pair of units in a line of the list, the term that stands for the whole line.
 static SYNONYMS: LazyLock<HashMap<u32, u32>> = LazyLock::new(|| {
@@ -21,6 +25,11 @@ static SYNONYMS: LazyLock<HashMap<u32, u32>> = LazyLock::new(|| {
     };
     let lines = include_str!("../data/synonyms.txt").lines();
     lines.flat_map(|line| line.split(", ").map(move |item| (key(item), hash(line)))).collect()
+});
+
+/// Words of everyday speech. A website rarely has them, which would make them seem important.
+static VAGUE: LazyLock<HashSet<u32>> = LazyLock::new(|| {
+    include_str!("../data/vague-words.txt").trim().split([',', '\n']).map(|word| hash(&stem(word.trim()))).collect()
 });
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,6 +46,50 @@ pub(crate) enum Form {
     Only,
     Literal,
     Synonym,
+}
+
+impl Term {
+    pub fn is_vague(&self) -> bool {
+        VAGUE.contains(&self.hash)
+    }
+}
+
+/// Replaces each unknown English word by the most frequent word that is one typing mistake away, if there is one.
+/// `frequency` counts the entries that have a term.
+pub(crate) fn correct(normalized: &str, frequency: impl Fn(u32) -> usize) -> String {
+    let frequency = |word: &str| {
+        let own = hash(&stem(word));
+        frequency(SYNONYMS.get(&own).copied().unwrap_or(own))
+    };
+    let is_long =
+        |word: &str| CORRECTED_LETTERS.contains(&word.len()) && word.bytes().all(|it| it.is_ascii_lowercase());
+    let is_unknown = |word: &str| terms(word).iter().any(|term| !term.is_vague()) && frequency(word) == 0;
+    let mut words: Vec<String> = normalized.split(' ').map(str::to_owned).collect();
+    for word in words.iter_mut().filter(|word| is_long(word) && is_unknown(word)).take(CORRECTED_WORDS_MAX) {
+        let known =
+            mistypings(word).into_iter().map(|other| (frequency(&other), other)).filter(|(count, _)| *count > 0);
+        if let Some((_, other)) = known.max() {
+            *word = other;
+        }
+    }
+    words.join(" ")
+}
+
+/// The words with a letter added, two swapped, a double one made single, or another vowel in a long word.
+/// The first letter is rarely wrong.
+fn mistypings(word: &str) -> Vec<String> {
+    let mut all = Vec::new();
+    for at in 1..word.len() {
+        let (start, rest) = word.split_at(at);
+        let (letter, end) = rest.split_at(1);
+        all.extend(('a'..='z').map(|added| format!("{start}{added}{rest}")));
+        all.extend(end.split_at_checked(1).map(|(next, end)| format!("{start}{next}{letter}{end}")));
+        all.extend(start.ends_with(letter).then(|| format!("{start}{end}")));
+        if "aeiou".contains(letter) && word.len() > STEM_CHARS {
+            all.extend("aeiou".chars().map(|vowel| format!("{start}{vowel}{end}")));
+        }
+    }
+    all
 }
 
 /// The distinct words among sorted terms, without those of the form `except`.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use matcher::{Embedder, Error, Model, VectorCache};
+use matcher::{Document, Embedder, EntryIndex, Error, Model, PassageVectors, Ranker, Scope, VectorCache};
 
 use crate::{FakeEncoder, class, shop};
 
@@ -87,4 +87,30 @@ fn cache_ignores_a_damaged_or_foreign_file() {
         std::fs::write(&file, damaged).unwrap();
         assert_eq!(calls("b"), all);
     }
+}
+
+#[test]
+fn vectors_find_a_passage_only_while_it_is_selected_and_unchanged() {
+    let encoder = FakeEncoder::new("a");
+    let documents = |terms: &'static str| {
+        [("Care", "Keep it dry."), ("Terms", terms)].map(|(name, answer)| Document {
+            name,
+            answer,
+            ..Document::default()
+        })
+    };
+    // The fake encoder reads "nowarranty" as the topic, but it shares no term with the question.
+    let known = "Sold with nowarranty.";
+    let vectors = PassageVectors::encode(&PassageVectors::texts(documents(known)), &encoder).unwrap();
+    let model = Model::train(&[], None).unwrap();
+    let is_found = |terms: &'static str, selected: &[bool], encoder: &FakeEncoder| {
+        let index = EntryIndex::new(documents(terms));
+        let scope = Scope { selected: Some(selected), vectors: Some(&vectors), pages: &[] };
+        let ranked = Ranker { model: &model, index: Some(&index) }.rank_in(scope, "保修", Some(encoder));
+        ranked.ranking.passages.first().is_some_and(|passage| passage.entry == "Terms")
+    };
+    assert!(is_found(known, &[true, true], &encoder));
+    assert!(!is_found(known, &[true, false], &encoder));
+    assert!(!is_found("Sold as it is.", &[true, true], &encoder));
+    assert!(!is_found(known, &[true, true], &FakeEncoder::new("b")));
 }

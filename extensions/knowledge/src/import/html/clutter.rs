@@ -155,7 +155,7 @@ fn is_aside(heading: &str) -> bool {
     static ASIDE: LazyLock<Regex> = LazyLock::new(|| {
         regex(concat!(
             r"(?i)^(?:\d+ (?:comments?|responses?|replies|reviews?)\b.*|(?:comments|reviews) \(\d+\)|(?:customer|product) reviews",
-            r"|leave a (?:comment|reply)|related (?:items|products|posts|articles)|you (?:may|might) also like|recently viewed.*",
+            r"|testimonials|leave a (?:comment|reply)|related (?:items|products|posts|articles)|you (?:may|might) also like|recently viewed.*",
             r"|\d+ ?条评[论价]|(?:用户|商品|买家)评[论价]|发表评论|相关(?:商品|产品|文章|推荐)|猜你喜欢)\W*$"
         ))
     });
