@@ -1,1 +1,0 @@
-import{$ as e,K as t,U as n,et as r,f as i}from"./admin-Xy2cu0ou.js";function a(){let a=n(),o=t(),s=`${o.api.nodes[0]??``}help/${encodeURIComponent(o.account.site)}`;return r(`a`,{class:`btn small`,href:s,target:`_blank`,rel:`noopener noreferrer`,children:[r(e,{path:i,size:14}),a(`help_center.open`)]})}export{a as t};

@@ -1,1 +1,0 @@
-import{at as e}from"./admin-Xy2cu0ou.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-D1WnQhk3.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./admin-B_vWVQpr.css"])))=>i.map(i=>d[i]);
-import{G as e,K as t,nt as n,vt as r,yt as i}from"./admin-Xy2cu0ou.js";function a(){let a=t(),o=e(`end-to-end`).value,s=o?.enabled&&crypto.subtle?o.signing_key:void 0,[c,l]=r();return i(()=>{s&&n(()=>import(`./keys-Ceo_FzTx.js`).then(e=>e.trustedFingerprint(a,s)),__vite__mapDeps([0]),import.meta.url).then(l)},[a,s]),s?c:void 0}export{a as t};

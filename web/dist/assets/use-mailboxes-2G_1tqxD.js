@@ -1,1 +1,0 @@
-import{G as e}from"./admin-Xy2cu0ou.js";function t(){let t=e(`inbox/counts?summary=true&max_age_ms=1000`).value?.mailboxes;return t&&new Map(t.map(({mailbox:e,title:t})=>[e,t]))}export{t};

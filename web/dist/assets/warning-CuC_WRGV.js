@@ -1,1 +1,0 @@
-import{$ as e,H as t,et as n}from"./admin-Xy2cu0ou.js";function r({children:r}){return n(`p`,{class:`warning`,children:[n(e,{path:t,size:16}),n(`span`,{children:r})]})}function i({texts:e}){return n(`div`,{class:`warnings`,"aria-live":`polite`,children:e.map((e,t)=>n(r,{children:e},t))})}export{i as n,r as t};
