@@ -964,8 +964,12 @@ export interface components {
         readonly EntrySource: {
             readonly gone?: boolean;
             readonly hashes?: readonly number[];
+            readonly headings?: readonly string[];
             readonly name?: string;
+            readonly other_titles?: readonly string[];
             readonly page?: string;
+            readonly repeated?: boolean;
+            readonly title?: string;
         };
         readonly EntryValueType: "order_number" | "phone" | "email";
         readonly EntryView: {
