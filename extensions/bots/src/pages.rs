@@ -6,6 +6,9 @@ use knowledge::{Entry, Origin};
 use percent_encoding::percent_decode_str;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The titles of this many folders of a page's path describe its entries.
+const FOLDERS_MAX: usize = 4;
+
 #[derive(Default)]
 pub(crate) struct Pages {
     /// By [`key`].
@@ -83,7 +86,8 @@ pub(crate) fn keywords(origin: &Origin, titles: &BTreeMap<&str, &str>) -> String
         return origin.other_titles.join(" / ");
     }
     let page = key(&origin.page);
-    let above = page.match_indices('/').skip(1).filter_map(|(end, _)| titles.get(&page[..end]).copied());
+    let above =
+        page.match_indices('/').skip(1).take(FOLDERS_MAX).filter_map(|(end, _)| titles.get(&page[..end]).copied());
     [path(origin).as_str()].into_iter().chain(above).collect::<Vec<_>>().join(" / ")
 }
 

@@ -216,8 +216,9 @@ impl Query<'_> {
         let mut found = Vec::new();
         for term in terms {
             for (position, postings) in self.entries_with(term) {
-                let uses =
-                    |part| postings.iter().find(|it| usize::from(it.part) == part).map_or(0.0, |it| it.uses.into());
+                let mut uses = [0_u8; HEADING as usize + 1];
+                postings.iter().for_each(|posting| uses[usize::from(posting.part)] = posting.uses);
+                let uses = |part: usize| f32::from(uses[part]);
                 let in_titles = HEADING_USES * uses(HEADING.into()) + CONTEXT_USES * uses(CONTEXT.into());
                 for (part, at) in entries[position].passages.clone().enumerate() {
                     let length = 1.0 - LENGTH_EFFECT + LENGTH_EFFECT * passages[at].terms / mean_length;
