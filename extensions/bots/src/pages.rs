@@ -26,7 +26,10 @@ pub(crate) struct Link {
 impl Pages {
     pub fn new(entries: &BTreeMap<String, Entry>) -> Pages {
         let page = |entry: &Entry| entry.source.as_ref().map(|origin| key(&origin.page).to_owned());
-        let internal = entries.values().filter(|entry| entry.agents_only).filter_map(page).collect();
+        let hidden = entries.values().filter(|entry| entry.agents_only).filter_map(|entry| entry.source.as_ref());
+        let titles: BTreeSet<&String> = hidden.flat_map(|origin| &origin.other_titles).collect();
+        let repeats_hidden = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| titles.contains(&origin.title));
+        let internal = entries.values().filter(|it| it.agents_only || repeats_hidden(it)).filter_map(page).collect();
         Pages { all: entries.values().filter_map(page).collect(), internal }
     }
 }

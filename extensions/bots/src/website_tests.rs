@@ -68,8 +68,11 @@ fn answer_links_its_page_unless_the_page_has_internal_text() {
     assert!(play(&Shop::with(&sections()), &[(DELIVERY, "Three days")]).answer.text.ends_with(link));
     let mut internal = section("faq", "FAQ", "Which discount can agents give?", "20%");
     internal["agents_only"] = true.into();
+    internal["source"]["other_titles"] = json!(["Beach shelter | Shop"]);
     let shop = Shop::with(&[sections(), vec![("Discount", internal)]].concat());
-    assert!(play(&shop, &[(DELIVERY, "Three days")]).answer.text.ends_with("Spain."));
+    for row in [(DELIVERY, "Three days"), ("Beach shelter", "Shade")] {
+        assert!(!play(&shop, &[row]).answer.text.contains("https"), "{row:?}");
+    }
 }
 
 #[test]

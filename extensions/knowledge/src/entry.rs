@@ -133,15 +133,19 @@ pub struct Origin {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 20)]
     pub other_titles: Vec<String>,
+    /// Whether the entry was for agents only before its whole source was, so that it stays so afterward.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stays_internal: bool,
 }
 
 impl Origin {
     /// Whether it has a field that needs `Feature::Websites`.
     pub fn has_context(&self) -> bool {
-        !self.title.is_empty() || !self.headings.is_empty() || self.repeated || !self.other_titles.is_empty()
+        let has_titles = !(self.title.is_empty() && self.headings.is_empty() && self.other_titles.is_empty());
+        has_titles || self.repeated || self.stays_internal
     }
 
-    /// Removes the fields that need `Feature::Websites`.
+    /// Removes the titles and headings, which need `Feature::Websites`.
     pub fn remove_context(&mut self) {
         (self.title, self.headings, self.repeated, self.other_titles) = Default::default();
     }
@@ -218,6 +222,16 @@ impl Entry {
         }
         self.agents_only = visibility == Visibility::Agents && !self.is_flow();
         self.public = visibility == Visibility::Public && !self.is_flow();
+    }
+
+    /// Follows a change of its source's visibility, unless an admin has made the entry internal.
+    pub fn follow_source(&mut self, before: Visibility, visibility: Visibility) {
+        let Some(origin) = &mut self.source else { return };
+        let is_hidden = self.agents_only && (before != Visibility::Agents || origin.stays_internal);
+        origin.stays_internal = is_hidden && visibility == Visibility::Agents;
+        if !is_hidden {
+            self.set_visibility(visibility);
+        }
     }
 
     /// Removes the title and headings if the entry is too large with them, and then a file's origin too.
@@ -421,6 +435,17 @@ mod tests {
             ("category", json!("退".repeat(34)), "category"),
         ] {
             assert!(check(field, value).unwrap_err().contains(message), "{message}");
+        }
+    }
+
+    #[test]
+    fn entry_that_was_made_internal_stays_so_whatever_its_source_becomes() {
+        for agents_only in [false, true] {
+            let mut entry = Entry { agents_only, source: Some(Origin::default()), ..Entry::default() };
+            entry.follow_source(Visibility::Bots, Visibility::Agents);
+            assert!(entry.agents_only);
+            entry.follow_source(Visibility::Agents, Visibility::Public);
+            assert_eq!((entry.agents_only, entry.public), (agents_only, !agents_only));
         }
     }
 

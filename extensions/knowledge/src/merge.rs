@@ -3,12 +3,17 @@
 //! Invariant: such a value is never replaced, and no entry is deleted.
 
 mod copies;
+mod internal;
 #[cfg(test)]
 mod tests;
 
 use crate::{Entry, NAME_BYTES_MAX, Origin, PAGE_BYTES_MAX};
+use internal::Internal;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap, HashSet};
+
+/// A shorter answer, such as "Yes", does not show that two headings ask the same.
+const TELLING_ANSWER_BYTES_MIN: usize = 40;
 
 pub type Entries = Vec<(String, Entry)>;
 
@@ -142,6 +147,16 @@ pub fn merge_pages<'a>(
     merger.add_pages(imported, &lost);
     let live = || own().filter(|(_, entry, origin)| entry.on && !origin.gone);
     let mut gone: Vec<_> = live().filter(|(name, _, origin)| is_lost(name, origin, &merger.claimed)).collect();
+    // Earlier releases imported cards and forms, without a title. One that is in use may still be on its page.
+    let has_title = |page: &&Page| page.entries.iter().flatten().any(|(_, entry)| has_context(entry));
+    let titled: HashSet<&str> = pages.iter().filter(has_title).map(|page| page.address.as_str()).collect();
+    let is_spared = |entry: &Entry, origin: &Origin| {
+        !origin.has_context() && titled.contains(origin.page.as_str()) && is_in_use(entry, origin)
+    };
+    for (name, _, _) in gone.extract_if(.., |(_, entry, origin)| is_spared(entry, origin)) {
+        let warning = format!("\"{name}\" was not found on its page, but stays on because it is edited or published");
+        merger.merged.warnings.push(warning);
+    }
     if missing == Missing::TurnOffFew && 2 * gone.len() > live().count() {
         return Err(MostlyGone { gone: gone.len(), total: live().count() });
     }
@@ -206,18 +221,16 @@ impl<'a> Merger<'a> {
             let page = Some(origin.page.as_str()).filter(|_| !origin.repeated);
             by_hash.extend(origin.hashes.iter().map(|hash| ((page, *hash), *name)));
         }
-        // A rewritten section looks like a new entry, which must not reveal what was for agents only.
-        let internal = lost.iter().filter(|(name, origin)| self.stored[*name].agents_only && !origin.gone);
-        let internal_pages: HashSet<&str> = internal.map(|(_, origin)| origin.page.as_str()).collect();
+        let internal = Internal::new(self.stored, self.source, lost);
         for Candidate { page, name, mut entry, found, .. } in imported.into_iter().filter(|it| !it.is_deleted) {
-            let answer = answer_hash(&entry);
-            let earlier = [by_hash.get(&(Some(page), answer)), by_hash.get(&(None, answer)), by_key.get(&key(name))];
+            let answer = (entry.answer.len() >= TELLING_ANSWER_BYTES_MIN).then(|| answer_hash(&entry));
+            let by_answer = |page| by_hash.get(&(page, answer?));
+            let earlier = [by_answer(Some(page)), by_answer(None), by_key.get(&key(name))];
             let found = found.or_else(|| earlier.into_iter().flatten().copied().find(|it| !self.claimed.contains(it)));
             self.claimed.extend(found);
-            if found.is_none() && internal_pages.contains(page) {
+            if let Some(like) = internal.resembled(page, &entry).filter(|_| found.is_none()) {
                 entry.agents_only = true;
-                let warning = format!("\"{name}\" is for agents only, like an entry that its page no longer has");
-                self.merged.warnings.push(warning);
+                self.merged.warnings.push(format!("\"{name}\" is for agents only, like {like}"));
             }
             self.add(found, (page, name), entry, true, false);
         }
@@ -244,7 +257,8 @@ impl<'a> Merger<'a> {
         let is_changed = old.is_some_and(|old| *old != entry);
         // If a file changes an entry of a website, that counts as an edit.
         if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {
-            entry.source = Some(origin);
+            let stays_internal = entry.source.as_ref().is_some_and(|old| old.stays_internal);
+            entry.source = Some(Origin { stays_internal, ..origin });
             entry.fit_source();
         }
         if let Err(error) = entry.validate() {
@@ -312,6 +326,15 @@ impl<'a> Merger<'a> {
 fn origin(source: &str, page: &str, name: &str, imported: &Entry) -> Origin {
     let context = imported.source.clone().unwrap_or_default();
     Origin { name: source.into(), page: page.into(), hashes: hashes(name, imported), gone: false, ..context }
+}
+
+fn has_context(entry: &Entry) -> bool {
+    entry.source.as_ref().is_some_and(Origin::has_context)
+}
+
+/// Whether an admin has edited or published an entry since its import.
+fn is_in_use(entry: &Entry, origin: &Origin) -> bool {
+    hashes("", &Entry { agents_only: false, ..entry.clone() })[1..].iter().any(|hash| !origin.hashes.contains(hash))
 }
 
 fn page_of_file(name: &str) -> String {

@@ -98,6 +98,7 @@ fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts>
     if !writer.is_page {
         return Ok(writer.parts);
     }
+    writer.clutter.blank_forms(&mut writer.parts);
     if out.options.is_fetched {
         writer.clutter.blank_out(&mut writer.parts);
     }
@@ -179,8 +180,10 @@ impl Writer {
             *depth += usize::from(hidden == name);
             return Ok(());
         }
-        let is_label = self.is_page && self.clutter.open(name, &attribute("type"), self.parts.len());
-        if is_label || page::is_hidden(name, |key| attribute(key).into_owned(), self.is_page && self.articles == 0) {
+        if name == "textarea" {
+            self.clutter.add_field();
+        }
+        if page::is_hidden(name, |key| attribute(key).into_owned(), self.is_page && self.articles == 0) {
             self.hidden = (!tag.self_closing).then(|| (name.to_owned(), 1));
             return Ok(());
         }
@@ -236,6 +239,7 @@ impl Writer {
             }
             _ => self.open_block(name),
         }
+        self.clutter.open(name, &attribute("type"), self.parts.len());
         Ok(())
     }
 

@@ -155,14 +155,23 @@ fn live(base: &Base) -> Vec<&str> {
 
 #[test]
 fn reworded_heading_keeps_its_article() {
+    let answer = "Send it back within 30 days for a full refund.";
     let mut base = Base::new();
-    refresh(&mut base, &[page("/a", &[("Returns?", "30 days")])], Missing::TurnOffFew);
+    refresh(&mut base, &[page("/a", &[("Returns?", answer)])], Missing::TurnOffFew);
     base.get_mut("Returns?").unwrap().public = true;
     for _ in 0..2 {
-        refresh(&mut base, &[page("/a", &[("Can I return it?", "30 days")])], Missing::TurnOffFew);
+        refresh(&mut base, &[page("/a", &[("Can I return it?", answer)])], Missing::TurnOffFew);
         assert_eq!(live(&base), ["Returns?"]);
         assert!(base["Returns?"].is_article() && base["Returns?"].questions == ["Can I return it?"]);
     }
+}
+
+#[test]
+fn another_question_with_the_same_short_answer_is_a_new_entry() {
+    let mut base = Base::new();
+    refresh(&mut base, &[page("/a", &[("Waterproof?", "Yes")])], Missing::TurnOffAll);
+    refresh(&mut base, &[page("/a", &[("Washable?", "Yes")])], Missing::TurnOffAll);
+    assert_eq!(live(&base), ["Washable?"]);
 }
 
 #[test]
@@ -208,4 +217,25 @@ fn stored_copies_are_turned_off_unless_an_admin_changed_them() {
         let counts = refresh(&mut base, &titles.map(|title| product(title, &text)), Missing::TurnOffFew);
         assert_eq!((counts[2], live(&base)), (turned_off, vec!["Shipping (B)", "Shipping (C)"]));
     }
+}
+
+#[test]
+fn new_section_is_internal_if_its_page_or_its_text_is() {
+    let mut base = Base::new();
+    refresh(&mut base, &[page("/staff", &[("Door code?", "1234")])], Missing::TurnOffAll);
+    base.get_mut("Door code?").unwrap().agents_only = true;
+    let staff = page("/staff", &[("Door code?", "1234"), ("Alarm?", "Off")]);
+    refresh(&mut base, &[staff, page("/copy", &[("Door code?", "1234"), ("Zip code?", "1234")])], Missing::TurnOffAll);
+    assert_eq!(["Alarm?", "Door code? (copy)", "Zip code?"].map(|name| base[name].agents_only), [true, true, false]);
+}
+
+#[test]
+fn entries_of_an_earlier_release_stay_on_if_they_are_in_use() {
+    let mut base = Base::new();
+    let old = [("Card", "1"), ("Edited", "2"), ("Published", "3"), ("Text", "4")];
+    refresh(&mut base, &[page("/A", &old)], Missing::TurnOffFew);
+    base.get_mut("Edited").unwrap().answer = "Mine".into();
+    base.get_mut("Published").unwrap().public = true;
+    assert_eq!(refresh(&mut base, &[product("A", &old[3..])], Missing::TurnOffFew), [0, 0, 1, 2]);
+    assert_eq!(live(&base), ["Edited", "Published", "Text"]);
 }

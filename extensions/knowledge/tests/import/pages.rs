@@ -91,6 +91,13 @@ fn forms_cards_and_lists_of_links_are_not_entries() {
 }
 
 #[test]
+fn condition_in_a_label_is_kept() {
+    let condition = "We will not install on tank water, because that voids the warranty.";
+    let page = format!("<html><h1>Water</h1>Mains only.<form><label>Agree</label><label>{condition}</label></form>");
+    assert_eq!(read_fetched(page).1, [format!("Water [Water] Mains only.\n\n{condition}")]);
+}
+
+#[test]
 fn entries_have_their_page_title_and_headings() {
     let page =
         "<html><title> Alpine\n tent </title><svg><title>Logo</title></svg><h1>Alpine</h1><h2>FAQ</h2><h3>Dry?</h3>Yes";

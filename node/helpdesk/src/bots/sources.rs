@@ -179,10 +179,9 @@ async fn set_visibility(
     let version = app.cluster.version();
     let prepare = move || {
         let is_own = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| origin.name == source);
-        let is_hidden = |entry: &Entry| entry.agents_only && before != Visibility::Agents;
-        let own = stored.entries.iter().filter(|(_, entry)| is_own(entry) && !is_hidden(entry));
+        let own = stored.entries.iter().filter(|(_, entry)| is_own(entry));
         let mut own: Vec<(&String, Entry)> = own.map(|(name, entry)| (name, entry.clone())).collect();
-        own.iter_mut().for_each(|(_, entry)| entry.set_visibility(visibility));
+        own.iter_mut().for_each(|(_, entry)| entry.follow_source(before, visibility));
         to_items(version, &stored, own.iter().map(|(name, entry)| (*name, entry)))
     };
     let items = background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;

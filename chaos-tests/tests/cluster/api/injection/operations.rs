@@ -51,8 +51,10 @@ pub const OPEN: [&str; 37] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 23] = [
+const QUERIES: [&str; 25] = [
     "knowledge_list query category",
+    "knowledge_list query page",
+    "knowledge_list query source",
     "conversations_transcript query language",
     "conversations_transcript query zone",
     "conversations_upload query name",
@@ -445,7 +447,8 @@ fn bot_bodies(operation: &str, at: &Target) -> Vec<Value> {
         "knowledge_set" => vec![
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "category": "Orders", "bots": ["custom"],
                 "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
-            json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md" } }),
+            json!({ "on": false, "answer": "Yes", "source": { "name": "shop", "page": "faq.md", "title": "FAQ",
+                "headings": ["Orders"], "other_titles": ["Help"] } }),
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "call": "main", "buttons": [{ "text": "Go", "entry": "B" }],
                 "ask": [{ "attribute": "a", "prompt": "A?", "choices": ["x"] }] }),
             json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "ask": [{ "attribute": "a", "prompt": "A?", "pattern": "x" }] }),

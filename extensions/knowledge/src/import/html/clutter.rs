@@ -11,6 +11,8 @@ use std::sync::LazyLock;
 
 /// A form with more text probably wraps the page's content. Unit: bytes.
 const FORM_BYTES_MAX: usize = 1_000;
+/// A longer label states a condition that visitors accept. Unit: bytes.
+const LABEL_BYTES_MAX: usize = 60;
 /// The most text below the heading of a card, in bytes.
 const CARD_BYTES_MAX: usize = 400;
 /// This many links in a row to places on the same page are a table of contents.
@@ -39,7 +41,10 @@ pub struct Clutter {
     links: BTreeMap<usize, LinkKind>,
     /// The first part of the open form, and whether visitors can type in that form.
     form: Option<(usize, bool)>,
-    forms: Vec<Range<usize>>,
+    /// The first part of the open label.
+    label: Option<usize>,
+    /// The parts of forms and labels, and the most text with which they are clutter.
+    forms: Vec<(Range<usize>, usize)>,
 }
 
 impl LinkKind {
@@ -58,22 +63,27 @@ impl LinkKind {
 }
 
 impl Clutter {
-    /// Returns whether the element is the label of a form's field.
-    pub fn open(&mut self, name: &str, input_type: &str, parts: usize) -> bool {
-        match (name, &mut self.form) {
-            ("form", None) => self.form = Some((parts, false)),
-            ("textarea", Some((_, has_field))) => *has_field = true,
-            ("input", Some((_, has_field))) => *has_field |= matches!(input_type, "email" | "password" | "search"),
-            ("label" | "legend", Some(_)) => return true,
+    pub fn open(&mut self, name: &str, input_type: &str, parts: usize) {
+        match name {
+            "form" if self.form.is_none() => self.form = Some((parts, false)),
+            "input" if matches!(input_type, "email" | "password" | "search") => self.add_field(),
+            "label" if self.form.is_some() => self.label = Some(parts),
             _ => {}
         }
-        false
+    }
+
+    /// Notes a field in which visitors type.
+    pub fn add_field(&mut self) {
+        self.form.iter_mut().for_each(|(_, has_field)| *has_field = true);
     }
 
     pub fn close(&mut self, name: &str, parts: usize) {
         self.link.take_if(|_| name == "a");
+        if let Some(start) = self.label.take_if(|_| name == "label") {
+            self.forms.push((start..parts, LABEL_BYTES_MAX));
+        }
         if let Some((start, true)) = self.form.take_if(|_| name == "form") {
-            self.forms.push(start..parts);
+            self.forms.push((start..parts, FORM_BYTES_MAX));
         }
     }
 
@@ -94,16 +104,20 @@ impl Clutter {
     /// Call this when the parts from this index on are replaced.
     pub fn forget_from(&mut self, part: usize) {
         self.links.split_off(&part);
-        while self.forms.pop_if(|form| form.end > part).is_some() {}
+        while self.forms.pop_if(|(form, _)| form.end > part).is_some() {}
     }
 
-    /// Replaces the clutter with blank lines, so that the other parts keep their indexes.
-    pub fn blank_out(&self, parts: &mut Parts) {
-        for form in &self.forms {
-            if let Some(form) = parts.get_mut(form.clone()).filter(|form| text_bytes(form) <= FORM_BYTES_MAX) {
+    /// Replaces forms and their labels with blank lines, so that the other parts keep their indexes.
+    pub fn blank_forms(&self, parts: &mut Parts) {
+        for (range, bytes_max) in &self.forms {
+            if let Some(form) = parts.get_mut(range.clone()).filter(|form| text_bytes(form) <= *bytes_max) {
                 blank(form);
             }
         }
+    }
+
+    /// Does the same with the other clutter.
+    pub fn blank_out(&self, parts: &mut Parts) {
         let is_title = |part: &Part| matches!(part, Part::Heading(..) | Part::Question(_));
         let mut start = 0;
         let mut aside_level = None;
