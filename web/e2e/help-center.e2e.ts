@@ -61,6 +61,8 @@ test('an image that is uploaded in the editor appears in the preview, the page a
   await editor.getByRole('textbox', { name: 'Answer' }).press('Control+End')
   const buffer = await editor.getByRole('table').screenshot()
   await editor.locator('input[type=file]').setInputFiles({ name: 'keys.png', mimeType: 'image/png', buffer })
+  await expect.poll(() => editor.getByRole('textbox', { name: 'Answer' }).inputValue()).toContain('![](image:')
+  await admin.keyboard.type('keys')
   await hasLoaded(editor.getByRole('img', { name: 'keys' }))
   await saveDialog(admin)
 

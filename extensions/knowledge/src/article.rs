@@ -1,11 +1,13 @@
 //! Renders an answer as an article, which can have headings, tables and images, and as a text for chat.
 //! `pulldown-cmark` finds the blocks and images. The lines in them follow the rules of [`crate::markdown`], so that a
 //! sentence looks the same in chat and in an article.
-//! Invariant: an answer without headings, tables and images is rendered and sent exactly like a chat message.
+//! Invariant: an answer without headings, tables and images is sent unchanged. Unless it has a nested list, it is also
+//! rendered exactly like a chat message.
 
 mod chat;
 mod html;
 mod outline;
+mod tables;
 #[cfg(test)]
 mod tests;
 
@@ -19,14 +21,18 @@ pub const IMAGE_SCHEME: &str = "image:";
 /// The length of an image's ID, in hexadecimal digits.
 pub const IMAGE_ID_DIGITS: usize = 16;
 
-/// Whether the answer has a heading, a table or an image.
+/// Whether the answer has a heading, a table, an image or a nested list.
 pub fn is_rich(answer: &str) -> bool {
-    Outline::of(answer).is_some()
+    Outline::of(&tables::separate(answer)).is_some()
 }
 
 /// The IDs of the uploaded images that the article shows.
 pub fn image_ids(answer: &str) -> Vec<String> {
-    let outline = answer.contains(IMAGE_SCHEME).then(|| Outline::of(answer)).flatten();
+    if !answer.contains(IMAGE_SCHEME) {
+        return Vec::new();
+    }
+    let answer = tables::separate(answer);
+    let outline = Outline::of(&answer);
     let id = |target| if let Target::Upload(id) = target { Some(id) } else { None };
     outline.into_iter().flat_map(|outline| outline.images).filter_map(|image| id(image.target)).collect()
 }

@@ -15,8 +15,22 @@ it('separates a table from the text around it', () => {
     expect(applied(text, insertTable(text, caret(text.length), 'C'))).toBe('a\n\n| C 1 | C 2 |\n|---|---|\n|  |  |\n\n')
 })
 
-it('puts an image on its own line, and describes it by its name', () => {
-  expect(applied('a\nb', insertImage('a\nb', caret(1), 'main_menu[2].png', 'image:1'))).toBe(
-    'a\n![main menu 2](image:1)\nb',
-  )
+it('puts an image on its own line, with the caret in its empty description', () => {
+  const edit = insertImage('a\nb', caret(1), 'image:1')
+  expect(applied('a\nb', edit)).toBe('a\n![](image:1)\nb')
+  expect(edit.select).toEqual(caret('\n!['.length))
+})
+
+it('puts an image below the table that has the caret', () => {
+  const table = '| C 1 | C 2 |\n|---|---|\n|  |  |'
+  const text = `a\n\n${table}\n\nb`
+  for (const at of [3, 8, 3 + table.length])
+    expect(applied(text, insertImage(text, caret(at), 'image:1'))).toBe(`a\n\n${table}\n\n![](image:1)\n\nb`)
+  expect(insertImage('a | b\nc | d', caret(5), 'image:1').from).toBe(5)
+})
+
+it('inserts after the image that has the caret', () => {
+  const text = '![](image:1)\n'
+  expect(applied(text, insertImage(text, caret(2), 'image:2'))).toBe('![](image:1)\n![](image:2)\n')
+  expect(insertTable(text, caret(2), 'C').from).toBe(text.length - 1)
 })

@@ -112,7 +112,7 @@ function useUploads(edit: Edit) {
     try {
       for (const file of waiting.current) {
         const { url } = await api.write<SiteResponse<'ArticleImage'>>('POST', 'article-images', file)
-        edit((text, selection) => insertImage(text, selection, file.name, url))
+        edit((text, selection) => insertImage(text, selection, url))
       }
     } finally {
       waiting.current = []

@@ -1,7 +1,7 @@
 //! Reduces an article to the Markdown of chat messages, which every channel can show.
 
 use super::outline::{Outline, Piece, Target};
-use super::{link, path_segment};
+use super::{link, path_segment, tables};
 use crate::Entry;
 use pulldown_cmark::{Event, Tag, TagEnd};
 use std::borrow::Cow;
@@ -13,6 +13,8 @@ const TEXT_BYTES_MAX: usize = 15_000;
 const LABEL_BYTES_MAX: usize = 2_000;
 /// Replaces an answer that has only images without a description.
 const EMPTY_TEXT: &str = "[Image]";
+/// Marks the place of an image without a description, until its line is removed.
+const NO_DESCRIPTION: &str = "\0";
 
 /// The text that is sent for an entry. If it was reduced from a public article, it ends with a link to that article.
 /// `articles_url` is the start of the help center's article URLs, ending in a slash.
@@ -27,7 +29,8 @@ pub fn chat_text<'a>(name: &str, entry: &'a Entry, articles_url: Option<&str>) -
 
 /// Turns headings into bold lines, tables into lists, and images into their description. Any other answer is borrowed.
 pub fn to_chat(answer: &str) -> Cow<'_, str> {
-    let Some(outline) = Outline::of(answer) else { return answer.into() };
+    let source = &*tables::separate(answer);
+    let Some(outline) = Outline::of(source).filter(|outline| outline.needs_chat_text) else { return answer.into() };
     let mut text = String::new();
     let mut copied = 0;
     let mut label_room = LABEL_BYTES_MAX;
@@ -40,19 +43,43 @@ pub fn to_chat(answer: &str) -> Cow<'_, str> {
             }
             _ => continue,
         };
-        text.extend([plain(&outline, copied..range.start), replacement]);
-        copied = range.start + answer[range.clone()].trim_end().len();
+        text.extend([marked(&outline, copied..range.start), replacement]);
+        copied = range.start + source[range.clone()].trim_end().len();
     }
-    text.push_str(&plain(&outline, copied..answer.len()));
-    match text.trim() {
+    text.push_str(&marked(&outline, copied..source.len()));
+    match without_marks(&text).trim() {
         "" => EMPTY_TEXT.to_owned().into(),
         text if text.len() > TEXT_BYTES_MAX => format!("{}…", &text[..text.floor_char_boundary(TEXT_BYTES_MAX)]).into(),
         text => text.to_owned().into(),
     }
 }
 
+/// Removes the marks of images without a description, and the lines that have nothing else.
+fn without_marks(text: &str) -> String {
+    let mut result = String::new();
+    let mut is_after_blank = true;
+    let mut skips_blank = false;
+    for line in text.split_inclusive('\n') {
+        // A link needs a label.
+        let rest = line.replace("[\0](", "[Image](").replace(NO_DESCRIPTION, "");
+        let is_blank = rest.trim().is_empty();
+        if line.contains(NO_DESCRIPTION) && matches!(rest.trim(), "" | "-" | "*" | ">") {
+            skips_blank = is_after_blank;
+        } else if !(std::mem::take(&mut skips_blank) && is_blank) {
+            result.push_str(&rest);
+            is_after_blank = is_blank;
+        }
+    }
+    result
+}
+
 fn plain(outline: &Outline<'_>, range: Range<usize>) -> String {
+    without_marks(&marked(outline, range))
+}
+
+fn marked(outline: &Outline<'_>, range: Range<usize>) -> String {
     outline.text(range, |image| match &image.target {
+        Target::Upload(_) if image.description.trim().is_empty() => NO_DESCRIPTION.to_owned(),
         Target::Upload(_) => image.description.clone(),
         Target::Web(url) => link(&image.description, url),
     })

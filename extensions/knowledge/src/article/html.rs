@@ -1,8 +1,8 @@
 //! Renders an article as HTML.
 //! Invariant: `ammonia` writes the output, which has only listed elements and attributes. HTML in an answer stays text.
 
-use super::link;
 use super::outline::{Outline, Piece, Target};
+use super::{link, tables};
 use crate::html::escape;
 use crate::markdown;
 use ammonia::Builder;
@@ -16,9 +16,10 @@ const TAGS: &str = "a blockquote br code div h2 h3 h4 h5 h6 hr img li ol p pre s
 /// Stands for an image while its line is rendered.
 const PLACEHOLDER: &str = "\u{fffc}";
 
-/// Returns HTML for use as the content of an element, or `None` if the answer has no heading, table or image.
+/// Returns HTML for use as the content of an element, or `None` if the answer is not [rich](super::is_rich).
 /// An uploaded image's URL is `images_url` followed by its ID.
 pub fn to_html(answer: &str, images_url: &str) -> Option<String> {
+    let answer = &*tables::separate(answer);
     let outline = Outline::of(answer)?;
     let levels = outline.pieces.iter().filter_map(|piece| match piece {
         Piece::Markup(Event::End(TagEnd::Heading(level)), _) => Some(*level as usize),

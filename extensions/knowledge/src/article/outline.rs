@@ -15,6 +15,8 @@ pub struct Outline<'a> {
     pub pieces: Vec<Piece<'a>>,
     /// In the order of the source.
     pub images: Vec<Image>,
+    /// Whether it has a heading, a table or an image, which chat cannot show.
+    pub needs_chat_text: bool,
 }
 
 pub enum Piece<'a> {
@@ -38,16 +40,16 @@ pub enum Target {
 }
 
 impl<'a> Outline<'a> {
-    /// Returns `None` unless the answer has a heading, a table or an image.
+    /// Returns `None` unless the answer has a heading, a table, an image or a nested list.
     pub fn of(source: &'a str) -> Option<Outline<'a>> {
-        if !source.contains(['#', '|']) && !source.contains("![") {
+        if !source.contains(['#', '|']) && !["![", "\n ", "\n\t"].iter().any(|mark| source.contains(mark)) {
             return None;
         }
-        let mut outline = Outline { source, pieces: Vec::new(), images: Vec::new() };
+        let mut outline = Outline { source, pieces: Vec::new(), images: Vec::new(), needs_chat_text: false };
         let mut events = Parser::new_ext(source, Options::ENABLE_TABLES).into_offset_iter();
         let mut depth = 0;
         let mut block_end = 0;
-        let mut is_rich = false;
+        let mut has_nested_list = false;
         while let Some((event, range)) = events.next() {
             if depth == 0 {
                 outline.push_text(block_end..range.start);
@@ -72,7 +74,8 @@ impl<'a> Outline<'a> {
                 Event::Start(ref tag) if is_inline(tag.to_end()) => outline.extend_line(range.start..range.start),
                 Event::End(tag) if is_inline(tag) => outline.extend_line(range.end..range.end),
                 Event::Start(ref tag) => {
-                    is_rich |=
+                    has_nested_list |= depth > 0 && matches!(tag, Tag::List(_)) && starts_line(source, range.start);
+                    outline.needs_chat_text |=
                         matches!(tag, Tag::Table(_)) || depth == 0 && is_marked_heading(tag, &source[range.clone()]);
                     depth += 1;
                     outline.pieces.push(Piece::Markup(event, range));
@@ -95,7 +98,8 @@ impl<'a> Outline<'a> {
             }
         }
         outline.push_text(block_end..source.len());
-        (is_rich || !outline.images.is_empty()).then_some(outline)
+        outline.needs_chat_text |= !outline.images.is_empty();
+        (outline.needs_chat_text || has_nested_list).then_some(outline)
     }
 
     /// The source of a range, with each image replaced.
@@ -140,6 +144,11 @@ impl Target {
 
 fn is_inline(tag: TagEnd) -> bool {
     matches!(tag, TagEnd::Emphasis | TagEnd::Strong | TagEnd::Link | TagEnd::Image)
+}
+
+/// A list that starts within a line, as in `- 1. May`, is usually text.
+fn starts_line(source: &str, at: usize) -> bool {
+    source[..at].trim_end_matches([' ', '\t']).ends_with('\n') || source[at..].starts_with('\n')
 }
 
 /// A line of dashes below a text, or a single `#`, is common in plain answers.

@@ -97,3 +97,37 @@ fn random_input_gives_only_uploaded_images_and_safe_links() {
         assert!(!to_chat(&answer).is_empty(), "{answer:?}");
     }
 }
+
+#[test]
+fn nested_list_is_an_article_but_unchanged_in_chat() {
+    for answer in ["1. Open\n   - a\n   - b\n2. Run", "1. Open\n\t- a\n\t- b\n2. Run"] {
+        assert_eq!(html(answer), "<ol><li>Open<ul><li>a</li><li>b</li></ul></li><li>Run</li></ol>");
+        let entry = Entry { answer: answer.into(), public: true, ..Entry::default() };
+        assert_eq!(chat_text("A", &entry, Some("https://a.example/")), answer);
+    }
+    assert!(!is_rich("- 1. May\n  or later\n- b"));
+}
+
+#[test]
+fn sentence_directly_below_a_table_is_a_paragraph() {
+    let answer = "| Region | Price |\n|---|---|\n| AU | 5 |\nPrices include GST.\nAsk us.";
+    assert!(html(answer).ends_with("<td>5</td></tr></tbody></table></div><p>Prices include GST.<br>Ask us.</p>"));
+    let text = "- Region: AU; Price: 5\n\nPrices include GST.\nAsk us.";
+    assert_eq!(to_chat(answer), text);
+    assert_eq!(to_chat(&answer.replace('\n', "\r\n")).replace('\r', ""), text);
+    assert!(html("> | a |\n> |---|\n> | b |\n> c").ends_with("</table></div><p>c</p></blockquote>"));
+}
+
+#[test]
+fn image_without_a_description_is_left_out_in_chat() {
+    let image = format!("![](image:{ID})");
+    assert_eq!(html(&format!("a\n{image}")), format!("<p>a<br><img src=\"../i/{ID}\" alt=\"\"></p>"));
+    for (answer, text) in [
+        ("a\n@\n@\nb", "a\nb"),
+        ("a\n\n@\n\nb\n@", "a\n\nb"),
+        ("1. a\n   @\n2. b", "1. a\n2. b"),
+        ("[@](https://a.example)", "[Image](https://a.example)"),
+    ] {
+        assert_eq!(to_chat(&answer.replace('@', &image)), text);
+    }
+}

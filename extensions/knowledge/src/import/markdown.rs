@@ -1,6 +1,9 @@
 //! Splits Markdown or plain text into the parts of a document, and reduces its formatting to that of articles.
 //! Blocks are found line by line, because many FAQs are plain text that only resembles Markdown.
 
+mod comments;
+mod lists;
+
 use super::document::{Part, Parts, marked_question};
 use super::inline::{self, Definitions};
 use super::table::{Row, Table};
@@ -36,10 +39,12 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         check_length(line, format_args!("line {}", index + 1))?;
     }
     out.keeps_headings = true;
+    let text = &*comments::remove(text, out);
     let definitions = Definitions::of(text);
     let simplify = |line: &str, out: &mut Collector| inline::simplify(line, &definitions, out);
     let mut parts = Parts::new();
-    let mut lines = (1..).zip(text.lines()).skip(front_matter_lines(text)).peekable();
+    let lines = (1..).zip(text.lines()).skip(front_matter_lines(text));
+    let mut lines = lines.filter(|(_, line)| *line != comments::REMOVED).peekable();
     while let Some((number, line)) = lines.next() {
         let trimmed = line.trim();
         out.count(usize::from(!trimmed.is_empty()), 0, 0)?;
@@ -52,16 +57,12 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
                 push(Part::Code(line.into()));
             }
             push(Part::Code("```".into()));
-        } else if trimmed.starts_with("<!--") && (trimmed.ends_with("-->") || !trimmed.contains("-->")) {
-            if !trimmed.ends_with("-->") && !lines.any(|(_, line)| line.contains("-->")) {
-                out.warn(&format!("line {number}"), "skipped the rest of the file, because a comment is not closed");
-            }
         } else if trimmed.is_empty() || ['-', '*', '_', '='].iter().any(|mark| is_rule(trimmed, *mark)) {
             if !matches!(parts.last(), Some((_, Part::Blank))) {
                 parts.push((number, Part::Blank));
             }
         } else if let Some((level, title)) = heading(line) {
-            push(Part::Heading(level, simplify(title, out)?));
+            push(Part::Heading(level, inline::title(title, &definitions, out)?));
         } else if line.contains('|')
             && let Some((_, rule)) = lines.next_if(|(_, next)| is_table_rule(next))
         {
@@ -77,15 +78,17 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
             push(Part::End);
         } else if let Some((level, title, used)) = html_heading(trimmed, lines.clone().map(|(_, next)| next)) {
             lines.by_ref().take(used).for_each(drop);
-            push(Part::Heading(level, simplify(&title, out)?));
+            push(Part::Heading(level, inline::title(&title, &definitions, out)?));
         } else if is_layout(trimmed) || inline::definition(trimmed).is_some() {
             push(Part::Blank);
         } else if matches!(parts.last(), None | Some((_, Part::Blank)))
             && let Some((_, rule)) = lines.next_if(|(_, next)| is_rule(next, '=') || is_rule(next, '-'))
         {
-            parts.push((number, Part::Heading(if rule.contains('=') { 1 } else { 2 }, simplify(trimmed, out)?)));
+            let level = if rule.contains('=') { 1 } else { 2 };
+            parts.push((number, Part::Heading(level, inline::title(trimmed, &definitions, out)?)));
         } else {
-            let line = trimmed.strip_prefix("> ").unwrap_or(if trimmed == ">" { "" } else { trimmed });
+            let line = trimmed.strip_prefix("> ").unwrap_or(if trimmed == ">" { "" } else { line.trim_end() });
+            let (indentation, line) = line.split_at(line.len() - line.trim_start().len());
             let item =
                 line.strip_prefix("+ ").or(line.strip_prefix('•')).map(|item| format!("- {}", item.trim_start()));
             let mut text = item.unwrap_or_else(|| line.to_owned());
@@ -95,9 +98,10 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
                 text.extend([" ", last]);
             }
             check_length(&text, format_args!("the paragraph in line {number}"))?;
-            parts.push((number, Part::Line(simplify(&text, out)?)));
+            parts.push((number, Part::Line([indentation, &simplify(&text, out)?].concat())));
         }
     }
+    lists::indent(&mut parts);
     Ok(parts)
 }
 

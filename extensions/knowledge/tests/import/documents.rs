@@ -112,3 +112,50 @@ fn layout_tables_and_unsafe_links_leave_only_their_text() {
     let page = "<table><tr><td><td><h2>Open?</h2><a href='JavaScript:x'>Yes</a> &lt;b&gt;<table><tr><td>Mon<td>9</table></table>";
     check("a.html", page, &["Open? [Open?] Yes <b>\n\n- Mon | 9"], &["web address: 1"]);
 }
+
+#[track_caller]
+fn check_answer(markdown: &str, answer: &str) {
+    check("faq.md", format!("# Why?\n{markdown}"), &[&format!("Why? [Why?] {answer}")], &[]);
+}
+
+#[test]
+fn markdown_comments_are_dropped_except_in_code() {
+    check_answer("Done <!-- internal: two -->\n<!-- a --> b <!-- c --> `d` <!-- `e` -->", "Done\nb `d`");
+    check_answer("a <!-- one\n\n# Two?\n--> b\n<!-- c -->\nd", "a\nb\nd");
+    check_answer("| a | b |\n|-|-|\n| 1 <!-- x | y --> | 2 |", "| a | b |\n|-|-|\n| 1 | 2 |");
+    for kept in ["`<!-- a -->` ``<!-- ` -->``", "```\n<!-- a -->\n```", "Type <!-- first"] {
+        check_answer(kept, kept);
+    }
+    check("faq.md", "# Why?\na\n<!-- b\n# How?\nc", &["Why? [Why?] a"], &["line 3: skipped the rest"]);
+}
+
+#[test]
+fn markdown_tags_become_links_and_text() {
+    check_answer("See <img src=\"https://a.example/a.png\" alt=\"Map\">", "See [Map](https://a.example/a.png)");
+    check_answer("<IMG alt=Map src='image:9f86d081884c7d65' />", "![Map](image:9f86d081884c7d65)");
+    check_answer("<kbd>Ctrl</kbd>+<kbd>C</kbd>, $19<sup>99</sup>, <code>", "Ctrl+C, $19^99, <code>");
+    check_answer("`<kbd>` <b>a</b> <a href='https://a.example'>b</a>", "`<kbd>` **a** [b](https://a.example)");
+    check("faq.md", "# Why?\na <img src=a.png alt=b>", &["Why? [Why?] a"], &["web address: 1"]);
+}
+
+#[test]
+fn badges_are_not_part_of_a_name() {
+    for badge in [
+        "[![Build](https://a.example/b.svg)](https://a.example/ci)",
+        "![New](new.svg) <!-- a -->",
+        "<a href=\"https://a.example\"><img src=\"https://a.example/b.svg\" alt=\"Build\"></a>",
+    ] {
+        check("faq.md", format!("# Why? {badge}\na"), &["Why? [Why?] a"], &[]);
+    }
+    check("faq.md", "# ![Why?](why.png)\na", &["Why? [Why?] a"], &[]);
+}
+
+#[test]
+fn markdown_lists_stay_nested() {
+    for indentation in ["  ", "   ", "\t", "        "] {
+        let list = "1. Is it on?\n@- a\n@+ b\n2. Run\n\n@More".replace('@', indentation);
+        check_answer(&list, "1. Is it on?\n   - a\n   - b\n2. Run\n\n   More");
+    }
+    check_answer("  - a\n  - b\n\nc\n    d", "- a\n- b\n\nc\nd");
+    check("faq.md", "1. Why?\n   - a\n     - b\n   - c", &["Why? [Why?] - a\n  - b\n- c"], &[]);
+}
