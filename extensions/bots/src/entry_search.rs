@@ -1,5 +1,6 @@
 //! Finds the entries that answer a question: alone, with the lines before it, or clause by clause.
 
+use crate::flow_remark::is_negated;
 use crate::pipeline::{Services, Turn};
 use knowledge::Entry;
 use knowledge::detect::{self, Pattern};
@@ -105,20 +106,6 @@ impl<S: Services> Turn<'_, S> {
 
 fn ends_conversation(entry: &Entry) -> bool {
     entry.actions.iter().any(|action| matches!(action, knowledge::Action::Close(_) | knowledge::Action::Handoff { .. }))
-}
-
-/// Whether the visitor says that they do not want what the entry is about, as in "I don't want to cancel".
-fn is_negated(text: &str, entry: &Entry) -> bool {
-    let spaced = |text: &str| format!(" {} ", detect::words(text).join(" "));
-    let text = spaced(text);
-    [(" dont want to ", 1), (" do not want to ", 1), (" 不 想 ", 2), (" 不 是 要 ", 2)].into_iter().any(
-        |(negation, count)| {
-            let Some((_, after)) = text.split_once(negation) else { return false };
-            let verb = format!(" {} ", after.split_whitespace().take(count).collect::<Vec<_>>().join(" "));
-            let has = |part: &str| entry.questions.iter().any(|question| spaced(question).contains(part));
-            has(&verb) && !has(&format!("{}{verb}", negation.trim_end()))
-        },
-    )
 }
 
 fn clauses(text: &str) -> Vec<String> {

@@ -97,6 +97,11 @@ impl<'a> Flow<'a> {
         true
     }
 
+    /// Whether the last value is an address, which people send in several lines.
+    pub fn ends_with_address(&self) -> bool {
+        self.values.last().is_some_and(|(name, _)| name.contains("address") || name.contains("地址"))
+    }
+
     /// Applies a line's correction, if it corrects exactly one value.
     pub fn correct(&mut self, line: &str) -> bool {
         let mut found = self.values.iter_mut().filter_map(|(name, value)| {
@@ -344,7 +349,7 @@ impl<S: Services> Turn<'_, S> {
     }
 }
 
-fn has_correction_word(line: &str) -> bool {
+pub(crate) fn has_correction_word(line: &str) -> bool {
     detect::words(line).iter().any(|word| CORRECTION_WORDS.contains(&word.as_str()))
 }
 

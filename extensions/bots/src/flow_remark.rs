@@ -1,7 +1,7 @@
 //! Recognizes the lines in a guided flow that are neither a value nor a question, such as "one sec" or "no thanks".
 //! Invariant: a line is a remark only if all its words are listed, so "the wait was too long" stays a value.
 
-use knowledge::detect;
+use knowledge::{Entry, detect};
 use std::sync::LazyLock;
 
 /// If a line has several, the last in this list wins.
@@ -75,6 +75,51 @@ impl Remark {
         // "Cancel my order" is a request, and does not leave the flow.
         found.filter(|remark| *remark != Remark::Cancel || words.iter().all(|word| word != "order"))
     }
+}
+
+/// Whether a line takes back the request that started a flow, as "actually, don't cancel it" does.
+pub(crate) fn withdraws(line: &str, entry: &Entry) -> bool {
+    let text = spaced(line);
+    [" changed my mind ", " never mind ", " 算 了 "].iter().any(|phrase| text.contains(phrase))
+        || is_negated(line, entry)
+}
+
+/// Whether a line says yes and only repeats the request, as "yes, cancel it" does.
+pub(crate) fn agrees(line: &str, entry: &Entry) -> bool {
+    const YES: [&str; 10] = ["yes", "yeah", "yep", "ok", "okay", "sure", "是", "对", "好", "确"];
+    const FILLERS: [&str; 14] =
+        ["please", "it", "that", "do", "go", "ahead", "thanks", "的", "吧", "定", "认", "请", "了", "掉"];
+    let is_in_request = |word: &String| entry.questions.iter().any(|question| detect::words(question).contains(word));
+    let words = detect::words(line);
+    let Some((first, rest)) = words.split_first().filter(|_| words.len() <= WORDS_MAX) else { return false };
+    YES.contains(&first.as_str()) && rest.iter().all(|word| FILLERS.contains(&word.as_str()) || is_in_request(word))
+}
+
+/// Whether the visitor says that they do not want what the entry is about, as in "I don't want to cancel".
+pub(crate) fn is_negated(text: &str, entry: &Entry) -> bool {
+    let text = spaced(text);
+    let wishes = [(" dont want to ", 1), (" do not want to ", 1), (" 不 想 ", 2), (" 不 是 要 ", 2)];
+    // "I don't see my order" is a complaint, so a plain negation counts only before the verb that starts a flow.
+    let orders = [(" dont ", 1), (" do not ", 1), (" 不 要 ", 2), (" 不 用 ", 2), (" 别 ", 2), (" 不 ", 2)];
+    let orders = orders.into_iter().filter(|_| entry.is_flow()).map(|(negation, count)| (negation, count, true));
+    wishes.into_iter().map(|(negation, count)| (negation, count, false)).chain(orders).any(
+        |(negation, count, is_order)| {
+            let Some((before, after)) = text.split_once(negation) else { return false };
+            let verb = format!(" {} ", after.split_whitespace().take(count).collect::<Vec<_>>().join(" "));
+            let any =
+                |is_match: &dyn Fn(&str) -> bool| entry.questions.iter().any(|question| is_match(&spaced(question)));
+            let is_requested =
+                any(&|question| if is_order { question.starts_with(&verb) } else { question.contains(&verb) });
+            // "Why don't you", "I don't track" and "能不能" give no order.
+            let is_other =
+                is_order && [" why", " i", " you", " 能", " 可", " 要", " 么"].iter().any(|it| before.ends_with(it));
+            is_requested && !is_other && !any(&|question| question.contains(&format!("{}{verb}", negation.trim_end())))
+        },
+    )
+}
+
+fn spaced(text: &str) -> String {
+    format!(" {} ", detect::words(text).join(" "))
 }
 
 #[cfg(test)]

@@ -2,8 +2,8 @@
 //! Invariant: a flow stays open until it succeeds or the visitor leaves it. When they leave a flow that would have
 //! changed something, the bot says that nothing was changed, unless the request may have been sent.
 
-use crate::flow::{FAILURES_MAX, Flow};
-use crate::flow_remark::Remark;
+use crate::flow::{FAILURES_MAX, Flow, has_correction_word};
+use crate::flow_remark::{self, Remark};
 use crate::pipeline::{Message, Response, Services, Turn};
 use crate::{BotMessage, TextName};
 use knowledge::Prompt;
@@ -52,6 +52,14 @@ impl<S: Services> Turn<'_, S> {
                 let prompt = Some(flow.forget_typed_values()?);
                 let open = Open { flow, last, prompt, failures: FAILURES_MAX - 1, is_retry: true };
                 return Box::pin(self.reply_in(open, line, response)).await;
+            }
+            // A lookup changes nothing, so it can run again for "sorry, I meant 48214".
+            DialogStep::Action { status: Some(200..=299), name } if !self.services.is_changing(name) => {
+                let is_meant = has_correction_word(&line.text) || detect::words(&line.text).len() == 1;
+                if !is_meant || detect::is_question(&line.text) || !flow.correct(&line.text) {
+                    return None;
+                }
+                return Some(Box::pin(self.advance(flow, 0, None, response)).await);
             }
             _ => return None,
         };
@@ -103,10 +111,12 @@ impl<S: Services> Turn<'_, S> {
         if !is_early && matches!(choice, Some((_, ChoiceTarget::Confirm))) {
             return Some(Box::pin(self.advance(open.flow, 0, Some(open.last), response)).await);
         }
-        if choice.is_some() || self.is_small_talk(&line.text) {
+        let agrees = flow_remark::agrees(&line.text, open.flow.entry) && !open.flow.is_doubted_by(&line.text);
+        if choice.is_some() || self.is_small_talk(&line.text) || agrees {
             return Some(self.repeat(open, TextName::Unconfirmed, response).await);
         }
-        if is_early && open.flow.extend_last_value(&line.text) {
+        // The longer value is shown for confirmation again.
+        if (is_early || open.flow.ends_with_address()) && open.flow.extend_last_value(&line.text) {
             return Some(Box::pin(self.advance(open.flow, 0, None, response)).await);
         }
         Some(Box::pin(self.start_over(open.flow, response)).await)
@@ -114,6 +124,11 @@ impl<S: Services> Turn<'_, S> {
 
     fn remark(&self, open: &Open<'_>, line: &str) -> Option<Remark> {
         let is_no = self.listed_class(line) == Some(LineClass::No);
+        // A line with a number may correct a value instead, as in "don't cancel 48213 but 48214".
+        let may_be_value = line.contains(char::is_numeric) || open.prompt.is_some_and(Prompt::takes_any_text);
+        if !may_be_value && flow_remark::withdraws(line, open.flow.entry) {
+            return Some(Remark::Cancel);
+        }
         let remark = Remark::of(line).or(is_no.then_some(Remark::Refusal))?;
         match open.prompt {
             // The bot has just said that it found nothing, so "no" is about that.

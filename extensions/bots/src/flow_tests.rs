@@ -284,3 +284,44 @@ fn llm_starts_a_flow_with_the_same_checks() {
     }
     assert!(shop.calls.lock().unwrap().is_empty());
 }
+
+#[test]
+fn confirmation_of_a_cancellation_tells_yes_from_no() {
+    let prompt = json!({ "attribute": "order", "prompt": ORDER.1, "type": "order_number" });
+    let questions = ["Cancel my order", "取消订单"];
+    let cancel = json!({ "questions": questions, "ask": [prompt], "call": "orders", "answer": "Done." });
+    let action = order_shop("POST", prompt).action;
+    let shop = Shop { user: Some("u17"), action, ..Shop::with(&[("Cancel order", cancel)]) };
+    let start = [(questions[0], ORDER.1), ("64001", "Please check")];
+    for line in ["don't cancel it", "I changed my mind, please keep my order", "actually don't cancel it, where is it?"]
+    {
+        assert_eq!(play(&shop, &[start[0], start[1], (line, UNCHANGED)]).answer.text, UNCHANGED);
+    }
+    play(&shop, &[start[0], start[1], ("算了，不取消了，帮我查一下到哪了", "好的，没有")]);
+    assert!(called(&shop).is_empty());
+    play(&shop, &[start[0], start[1], ("yes, cancel it", "Nothing has been changed yet"), ("Confirm", "Done.")]);
+    play(&shop, &[start[0], start[1], ("是的，取消吧", "目前还没有"), ("确认", "Done.")]);
+    assert_eq!(called(&shop), ["64001"; 2]);
+    let answer = Chat::new(&shop).say("please don't cancel my order 65001, I still want it").answer;
+    assert!(!answer.choices.contains(&"Confirm".to_owned()), "{answer:?}");
+}
+
+#[test]
+fn correction_after_a_result_repeats_only_a_lookup() {
+    let [shop, _] = order_shops("GET");
+    play(&shop, &[ORDER, ("48213", "Done."), ("sorry I meant 48214", "Done."), ("不好意思打错了，是66002", "Done.")]);
+    assert_eq!(called(&shop), ["48213", "48214", "66002"]);
+    let [shop, _] = order_shops("POST");
+    let mut chat = Chat::new(&shop);
+    for line in [ORDER.0, "48213", "Confirm", "sorry I meant 48214"] {
+        chat.say(line);
+    }
+    assert_eq!(called(&shop), ["48213"]);
+}
+
+#[test]
+fn second_line_of_an_address_can_follow_the_confirmation() {
+    let shop = order_shop("POST", json!({ "attribute": "address", "prompt": ORDER.1 }));
+    let last = play(&shop, &[ORDER, ("12 High St", "Please check"), ("Flat 4, Leeds", "Please check")]);
+    assert!(last.answer.text.ends_with("- address: 12 High St, Flat 4, Leeds"), "{last:?}");
+}

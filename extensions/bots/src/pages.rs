@@ -51,14 +51,14 @@ impl KnowledgeBase {
         let address = origin.page.strip_prefix("https://").or(origin.page.strip_prefix("http://"))?;
         let has_login = address.split('/').next().is_some_and(|host| host.contains('@'));
         // A file, or a table that a source reads, has no title. Its address may be secret.
-        let is_page = !origin.title.is_empty() || origin.repeated;
+        // A repeated section has the address of one of its pages, which may be about another product.
+        let is_page = !origin.title.is_empty() && !origin.repeated;
         if origin.gone || has_login || !is_page || self.pages.internal.contains(key(&origin.page)) {
             return None;
         }
-        let title = if origin.title.is_empty() { address.split('/').next()? } else { &origin.title };
         let escapes = [(' ', "%20"), ('(', "%28"), (')', "%29"), ('[', "%5B"), (']', "%5D")];
         let url = escapes.iter().fold(origin.page.clone(), |url, (from, to)| url.replace(*from, to));
-        Some(Link { title: title.to_owned(), url })
+        Some(Link { title: origin.title.clone(), url })
     }
 }
 

@@ -151,8 +151,9 @@ impl<S: Services> Turn<'_, S> {
     }
 
     /// Responds to a question without an answer: with suggestions the first time, and then with a handoff.
+    /// A tie has an answer, so the bot always asks which one is meant.
     pub(crate) fn miss(&self, ranking: &Ranking, mut response: Response) -> Response {
-        if self.dialog.has_missed || !self.bot.steps.suggestions {
+        if self.dialog.has_missed && !ranking.is_tied || !self.bot.steps.suggestions {
             response.answer.record.steps.push(Step::Fallback);
             if !self.bot.is_closed {
                 return self.hand_off(HandoffReason::LowConfidence, TextName::NoAnswer, response);

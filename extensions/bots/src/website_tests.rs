@@ -55,6 +55,12 @@ fn named_product_last_answer_or_page_decides_and_otherwise_the_bot_asks() {
 }
 
 #[test]
+fn question_on_the_home_page_and_in_the_faq_needs_no_choice() {
+    let home = ("Home", section("", "Welcome", DELIVERY, "About three days."));
+    play(&Shop::with(&[sections(), vec![home]].concat()), &[(DELIVERY, "Three days")]);
+}
+
+#[test]
 fn question_about_one_product_gets_no_answer_about_another() {
     let answer = play(&Shop::with(&sections()), &[("are pegs included with the beach shelter?", "These pages")]).answer;
     assert_eq!(answer.record.step, Some(Step::Suggestions));

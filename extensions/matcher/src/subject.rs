@@ -31,7 +31,9 @@ pub(crate) fn choose(query: &Query<'_>, best: usize, scores: &[f32], pages: &[St
         let entry = &entries[at];
         let is_named = |hash: &u32| entry.context.binary_search(hash).is_ok() && heading.binary_search(hash).is_err();
         let named = query.terms.iter().filter(|term| is_named(&term.hash)).count();
-        (Reverse(named), pages.iter().position(|page| **page == *entry.page).unwrap_or(usize::MAX))
+        let in_view = pages.iter().position(|page| **page == *entry.page).unwrap_or(usize::MAX);
+        // A home page repeats questions of other pages, and is not about another product.
+        (!entry.page.contains('/'), Reverse(named), in_view)
     };
     let mut twins: Vec<_> = twins.into_iter().map(|at| (claim(at), at)).collect();
     twins.sort_by(|(one, a), (other, b)| one.cmp(other).then(scores[*b].total_cmp(&scores[*a])));

@@ -7,8 +7,8 @@ import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
 const TYPING_PAUSE_MS = 250
-/** Without these characters, an answer has no heading, table or image. */
-const ARTICLE_MARKS = /[#|]|!\[/
+/** Without these characters, an answer has no heading, table, image or nested list. */
+const ARTICLE_MARKS = /[#|]|!\[|\n[ \t]/
 
 type Preview = SiteResponse<'ArticlePreview'>
 

@@ -11,6 +11,7 @@ use std::sync::LazyLock;
 
 /// The longest ordinary line that counts as a question because it ends with a question mark, in bytes.
 const UNMARKED_QUESTION_BYTES_MAX: usize = 300;
+const SUBTITLE_BYTES_MAX: usize = 150;
 /// The level of a question that is not a heading. Any heading ends its answer.
 const NON_HEADING_LEVEL: usize = 7;
 
@@ -238,6 +239,11 @@ impl Reader<'_> {
     /// Completes the current section and starts the next.
     fn start(&mut self, next: Section) -> Result {
         let Section { line, mut questions, heading, body, .. } = std::mem::replace(&mut self.section, next);
+        // A short line above questions, such as "What is covered, and for how long", only announces them.
+        let is_subtitle = self.out.options.is_fetched
+            && self.headings.last().is_some_and(|(level, _)| self.section.level > *level)
+            && body.len() <= SUBTITLE_BYTES_MAX
+            && !body.contains(|c: char| c.is_numeric() || c == '[');
         let Collector { structured_questions, structured_answers, .. } = &*self.out;
         // The visible question can have a badge, such as "New", that the structured one lacks.
         let is_decorated = |key: &str| {
@@ -261,7 +267,7 @@ impl Reader<'_> {
         let is_phrasing = |heading: &String| self.out.options.headings && heading.len() <= crate::QUESTION_BYTES_MAX;
         let mut headings: Vec<String> = self.headings.iter().map(|(_, heading)| heading.clone()).collect();
         if let Some(phrasing) = heading.filter(is_phrasing) {
-            questions.push(phrasing);
+            questions.extend((!is_subtitle).then_some(phrasing));
             headings.pop();
         }
         let place = format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1));

@@ -239,7 +239,7 @@ impl Writer {
             }
             _ => self.open_block(name),
         }
-        self.clutter.open(name, &attribute("type"), self.parts.len());
+        self.clutter.open(name, |key| attribute(key).into_owned(), self.parts.len());
         Ok(())
     }
 

@@ -80,7 +80,9 @@ fn forms_cards_and_lists_of_links_are_not_entries() {
         <form><label>Color</label><input type=radio></form><p><a href='https://git.example/edit'>Edit this page</a>
         <form><h2>Write a review</h2><label>Rating Required</label><textarea></textarea>Be fair.</form>
         <h2>Categories</h2><ul><li><a href=/tents>Tents</a><li><a href=/stoves>Stoves</a></ul>
-        <h3><a href=/stove>Stove</a></h3><p>$19<h2>Manual</h2><a href=/tent.pdf>PDF</a>
+        <h3><a href=/stove>Stove</a></h3><p>$19<h3><a href=/mat>Mat</a></h3><p>$9<h3><a href=/cup>Cup</a></h3><p>$2
+        <div class=pdp-review><div><h3>Love it</h3></div>Best tent ever. Ann</div>
+        <h2>Booking confirmed</h2><p>Your payment has been received.<h2>Manual</h2><a href=/tent.pdf>PDF</a>
         <h2>Where is the store?</h2><a href=/map>Map</a>";
     let entries = [
         "Tent [Tent] Light.",
@@ -88,6 +90,26 @@ fn forms_cards_and_lists_of_links_are_not_entries() {
         "Where is the store? [Where is the store?] [Map](https://a.example/map)",
     ];
     assert_eq!(read_fetched(page).1, entries);
+}
+
+#[test]
+fn phone_number_in_a_form_and_a_single_linked_heading_are_kept() {
+    let page = "<html><h1>Help</h1><form><p>Write to us.<textarea></textarea><p>Or call 0800 123 456.</p></form>
+        <h2><a href=/returns>Returns</a></h2><p>Free for 30 days.";
+    assert_eq!(
+        read_fetched(page).1,
+        ["Help [Help] Or call 0800 123 456.", "Help: Returns [Returns] Free for 30 days."]
+    );
+}
+
+#[test]
+fn subtitle_above_questions_is_not_sent_as_an_answer() {
+    let page =
+        "<html><h1>Warranty</h1><p>What is covered, and for how long.<details><summary>How long?</summary>2 years";
+    assert_eq!(
+        read_fetched(page).1,
+        ["Warranty [] What is covered, and for how long.", "How long? [How long?] 2 years"]
+    );
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Finds the parts of a web page that answer nothing: forms, lists of links, galleries, cards that advertise other
 //! pages, and what visitors have written.
 
+use super::list_contains;
 use crate::import::document::{Part, Parts};
 use crate::import::text::{is_question, regex};
 use crate::markdown::to_plain;
@@ -11,6 +12,14 @@ use std::sync::LazyLock;
 
 /// A form with more text probably wraps the page's content. Unit: bytes.
 const FORM_BYTES_MAX: usize = 1_000;
+const BOXES: &str = "article aside blockquote div figure section";
+/// A larger element with the class of reviews probably wraps the page's content. Unit: bytes.
+const BOX_BYTES_MAX: usize = 3_000;
+const BOX_DEPTH_MAX: usize = 8;
+/// Fewer linked headings on a page are its own sections.
+const CARDS_MIN: usize = 3;
+/// The most text of a message such as "Your booking is confirmed", in bytes.
+const RECEIPT_BYTES_MAX: usize = 600;
 /// A longer label states a condition that visitors accept. Unit: bytes.
 const LABEL_BYTES_MAX: usize = 60;
 /// The most text below the heading of a card, in bytes.
@@ -41,6 +50,10 @@ pub struct Clutter {
     links: BTreeMap<usize, LinkKind>,
     /// The first part of the open form, and whether visitors can type in that form.
     form: Option<(usize, bool)>,
+    /// The number of open `BOXES`, and the depth and first part of those that hold reviews or a shop's filters.
+    depth: usize,
+    boxes: Vec<(usize, usize)>,
+    closed_boxes: Vec<Range<usize>>,
     /// The first part of the open label.
     label: Option<usize>,
     /// The parts of forms and labels, and the most text with which they are clutter.
@@ -63,10 +76,16 @@ impl LinkKind {
 }
 
 impl Clutter {
-    pub fn open(&mut self, name: &str, input_type: &str, parts: usize) {
+    pub fn open(&mut self, name: &str, attribute: impl Fn(&str) -> String, parts: usize) {
+        if list_contains(BOXES, name) {
+            self.depth += 1;
+            if self.boxes.len() < BOX_DEPTH_MAX && is_foreign_class(&attribute("class")) {
+                self.boxes.push((self.depth, parts));
+            }
+        }
         match name {
             "form" if self.form.is_none() => self.form = Some((parts, false)),
-            "input" if matches!(input_type, "email" | "password" | "search") => self.add_field(),
+            "input" if matches!(attribute("type").as_str(), "email" | "password" | "search") => self.add_field(),
             "label" if self.form.is_some() => self.label = Some(parts),
             _ => {}
         }
@@ -79,6 +98,11 @@ impl Clutter {
 
     pub fn close(&mut self, name: &str, parts: usize) {
         self.link.take_if(|_| name == "a");
+        if list_contains(BOXES, name) {
+            self.closed_boxes
+                .extend(self.boxes.pop_if(|(depth, _)| *depth == self.depth).map(|(_, start)| start..parts));
+            self.depth = self.depth.saturating_sub(1);
+        }
         if let Some(start) = self.label.take_if(|_| name == "label") {
             self.forms.push((start..parts, LABEL_BYTES_MAX));
         }
@@ -104,6 +128,7 @@ impl Clutter {
     /// Call this when the parts from this index on are replaced.
     pub fn forget_from(&mut self, part: usize) {
         self.links.split_off(&part);
+        while self.closed_boxes.pop_if(|range| range.end > part).is_some() {}
         while self.forms.pop_if(|(form, _)| form.end > part).is_some() {}
     }
 
@@ -111,13 +136,21 @@ impl Clutter {
     pub fn blank_forms(&self, parts: &mut Parts) {
         for (range, bytes_max) in &self.forms {
             if let Some(form) = parts.get_mut(range.clone()).filter(|form| text_bytes(form) <= *bytes_max) {
-                blank(form);
+                // A contact form often names the phone number.
+                form.chunks_mut(1).filter(|part| !has_contact(&part[0].1)).for_each(blank);
             }
         }
     }
 
     /// Does the same with the other clutter.
     pub fn blank_out(&self, parts: &mut Parts) {
+        for range in &self.closed_boxes {
+            parts.get_mut(range.clone()).filter(|it| text_bytes(it) <= BOX_BYTES_MAX).into_iter().for_each(blank);
+        }
+        let is_linked = |(at, kind): &(&usize, &LinkKind)| {
+            **kind == LinkKind::Page && matches!(parts.get(**at), Some((_, Part::Heading(..))))
+        };
+        let has_cards = self.links.iter().filter(is_linked).count() >= CARDS_MIN;
         let is_title = |part: &Part| matches!(part, Part::Heading(..) | Part::Question(_));
         let mut start = 0;
         let mut aside_level = None;
@@ -132,14 +165,14 @@ impl Clutter {
             if aside_level.is_some() {
                 blank(section)
             } else {
-                self.blank_section(section, start)
+                self.blank_section(section, start, has_cards)
             }
             start += section.len();
         }
     }
 
     /// A section is a heading with the text below it. `start` is the index of its first part.
-    fn blank_section(&self, section: &mut [(usize, Part)], start: usize) {
+    fn blank_section(&self, section: &mut [(usize, Part)], start: usize, has_cards: bool) {
         let link = |at: usize| self.links.get(&(start + at)).copied();
         let has_text = |part: &Part| matches!(part, Part::Line(_) | Part::Code(_) | Part::Table(_));
         let lines: Vec<usize> = (0..section.len()).filter(|at| has_text(&section[*at].1)).collect();
@@ -148,7 +181,7 @@ impl Clutter {
             Part::Heading(level, _) => (false, *level > 1 && link(0) == Some(LinkKind::Page)),
             part => (matches!(part, Part::Question(_)), false),
         };
-        if is_card && !lines.is_empty() && text_bytes(section) <= CARD_BYTES_MAX {
+        if has_cards && is_card && !lines.is_empty() && text_bytes(section) <= CARD_BYTES_MAX || is_receipt(section) {
             return blank(section);
         }
         let is_link_list = !is_answer && lines.iter().all(|at| link(*at).is_some_and(|kind| kind != LinkKind::Other));
@@ -156,12 +189,53 @@ impl Clutter {
             let is_contents = link(run[0]) == Some(LinkKind::Anchor) && run.len() >= CONTENTS_LINKS_MIN;
             let is_gallery = link(run[0]) == Some(LinkKind::Image) && !is_answer;
             for &at in run {
-                if is_link_list || is_contents || is_gallery || link(at).is_some() && is_control(&section[at].1) {
+                if is_link_list
+                    || is_contents
+                    || is_gallery
+                    || link(at).is_some() && is_control(&section[at].1)
+                    || !is_answer && is_leftover(&section[at].1)
+                {
                     section[at].1 = Part::Blank;
                 }
             }
         }
     }
+}
+
+/// Whether a class such as `pdp-review` or `facets__item` marks reviews, or the filters of a list of products.
+fn is_foreign_class(classes: &str) -> bool {
+    let mut words = classes.split(|c: char| !c.is_ascii_alphabetic());
+    words.any(|word| list_contains("review reviews testimonial testimonials facet facets", word))
+}
+
+/// Whether a section is the message that a page hides until its form is sent.
+fn is_receipt(section: &[(usize, Part)]) -> bool {
+    static RECEIPT: LazyLock<Regex> = LazyLock::new(|| {
+        regex(concat!(
+            r"(?i)^\W*(?:thank(?:s| you)\b.*|(?:\w+ ){1,2}(?:confirmed|received|submitted|sent|successful)",
+            r"|.{0,4}(?:提交|发送|支付|预约|报名)成功.*|感谢您的.*)\W*$"
+        ))
+    });
+    static DONE: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r"(?i)\b(?:(?:has|have) been|we(?:['’]ve| have) received|be in touch|get back to you|thanks? )|已|尽快")
+    });
+    let reports = |(_, part): &(usize, Part)| matches!(part, Part::Line(text) if DONE.is_match(text));
+    matches!(&section[0].1, Part::Heading(_, text) if RECEIPT.is_match(text) && !is_question(text))
+        && text_bytes(section) <= RECEIPT_BYTES_MAX
+        && section.iter().any(reports)
+}
+
+/// Whether a line is a step's number, a counter, a lone currency sign, or a form's error message.
+fn is_leftover(part: &Part) -> bool {
+    static LEFTOVER: LazyLock<Regex> = LazyLock::new(|| {
+        regex(r"(?i)^(?:0[0-9]|[0-9]+ (?:of|/) [0-9]+|[$€£¥]|please (?:enter|select) (?:your|an?) [a-z ]{1,30}\.?)$")
+    });
+    matches!(part, Part::Line(text) if LEFTOVER.is_match(text))
+}
+
+fn has_contact(part: &Part) -> bool {
+    static CONTACT: LazyLock<Regex> = LazyLock::new(|| regex(r"[0-9][-0-9 ()]{6,}[0-9]|\w@\w"));
+    matches!(part, Part::Line(text) if CONTACT.is_match(text))
 }
 
 /// Whether a heading opens visitors' comments or reviews, or advertises other pages.
