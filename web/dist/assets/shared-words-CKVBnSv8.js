@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-D1WnQhk3.js";var t=()=>e();export{t};
