@@ -969,6 +969,7 @@ export interface components {
             readonly other_titles?: readonly string[];
             readonly page?: string;
             readonly repeated?: boolean;
+            readonly stays_internal?: boolean;
             readonly title?: string;
         };
         readonly EntryValueType: "order_number" | "phone" | "email";
