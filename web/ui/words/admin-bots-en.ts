@@ -305,7 +305,8 @@ export const adminBotsEn = {
     'Enter the ways that visitors ask this. An entry without phrasings is only used as background by an LLM.',
   'knowledge.too_many_phrasings': 'An entry can have up to {n} phrasings. Remove some.',
   'knowledge.answer': 'Answer',
-  'knowledge.answer_hint': 'You can use **bold**, [links](https://…), and lists that start with - or 1. Paste or drop images.',
+  'knowledge.answer_hint':
+    'You can use **bold**, [links](https://…), and lists that start with - or 1. Paste or drop images.',
   'article.heading': 'Heading',
   'article.table': 'Insert table',
   'article.column': 'Column',
