@@ -122,7 +122,9 @@ impl SourceSettings {
     pub fn complete_url(&mut self) {
         let url = self.url.trim();
         let host = url.split(['/', '?', '#', ':']).next().unwrap_or_default();
-        let is_bare = (host.contains('.') || host == "localhost") && !url[host.len()..].starts_with("://");
+        let is_label = |label: &str| !label.is_empty() && label.chars().all(|c| c.is_alphanumeric() || c == '-');
+        let is_host = host.contains('.') && host.split('.').all(is_label) || host == "localhost";
+        let is_bare = is_host && !url[host.len()..].starts_with("://");
         self.url = if is_bare { format!("https://{url}") } else { url.to_owned() };
     }
 
@@ -235,7 +237,9 @@ mod tests {
         for bare in ["shop.example", "shop.example:8443/help?from=http://a.example", "localhost:3000"] {
             assert_eq!(complete(&format!(" {bare} ")), format!("https://{bare}"));
         }
-        for other in ["", "help", "/help.html", "http://shop.example", "mailto:a@shop.example", "a.b://c"] {
+        for other in
+            ["", "help", "/help.html", "../help", "{a.b}", "http://shop.example", "mailto:a@shop.example", "a.b://c"]
+        {
             assert_eq!(complete(other), other);
         }
     }

@@ -81,7 +81,7 @@ const QUERIES: [&str; 25] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 76] = [
+const CLOSED: [&str; 75] = [
     "conversations_change_customer body address",
     "conversations_merge body into",
     "conversations_email body attachments[]",
@@ -96,7 +96,6 @@ const CLOSED: [&str; 76] = [
     "actions_set body url",
     "actions_test body variables{name}",
     "bots_set body texts[].language",
-    "sources_set body url",
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",

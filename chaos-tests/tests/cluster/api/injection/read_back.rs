@@ -55,6 +55,7 @@ pub fn stored_form(field: &Field, text: &str) -> String {
         }
         "automations_set path name" | "experiments_set body variants[].name" => text.trim().to_owned(),
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
+        "sources_set body url" => format!("https://{}", text.trim()),
         name if name.starts_with("customers_") || name.starts_with("channels_set body") => text.trim().to_owned(),
         _ => text.to_owned(),
     }
