@@ -1,10 +1,11 @@
 // The admin pages offer only what a node allows the user's role to do.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { groupsFor } from '../admin/sections.ts'
+import { adminBotsEn } from '../ui/words/admin-bots-en.ts'
 import { adminEn } from '../ui/words/admin-en.ts'
 import { TestSite } from './test-site.ts'
 
-const WORDS: Readonly<Record<string, unknown>> = adminEn
+const WORDS: Readonly<Record<string, unknown>> = { ...adminEn, ...adminBotsEn }
 
 const site = new TestSite()
 beforeAll(() => site.start())
