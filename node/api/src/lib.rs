@@ -1,5 +1,5 @@
 //! The HTTP API of a site, for its agents, visitors and integrations: the route table and its handlers.
-//! The handlers for conversations, customers, routing, content, bots and reports are in `node/helpdesk`.
+//! The routes for conversations, customers, routing, content, bots and reports are in `node/helpdesk`.
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
 // The route table and its access check.
@@ -27,7 +27,7 @@ pub use members::password_links::{
 };
 pub(crate) use members::people::AgentPath;
 pub use members::profile::number_of as picture_number;
-pub(crate) use members::setup::{SETUP_PATH, SetupBody, set_up};
+pub(crate) use members::setup::{SETUP_PATH, set_up};
 pub(crate) use node_helpdesk::bots::reports::entry_stats as entry_usage;
 pub(crate) use node_helpdesk::bots::{cached_base, current_base};
 pub use node_helpdesk::conversations::writes::{ExpectedAssignee, wait_for_assignment};

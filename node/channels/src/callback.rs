@@ -35,13 +35,12 @@ struct CallbackPath {
 }
 
 pub fn open_routes() -> Vec<Route<Open>> {
-    let (get, post) = (|| web::get().to(callback), || web::post().to(callback));
     let [named, any] = PATHS;
     let routes = [
-        Route::get(named, Open::Platforms, "channels verify", "Verify a channel's callback URL", get),
-        Route::post(named, Open::Platforms, "channels receive", "Receive a channel's callback", post),
-        Route::get(any, Open::Platforms, "channels verify-any", "Verify the callback URL for all channels", get),
-        Route::post(any, Open::Platforms, "channels receive-any", "Receive any channel's callback", post),
+        Route::get(named, Open::Platforms, "channels verify", "Verify a channel's callback URL", callback),
+        Route::post(named, Open::Platforms, "channels receive", "Receive a channel's callback", callback),
+        Route::get(any, Open::Platforms, "channels verify-any", "Verify the callback URL for all channels", callback),
+        Route::post(any, Open::Platforms, "channels receive-any", "Receive any channel's callback", callback),
     ];
     routes.map(|route| route.sends(&["text/plain", "application/json"]).refuses(&[400, 401, 404, 413, 503])).into()
 }

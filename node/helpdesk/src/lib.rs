@@ -1,5 +1,5 @@
-//! The handlers of a site's API for conversations, customers, routing, content, bots and reports. `node/api` has the
-//! route table and its access check.
+//! The routes of a site's API for conversations, customers, routing, content, bots and reports. `node/api` checks
+//! their access rules.
 //! Invariant: the site is always that of the credential.
 
 pub mod bots;
@@ -9,6 +9,9 @@ pub mod customers;
 pub mod names;
 pub mod overview;
 pub mod reports;
+mod routes;
 pub mod routing;
 mod site_cache;
 pub mod tenant;
+
+pub use routes::routes;

@@ -10,6 +10,7 @@ use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::json_errors;
+use node_services::http::signature::{Input, Signature};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::site::desk::TeamView;
 use proto::ids::{AgentId, SiteId, TeamId};
@@ -17,6 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::fmt::Display;
 use std::pin::Pin;
+use utoipa::ToSchema;
 
 /// Maximum number of usernames in a body. Each one requires a search of all agents.
 const USERNAMES_MAX: usize = 100;
@@ -94,6 +96,12 @@ fn single_match<T: Copy + Display>(found: &[T], kind: &str, name: &str) -> Resul
 /// A JSON body in which `agent`, `mentions`, `team` and `teams` can contain names instead of IDs.
 #[derive(Debug)]
 pub struct Named<T>(pub T);
+
+impl<T: ToSchema> Input for Named<T> {
+    fn describe(signature: &mut Signature) {
+        Json::<T>::describe(signature);
+    }
+}
 
 impl<T: DeserializeOwned + 'static> FromRequest for Named<T> {
     type Error = actix_web::Error;

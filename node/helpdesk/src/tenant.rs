@@ -8,12 +8,15 @@ use actix_web::{FromRequest, HttpMessage, HttpRequest};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::Caller;
+use node_services::http::signature::Input;
 use proto::ids::SiteId;
 use std::future::{Ready, ready};
 
 /// The site that a handler works on.
 #[derive(Debug, Clone, Copy)]
 pub struct Tenant(pub SiteId);
+
+impl Input for Tenant {}
 
 impl FromRequest for Tenant {
     type Error = Problem;

@@ -79,15 +79,10 @@ struct AlertTargets {
 pub(crate) fn routes() -> Vec<Route> {
     let (target_path, test_path) = ("/admin/v1/alerts/{name}", "/admin/v1/alerts/{name}/test");
     vec![
-        Route::get("/admin/v1/alerts", Monitor, "alerts list", "List alert targets", || web::get().to(list))
-            .answers::<AlertTargets>(200),
-        Route::put(target_path, Admin, "alerts set", "Create or replace an alert target", || web::put().to(set))
-            .audited()
-            .takes::<AlertTargetBody>()
-            .answers::<AlertTarget>(200),
-        Route::delete(target_path, Admin, "alerts remove", "Remove an alert target", || web::delete().to(remove))
-            .audited(),
-        Route::post(test_path, Operator, "alerts test", "Send a test alert", || web::post().to(test)).audited(),
+        Route::get("/admin/v1/alerts", Monitor, "alerts list", "List alert targets", list),
+        Route::put(target_path, Admin, "alerts set", "Create or replace an alert target", set).audited(),
+        Route::delete(target_path, Admin, "alerts remove", "Remove an alert target", remove).audited(),
+        Route::post(test_path, Operator, "alerts test", "Send a test alert", test).audited(),
     ]
 }
 

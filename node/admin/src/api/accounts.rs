@@ -13,12 +13,60 @@ use node_services::app::App;
 use node_services::auth::credentials::Permit;
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::SiteId;
-use proto::log::command::{AccountChange, ChangedBy, MetaCommand, SiteChange};
+use proto::log::command::{AccountChange, ChangedBy, MetaCommand, Role, SiteChange};
 use serde::{Deserialize, Serialize};
 use std::ops::Bound;
 use utoipa::{IntoParams, ToSchema};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/agents", Role::Viewer, "agents list", "List agents", agents).also(&[404]),
+        Route::post("/admin/v1/agents", Role::Admin, "agents add", "Add an agent or reset their password", add_agent)
+            .audited(),
+        Route::put(
+            "/admin/v1/agents/{agent}/suspended",
+            Role::Admin,
+            "agents suspend",
+            "Suspend or reactivate an agent",
+            suspend,
+        )
+        .audited(),
+        Route::delete(
+            "/admin/v1/agents/{agent}",
+            Role::Admin,
+            "agents remove",
+            "Remove an agent. Their name stays in past conversations",
+            remove,
+        )
+        .audited(),
+        Route::delete(
+            "/admin/v1/agents/{agent}/logins",
+            Role::Admin,
+            "agents log-out",
+            "Sign an agent out everywhere",
+            end_logins,
+        )
+        .audited(),
+        Route::post(
+            "/admin/v1/agents/{agent}/link",
+            Role::Admin,
+            "agents link",
+            "Create a password reset link for an agent",
+            create_password_link,
+        )
+        .audited()
+        .secret(),
+        Route::put("/admin/v1/agents/{agent}/role", Role::Admin, "agents set-role", "Set an agent's role", set_role)
+            .audited(),
+        Route::get("/admin/v1/sites", Role::Monitor, "sites list", "List sites", sites),
+        Route::post("/admin/v1/sites", Role::Admin, "sites add", "Add a site if it does not exist", add_site).audited(),
+        Route::put("/admin/v1/sites/{site}/closed", Role::Admin, "sites close", "Close or reopen a site", close_site)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -46,7 +94,7 @@ pub struct Sites {
     pub next: Option<SiteId>,
 }
 
-pub async fn sites(app: Data<App>, query: Query<SitesQuery>) -> Answer<Sites> {
+async fn sites(app: Data<App>, query: Query<SitesQuery>) -> Answer<Sites> {
     let limit = limit(query.limit)?;
     let after = id_of::<SiteId>("after", query.after.as_deref())?;
     let mut sites: Vec<SiteView> = read_meta(&app, |state| {
@@ -74,7 +122,7 @@ pub struct CreatedSite {
     pub site: SiteId,
 }
 
-pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<CreatedSite> {
+async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<CreatedSite> {
     let name = body.into_inner().name;
     catch_up(&app).await;
     match read_meta(&app, |state| state.site_by_name(&name).map(|(site, row)| (site, row.name.clone())))? {
@@ -96,7 +144,7 @@ pub struct CloseBody {
     pub closed: bool,
 }
 
-pub async fn close_site(app: Data<App>, Tenant(site): Tenant, body: Json<CloseBody>) -> Answer<CloseBody> {
+async fn close_site(app: Data<App>, Tenant(site): Tenant, body: Json<CloseBody>) -> Answer<CloseBody> {
     let change = SiteChange::Closed { closed: body.closed };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     Ok(body)
@@ -115,7 +163,7 @@ pub struct AgentsQuery {
     limit: Option<u32>,
 }
 
-pub async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
+async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
     let site = match &query.site {
         None => None,
         Some(name) => Some(node_helpdesk::routing::desk::site_id_by_name(&app, name)?),
@@ -137,30 +185,30 @@ pub struct NewAgent {
     pub password: String,
 }
 
-pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
+async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
     let NewAgent { site, name, password } = body.into_inner();
     create_agent(&app, Queue::Operators, site, name, password).await
 }
 
-pub async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {
+async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {
     let agent = known_agent(&app, &agent)?;
     change_account(&app, agent, ChangedBy::Operator, AccountChange::Suspended(body.suspended)).await?;
     Ok(body)
 }
 
-pub async fn remove(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
     let agent = known_agent(&app, &agent)?;
     remove_agent(&app, agent, ChangedBy::Operator).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn end_logins(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
+async fn end_logins(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
     let agent = known_agent(&app, &agent)?;
     change_account(&app, agent, ChangedBy::Operator, AccountChange::EndLogins).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn create_password_link(
+async fn create_password_link(
     app: Data<App>,
     permit: ReqData<Permit>,
     agent: Path<String>,
@@ -169,7 +217,7 @@ pub async fn create_password_link(
     Ok(Json(new_link(&app, agent, permit.credential()).await?))
 }
 
-pub async fn set_role(app: Data<App>, agent: Path<String>, body: Json<RoleBody>) -> Answer<RoleBody> {
+async fn set_role(app: Data<App>, agent: Path<String>, body: Json<RoleBody>) -> Answer<RoleBody> {
     let agent = known_agent(&app, &agent)?;
     let role = body.role;
     revoke_link_before(&app, agent, &AccountChange::Role(role.into())).await?;

@@ -32,18 +32,9 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
 pub(super) fn routes() -> Vec<Route> {
     let path = "/admin/v1/backups/schedule";
     vec![
-        Route::get(path, Monitor, "backups schedule", "Get the backup schedule and the last results", || {
-            web::get().to(show)
-        })
-        .answers::<BackupScheduleView>(200),
-        Route::put(path, Admin, "backups set-schedule", "Set the backup schedule", || web::put().to(set))
-            .audited()
-            .takes::<BackupSchedule>()
-            .answers::<BackupScheduleView>(200),
-        Route::delete(path, Admin, "backups remove-schedule", "Remove the backup schedule", || {
-            web::delete().to(remove)
-        })
-        .audited(),
+        Route::get(path, Monitor, "backups schedule", "Get the backup schedule and the last results", show),
+        Route::put(path, Admin, "backups set-schedule", "Set the backup schedule", set).audited(),
+        Route::delete(path, Admin, "backups remove-schedule", "Remove the backup schedule", remove).audited(),
     ]
 }
 

@@ -10,9 +10,10 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::Warning;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
-use proto::log::command::MetaCommand;
+use proto::log::command::{MetaCommand, Role};
 use proto::model::restore_record::RestoreRecord;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,17 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/backups", Role::Monitor, "backups last", "Get this node's most recent backup", last),
+        Route::post("/admin/v1/backups", Role::Admin, "backups create", "Start a backup", create)
+            .audited()
+            .answers::<StartedBackup>(202),
+        Route::post("/admin/v1/backups/forget", Role::Admin, "backups forget", "Forget a backup location", forget)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -44,7 +56,7 @@ pub struct StartedBackup {
 }
 
 /// Starts a backup and responds without waiting for it.
-pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, Problem> {
+async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, Problem> {
     let NewBackup { to, full, without_archive, rate_mib_s } = body.into_inner();
     if rate_mib_s == Some(0) {
         return Err(Problem::refused("rate_mib_s must be at least 1"));
@@ -85,7 +97,7 @@ pub struct ForgottenLocation {
 }
 
 /// Stops updating the erasure list at a location. The backups there are not deleted.
-pub async fn forget(app: Data<App>, body: Json<ForgottenLocation>) -> Result<HttpResponse, Problem> {
+async fn forget(app: Data<App>, body: Json<ForgottenLocation>) -> Result<HttpResponse, Problem> {
     let location = body.into_inner().location;
     app.cluster.require(Feature::RestoreRecords).map_err(Problem::refused)?;
     catch_up(&app).await;
@@ -160,7 +172,7 @@ pub struct LastBackup {
 }
 
 /// This node's most recent backup, running or finished. Null if there has been none since the node started.
-pub async fn last(app: Data<App>) -> Answer<LastBackup> {
+async fn last(app: Data<App>) -> Answer<LastBackup> {
     Ok(Json(LastBackup { backup: app.backups.last().map(|job| job_view(&job)) }))
 }
 

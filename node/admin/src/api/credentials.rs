@@ -7,11 +7,26 @@ use node_base::util::secrets::{self, Secret};
 use node_services::app::App;
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::passwords;
 use node_sockets::calls::meta::propose;
-use proto::log::command::MetaCommand;
+use proto::log::command::{MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::post(
+            "/admin/v1/credentials/{name}",
+            Role::Admin,
+            "credentials renew",
+            "Rotate the admin `password` or the `founder-token` on all nodes",
+            renew,
+        )
+        .audited()
+        .secret(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -31,7 +46,7 @@ pub struct RenewedCredential {
     pub secret: Option<String>,
 }
 
-pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>) -> Answer<RenewedCredential> {
+async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>) -> Answer<RenewedCredential> {
     let given = body.into_inner().secret;
     let is_given = given.is_some();
     let secret = match name.as_str() {

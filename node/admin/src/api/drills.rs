@@ -11,11 +11,12 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::shards::call_shard;
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, NodeId, SessionId, ShardId};
-use proto::log::command::Target;
+use proto::log::command::{Role, Target};
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -31,6 +32,20 @@ const REPORTS_MAX: usize = 20;
 const PROBE_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the shards are watched after the fault has ended.
 const OBSERVE_AFTER_FAULT: Duration = Duration::from_secs(1);
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/drills", Role::Monitor, "drills list", "List this node's recent drills", list),
+        Route::post(
+            "/admin/v1/drills",
+            Role::Admin,
+            "drills run",
+            "Inject a temporary fault and report on the failover",
+            run,
+        )
+        .audited(),
+    ]
+}
 
 /// A fault on one node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -183,7 +198,7 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
 }
 
 /// Injects the fault, watches the shards until one second after it ends, and returns the report.
-pub async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) -> Answer<DrillReport> {
+async fn run(app: Data<App>, shared: Data<Shared>, body: Json<DrillBody>) -> Answer<DrillReport> {
     if !shared.allow_drills {
         return Err(not_allowed());
     }
@@ -245,7 +260,7 @@ fn probe_session(app: &App, shard: ShardId) -> SessionId {
     ids.into_iter().find(|id| app.cluster.router.shard_of(Target::Session(*id)) == shard).unwrap_or_default()
 }
 
-pub async fn list(shared: Data<Shared>) -> Answer<Reports> {
+async fn list(shared: Data<Shared>) -> Answer<Reports> {
     Ok(Json(Reports { drills: shared.drills.reports.lock().iter().cloned().collect() }))
 }
 

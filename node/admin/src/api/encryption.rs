@@ -23,27 +23,24 @@ pub fn routes() -> Vec<Route> {
             Monitor,
             "encryption status",
             "Get the state of encryption at rest on each node",
-            || web::get().to(status),
-        )
-        .answers::<EncryptionView>(200),
+            status,
+        ),
         Route::post(
             "/admin/v1/encryption/rotate",
             Admin,
             "encryption rotate",
             "Load the master keys again on every node, and change to the first one",
-            || web::post().to(rotate),
+            rotate,
         )
-        .audited()
-        .answers::<EncryptionView>(200),
+        .audited(),
         Route::post(
             "/admin/v1/encryption/rewrite",
             Admin,
             "encryption rewrite",
             "Start encrypting all existing files and the archive with new data keys",
-            || web::post().to(rewrite),
+            rewrite,
         )
-        .audited()
-        .answers::<EncryptionView>(200),
+        .audited(),
     ]
 }
 

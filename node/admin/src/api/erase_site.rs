@@ -11,12 +11,13 @@ use node_helpdesk::routing::desk::{desk_of, set};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources::remove_all as remove_resources;
 use node_sockets::calls::meta::{propose, read_meta};
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::read_session;
 use proto::ids::{AgentId, SessionId, SiteId};
-use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
+use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, Role, SiteChange};
 use proto::model::desk::SiteRules;
 use proto::model::restore_record::RestoreRecord;
 use proto::version::Feature;
@@ -27,6 +28,19 @@ use utoipa::{IntoParams, ToSchema};
 const SESSIONS_PER_REQUEST: usize = 500;
 /// The number of sessions that are erased concurrently.
 const ERASE_CONCURRENCY: usize = 16;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::delete(
+            "/admin/v1/sites/{site}",
+            Role::Admin,
+            "sites erase",
+            "Close a site and erase its conversations, accounts, API keys and settings",
+            erase,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -45,7 +59,7 @@ pub struct SiteErased {
     pub next: Option<SessionId>,
 }
 
-pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
+async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
     record_erasure(&app, site).await?;

@@ -6,10 +6,22 @@ use node_base::peer_request::PeerRequest;
 use node_services::activity::recent_metrics::MetricsSample;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask;
 use proto::ids::NodeId;
+use proto::log::command::Role;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::get(
+        "/admin/v1/nodes/{node}/figures",
+        Role::Monitor,
+        "nodes figures",
+        "Get a node's connection, message, CPU, memory and disk metrics for the last ten minutes",
+        show,
+    )]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = NodeFigures)]
@@ -20,7 +32,7 @@ pub struct NodeMetrics {
     pub figures: Vec<MetricsSample>,
 }
 
-pub async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeMetrics> {
+async fn show(app: Data<App>, node: Path<String>) -> Answer<NodeMetrics> {
     let node = parse_node_id(&app, &node)?;
     Ok(Json(NodeMetrics { node, figures: ask(&app, node, &MetricsRequest).await? }))
 }

@@ -6,9 +6,11 @@ use node_base::peer_request::PeerRequest;
 use node_services::activity::leader_history::{NodeLeaderHistory, ObservedLeader, SEEN_MAX};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{NodeId, ShardId};
+use proto::log::command::Role;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,6 +18,16 @@ use utoipa::ToSchema;
 
 /// The timeout for another node's history.
 const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::get(
+        "/admin/v1/history/leaders",
+        Role::Monitor,
+        "history leaders",
+        "List leader changes and leaderless periods",
+        leaders,
+    )]
+}
 
 /// A period in which one node led a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
@@ -54,7 +66,7 @@ pub struct LeaderChanges {
     pub nodes: Vec<NodeHistoryStart>,
 }
 
-pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
+async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
     let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
     let histories = ask_responsive(&app, &LeaderHistoryRequest, HISTORY_TIMEOUT).await;
     let history_start = |node| NodeHistoryStart { node, since_ms: started(&histories, node) };

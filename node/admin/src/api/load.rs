@@ -60,8 +60,7 @@ pub fn local(node: &ClusterNode) -> NodeLoad {
 
 pub fn route() -> Route {
     let about = "Get each node's load shedding level and diagnostics";
-    Route::get("/admin/v1/load", Role::Monitor, "cluster load", about, || web::get().to(show))
-        .answers::<ClusterLoad>(200)
+    Route::get("/admin/v1/load", Role::Monitor, "cluster load", about, show)
 }
 
 async fn show(app: Data<App>) -> Json<ClusterLoad> {

@@ -7,10 +7,27 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::FILTER_BYTES_MAX;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask;
 use proto::ids::NodeId;
+use proto::log::command::Role;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/nodes/{node}/log", Role::Viewer, "nodes log", "Get a node's log filter", get),
+        Route::put(
+            "/admin/v1/nodes/{node}/log",
+            Role::Operator,
+            "nodes set-log",
+            "Set a node's log filter until it restarts",
+            set,
+        )
+        .audited()
+        .works_without_quorum(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LogView {
@@ -28,12 +45,12 @@ pub struct LogBody {
     pub filter: Option<String>,
 }
 
-pub async fn get(app: Data<App>, node: Path<String>) -> Answer<LogView> {
+async fn get(app: Data<App>, node: Path<String>) -> Answer<LogView> {
     let node = parse_node_id(&app, &node)?;
     Ok(Json(LogView { node, filter: ask(&app, node, &LogFilterRequest).await? }))
 }
 
-pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Answer<LogView> {
+async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Answer<LogView> {
     let node = parse_node_id(&app, &node)?;
     let filter = body.into_inner().filter;
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {

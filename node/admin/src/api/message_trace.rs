@@ -8,15 +8,26 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::message_trace::{Step, party_text};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::{CursorView, parse_session_id, read_session};
 use node_sockets::calls::shards::call_shard;
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, ShardId};
-use proto::log::command::EventBody;
+use proto::log::command::{EventBody, Role};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::get(
+        "/admin/v1/sessions/{session}/messages/{seq}/trace",
+        Role::Viewer,
+        "sessions trace",
+        "Trace a message from acceptance to delivery and reading",
+        trace,
+    )]
+}
 
 /// The steps of a message, in the order in which they usually happen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -97,7 +108,7 @@ pub fn steps(hub: &Hub, node: NodeId, session: SessionId, seq: u64) -> Vec<StepV
     hub.trace.of(session, seq).into_iter().map(view).collect()
 }
 
-pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<MessageTrace> {
+async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<MessageTrace> {
     let session = parse_session_id(&path.0)?;
     let seq: u64 = path.1.parse().ok().filter(|seq| *seq > 0).ok_or_else(|| Problem::not_found("no such message"))?;
     let view = read_session(&app, session).await?;

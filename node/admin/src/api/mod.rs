@@ -1,8 +1,6 @@
 //! The admin API of a node: the route table and its handlers.
 //! Invariant: cluster data is never returned without a token, and a route runs only if the token's role allows it.
 
-mod agent_routes;
-mod cluster_routes;
 mod guard;
 mod routes;
 

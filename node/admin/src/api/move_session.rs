@@ -7,13 +7,28 @@ use node_base::http::problem::Problem;
 use node_helpdesk::names::agent_of;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionState, SessionView, closed, parse_session_id, read_session};
 use node_sockets::calls::shards::done;
+use proto::log::command::Role;
 use proto::peer::ShardReply;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::post(
+            "/admin/v1/sessions/{session}/move",
+            Role::Operator,
+            "sessions move",
+            "Transfer a session's open conversation to another agent",
+            move_session,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -24,7 +39,7 @@ pub struct MoveSession {
 }
 
 /// Also succeeds if the agent already has the conversation.
-pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
+async fn move_session(app: Data<App>, session: Path<String>, body: Json<MoveSession>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
     let view = read_session(&app, session).await?;
     let agent = agent_of(&app, Some(view.site), &body.agent)?;

@@ -18,11 +18,12 @@ use node_bots::encoder::EncoderStatus;
 use node_listeners::https::HttpsStatus;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask_reachable, ask_responsive};
 use node_sockets::calls::meta::{propose, unexpected};
 use node_sockets::calls::quorum::one_of;
 use proto::ids::{NodeId, ReplicaId};
-use proto::log::command::{MetaCommand, NodeState};
+use proto::log::command::{MetaCommand, NodeState, Role};
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -30,6 +31,37 @@ use utoipa::ToSchema;
 
 /// The timeout for another node's warnings.
 const WARNINGS_TIMEOUT: Duration = Duration::from_millis(500);
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/cluster",
+            Role::Monitor,
+            "cluster show",
+            "Get the cluster status as seen by this node",
+            cluster,
+        ),
+        Route::get("/admin/v1/nodes", Role::Monitor, "nodes list", "List nodes", list),
+        Route::get("/admin/v1/nodes/{node}", Role::Monitor, "nodes show", "Get a node", get_node),
+        Route::put(
+            "/admin/v1/nodes/{node}/state",
+            Role::Operator,
+            "nodes set-state",
+            "Drain a node, remove it, or return it to service",
+            set_state,
+        )
+        .audited(),
+        Route::post(
+            "/admin/v1/replicas/{replica}/move",
+            Role::Operator,
+            "replicas move",
+            "Move a replica to another node",
+            move_replica,
+        )
+        .audited()
+        .answers::<MovedReplica>(202),
+    ]
+}
 
 /// The desired state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -150,7 +182,7 @@ pub async fn collect_status(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardV
     (nodes, shards, links.collect())
 }
 
-pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
+async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
     let legacy_warnings = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
     let node = app.cluster.clone();
@@ -209,11 +241,11 @@ fn broken_links(unreachable_nodes: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, Nod
     pairs.filter(|(node, to)| is_reachable(to) && !is_duplicate(node, to)).collect()
 }
 
-pub async fn list(app: Data<App>) -> Answer<Nodes> {
+async fn list(app: Data<App>) -> Answer<Nodes> {
     Ok(Json(Nodes { nodes: all(&app).await? }))
 }
 
-pub async fn get_node(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
+async fn get_node(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
     let id = parse_node_id(&app, &node)?;
     let found = all(&app).await?.into_iter().find(|view| view.node == id);
     found.map(Json).ok_or_else(|| Problem::not_found("this node was removed"))
@@ -284,7 +316,7 @@ async fn check_others_serve(app: &App, node: NodeId) -> Result<(), Problem> {
     )))
 }
 
-pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
+async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateBody>) -> Answer<NodeStateView> {
     let node = parse_node_id(&app, &node)?;
     let state = match body.state {
         TargetState::Active => NodeState::Active,
@@ -316,11 +348,7 @@ pub struct MovedReplica {
     pub node: NodeId,
 }
 
-pub async fn move_replica(
-    app: Data<App>,
-    replica: Path<String>,
-    body: Json<MoveBody>,
-) -> Result<HttpResponse, Problem> {
+async fn move_replica(app: Data<App>, replica: Path<String>, body: Json<MoveBody>) -> Result<HttpResponse, Problem> {
     let replica = replica.parse::<ReplicaId>().map_err(|_| Problem::not_found("no such replica"))?;
     let node = body.to;
     if app.cluster.desired_state_of(node).is_none_or(|state| state == NodeState::Removed) {

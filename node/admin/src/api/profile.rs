@@ -6,8 +6,10 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Data, Query};
 use node_base::http::problem::Problem;
+use node_services::http::route::Route;
 use pprof::ProfilerGuard;
 use pprof_util::{StackProfile, WeightedStack};
+use proto::log::command::Role;
 use serde::Deserialize;
 use std::fmt::Write;
 use std::time::Duration;
@@ -19,6 +21,22 @@ const SECONDS_MAX: u64 = 60;
 const SECONDS_DEFAULT: u64 = 10;
 /// Content types of the two formats.
 pub const TYPES: &[&str] = &["application/octet-stream", "text/plain"];
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/profiles/cpu", Role::Operator, "profiles cpu", "Capture a CPU profile of this node", cpu)
+            .sends(profile::TYPES),
+        Route::get(
+            "/admin/v1/profiles/heap",
+            Role::Operator,
+            "profiles heap",
+            "Capture a heap profile of this node",
+            heap,
+        )
+        .sends(&["application/octet-stream"])
+        .also(&[501]),
+    ]
+}
 
 /// Format of a profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
@@ -59,7 +77,7 @@ fn busy() -> Problem {
 }
 
 /// Shows where the program spends its time.
-pub async fn cpu(shared: Data<Shared>, query: Query<CpuQuery>) -> Result<HttpResponse, Problem> {
+async fn cpu(shared: Data<Shared>, query: Query<CpuQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
     let _lock = shared.profiling.try_lock().map_err(|_| busy())?;
     // These libraries may hold their own locks when the signal arrives, so their frames are skipped.
@@ -109,7 +127,7 @@ fn folded(guard: &ProfilerGuard<'_>) -> pprof::Result<String> {
 }
 
 /// Shows what was allocated during the profile and is still held at its end.
-pub async fn heap(shared: Data<Shared>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
+async fn heap(shared: Data<Shared>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
     let _lock = shared.profiling.try_lock().map_err(|_| busy())?;
     let missing = || Problem::new(StatusCode::NOT_IMPLEMENTED, "this build does not support heap profiles");

@@ -25,16 +25,9 @@ const NAMES_MAX: usize = 10;
 pub(super) fn routes() -> Vec<Route> {
     let path = "/admin/v1/promotion";
     vec![
-        Route::get(path, Monitor, "backups promotion", "Get a restored cluster's queues and missing secrets", || {
-            web::get().to(show)
-        })
-        .answers::<PromotionView>(200),
-        Route::post(path, Admin, "backups promote", "Make a restored cluster live, and take over the archive", || {
-            web::post().to(promote)
-        })
-        .audited()
-        .takes::<PromotionBody>()
-        .answers::<PromotionView>(200),
+        Route::get(path, Monitor, "backups promotion", "Get a restored cluster's queues and missing secrets", show),
+        Route::post(path, Admin, "backups promote", "Make a restored cluster live, and take over the archive", promote)
+            .audited(),
     ]
 }
 

@@ -32,7 +32,7 @@ fn every_write_route_is_audited() {
         assert!(!route.method.is_write() || route.is_audited(), "{}: every operator write must be audited", route.path);
     }
     let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
-    let expected = ["/admin/v1/credentials/{name}", "/admin/v1/alerts/{name}", "/admin/v1/agents"];
+    let expected = ["/admin/v1/credentials/{name}", "/admin/v1/agents", "/admin/v1/alerts/{name}"];
     assert_eq!(passwords, expected, "routes whose bodies contain secrets and must not be hashed");
 }
 

@@ -8,15 +8,31 @@ use node_base::http::problem::Problem;
 use node_helpdesk::names::agent_filter;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{SessionState, SessionView, parse_session_id, read_session};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SessionId;
-use proto::log::command::{Command, Party, Target};
+use proto::log::command::{Command, Party, Role, Target};
 use proto::peer::ShardCall;
 use serde::Deserialize;
 use utoipa::IntoParams;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/sessions", Role::Viewer, "sessions find", "Find sessions", list).also(&[404]),
+        Route::get("/admin/v1/sessions/{session}", Role::Viewer, "sessions show", "Get a session", get_session),
+        Route::post(
+            "/admin/v1/sessions/{session}/close",
+            Role::Operator,
+            "sessions close",
+            "Close a session's open conversation",
+            close,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -38,7 +54,7 @@ pub struct SessionsQuery {
     limit: Option<u32>,
 }
 
-pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
+async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Sessions> {
     let limit = limit(query.limit)?;
     let site = match &query.site {
         None => None,
@@ -58,12 +74,12 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
     Ok(Json(find_sessions(&app, request).await))
 }
 
-pub async fn get_session(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
+async fn get_session(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     Ok(Json(read_session(&app, parse_session_id(&session)?).await?))
 }
 
 /// Closes the open conversation as the system. Also succeeds if no conversation is open.
-pub async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
+async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
     let view = read_session(&app, session).await?;
     change(

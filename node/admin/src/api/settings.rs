@@ -8,14 +8,40 @@ use node_base::settings::{Kind, LOG_FILTER, Setting, all_settings, find_setting}
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
-use proto::log::command::MetaCommand;
+use proto::log::command::{MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use utoipa::ToSchema;
 
 /// How often an idle stream sends a keepalive, so that a dead client is detected.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/settings", Role::Monitor, "settings list", "List cluster settings", list),
+        Route::get(
+            "/admin/v1/settings/watch",
+            Role::Monitor,
+            "settings watch",
+            "Stream the current settings and every change",
+            watch,
+        )
+        .sends(&["text/event-stream"]),
+        Route::get("/admin/v1/settings/{name}", Role::Monitor, "settings show", "Get a setting", get_setting),
+        Route::put("/admin/v1/settings/{name}", Role::Operator, "settings set", "Update a setting on all nodes", set)
+            .audited(),
+        Route::delete(
+            "/admin/v1/settings/{name}",
+            Role::Operator,
+            "settings unset",
+            "Reset a setting to its default",
+            unset,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -65,11 +91,11 @@ fn all(app: &App) -> Result<Settings, Problem> {
     })
 }
 
-pub async fn list(app: Data<App>) -> Answer<Settings> {
+async fn list(app: Data<App>) -> Answer<Settings> {
     all(&app).map(Json)
 }
 
-pub async fn get_setting(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
+async fn get_setting(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
     let setting = find_setting(&name)?;
     let value = read_meta(&app, |state| state.setting(setting.name).map(str::to_owned))?;
     Ok(Json(view(setting, value)))
@@ -83,7 +109,7 @@ pub struct SettingBody {
     pub value: String,
 }
 
-pub async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) -> Answer<SettingView> {
+async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) -> Answer<SettingView> {
     let setting = find_setting(&name)?;
     let value = body.into_inner().value;
     setting.check(&value)?;
@@ -91,14 +117,14 @@ pub async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) ->
     Ok(Json(view(setting, Some(value))))
 }
 
-pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
+async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
     let setting = find_setting(&name)?;
     propose(&app, MetaCommand::SetSetting { name: setting.name.into(), value: None }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
 /// Sends all settings at once, and again after each change, as server-sent events.
-pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
+async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(node_sockets::calls::meta::unexpected)?;
     let slot = app.streams.operators.clone().try_acquire_owned();
     let slot = slot.map_err(|_| {

@@ -5,9 +5,25 @@ use node_base::http::problem::Problem;
 use node_base::setup_link::{SetupLink, has_owner};
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use proto::log::command::Role;
 use serde::Serialize;
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::post(
+            "/admin/v1/setup-links",
+            Role::Admin,
+            "setup-links create",
+            "Create a setup link for the cluster's first owner",
+            create,
+        )
+        .audited()
+        .secret(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = MadeSetupLink)]
@@ -19,7 +35,7 @@ pub struct CreatedSetupLink {
     pub until_ms: u64,
 }
 
-pub async fn create(app: Data<App>) -> Answer<CreatedSetupLink> {
+async fn create(app: Data<App>) -> Answer<CreatedSetupLink> {
     catch_up(&app).await;
     if read_meta(&app, has_owner)? {
         return Err(Problem::refused(

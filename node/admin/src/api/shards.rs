@@ -8,12 +8,35 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::copy_progress::CopyView;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
 use proto::ids::{NodeId, ReplicaId, ShardId};
+use proto::log::command::Role;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/shards",
+            Role::Monitor,
+            "shards list",
+            "List shards and the state of their replicas",
+            list,
+        ),
+        Route::get("/admin/v1/shards/{shard}", Role::Monitor, "shards show", "Get a shard", get_shard),
+        Route::post(
+            "/admin/v1/shards/{shard}/leader",
+            Role::Operator,
+            "shards lead",
+            "Transfer a shard's leadership to another node",
+            set_leader,
+        )
+        .audited(),
+    ]
+}
 
 /// One replica of a shard.
 #[derive(Debug, Serialize, ToSchema)]
@@ -75,11 +98,11 @@ async fn all(app: &App) -> Result<Vec<ShardView>, Problem> {
     shards.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))
 }
 
-pub async fn list(app: Data<App>) -> Answer<Shards> {
+async fn list(app: Data<App>) -> Answer<Shards> {
     Ok(Json(Shards { shards: all(&app).await? }))
 }
 
-pub async fn get_shard(app: Data<App>, shard: Path<String>) -> Answer<ShardView> {
+async fn get_shard(app: Data<App>, shard: Path<String>) -> Answer<ShardView> {
     let id = parse_shard_id(&app, &shard)?;
     let found = all(&app).await?.into_iter().find(|view| view.shard == id);
     found.map(Json).ok_or_else(|| Problem::not_found("no such shard"))
@@ -108,7 +131,7 @@ pub struct LeaderView {
 
 /// Responds once the new leader is known. The cluster balances leaders automatically, so leadership may move again a
 /// few seconds later.
-pub async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBody>) -> Answer<LeaderView> {
+async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBody>) -> Answer<LeaderView> {
     let shard = parse_shard_id(&app, &shard)?;
     let to = body.to;
     if !read_meta(&app, |state| state.nodes.contains_key(&to))? {

@@ -8,12 +8,24 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask;
 use node_sockets::connection::{Socket, Who};
 use node_sockets::push::Hub;
+use proto::log::command::Role;
 use serde::{Deserialize, Serialize};
 use std::time::UNIX_EPOCH;
 use utoipa::{IntoParams, ToSchema};
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![Route::get(
+        "/admin/v1/nodes/{node}/sockets",
+        Role::Viewer,
+        "nodes sockets",
+        "List a node's client connections",
+        list,
+    )]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -92,7 +104,7 @@ fn view(socket: &Socket) -> SocketView {
     }
 }
 
-pub async fn list(app: Data<App>, node: Path<String>, query: Query<SocketsQuery>) -> Answer<Sockets> {
+async fn list(app: Data<App>, node: Path<String>, query: Query<SocketsQuery>) -> Answer<Sockets> {
     let node = parse_node_id(&app, &node)?;
     let limit = limit(query.limit)?;
     let after = query.after.unwrap_or(0);

@@ -10,11 +10,46 @@ use node_base::util::secrets;
 use node_services::app::App;
 use node_services::auth::credentials::expires_ms;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
 use proto::ids::NodeId;
 use proto::log::command::{MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/me", Role::Monitor, "me show", "Get the caller's role", me),
+        Route::post(
+            "/admin/v1/join-tokens",
+            Role::Admin,
+            "join-tokens create",
+            "Create a join token for one node",
+            create_join,
+        )
+        .audited()
+        .secret(),
+        Route::get(
+            "/admin/v1/api-tokens",
+            Role::Admin,
+            "api-tokens list",
+            "List admin API tokens, without their secrets",
+            list,
+        ),
+        Route::post("/admin/v1/api-tokens", Role::Admin, "api-tokens create", "Create an admin API token", create)
+            .audited()
+            .answers::<CreatedToken>(201)
+            .secret(),
+        Route::delete(
+            "/admin/v1/api-tokens/{name}",
+            Role::Admin,
+            "api-tokens revoke",
+            "Revoke an admin API token",
+            revoke,
+        )
+        .audited(),
+    ]
+}
 
 /// A token that lets one node join the cluster.
 #[derive(Debug, Serialize, ToSchema)]
@@ -23,7 +58,7 @@ pub struct JoinToken {
     pub expires_in_s: u64,
 }
 
-pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
+async fn create_join(app: Data<App>) -> Answer<JoinToken> {
     let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("cannot generate random numbers"))?;
     let suffix = node_backup::encryption::join_token_suffix();
     let token = secrets::Secret::new(format!("{}{suffix}.{}", secret.expose(), app.cluster.join_pins()));
@@ -78,7 +113,7 @@ pub struct Operator {
     pub node: NodeId,
 }
 
-pub async fn me(app: Data<App>, role: ReqData<Role>) -> Answer<Operator> {
+async fn me(app: Data<App>, role: ReqData<Role>) -> Answer<Operator> {
     Ok(Json(Operator { role: (*role).into(), node: app.cluster.me }))
 }
 
@@ -105,7 +140,7 @@ pub struct CreatedToken {
     pub token: String,
 }
 
-pub async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse, Problem> {
+async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse, Problem> {
     let NewToken { name, role, expires_in_s } = body.into_inner();
     let expires_ms = expires_ms(expires_in_s)?;
     let token = secrets::mint_plain_token("admin").map_err(|_| Problem::fault("cannot generate random numbers"))?;
@@ -131,7 +166,7 @@ pub struct Tokens {
     pub tokens: Vec<TokenView>,
 }
 
-pub async fn list(app: Data<App>) -> Answer<Tokens> {
+async fn list(app: Data<App>) -> Answer<Tokens> {
     let now_ms = now_ms();
     let mut tokens: Vec<TokenView> = read_meta(&app, |state| {
         let view = |row: &cluster::meta::ApiTokenRow| TokenView {
@@ -147,7 +182,7 @@ pub async fn list(app: Data<App>) -> Answer<Tokens> {
     Ok(Json(Tokens { tokens }))
 }
 
-pub async fn revoke(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
+async fn revoke(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
     let name = name.into_inner();
     if !read_meta(&app, |state| state.api_tokens.values().any(|row| row.name == name))? {
         return Err(Problem::not_found("no such token"));

@@ -6,11 +6,49 @@ use actix_web::web::{Data, Json};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::META_TIMEOUT;
 use proto::ids::{NodeId, ShardId};
+use proto::log::command::Role;
 use proto::peer::MetaReply;
 use serde::Serialize;
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/upgrade",
+            Role::Monitor,
+            "upgrade status",
+            "Get the active format version and the versions that each node supports",
+            show,
+        ),
+        Route::post(
+            "/admin/v1/upgrade/finalize",
+            Role::Admin,
+            "upgrade finalize",
+            "Activate the next format version. This cannot be undone",
+            finalize,
+        )
+        .audited(),
+        Route::get(
+            "/admin/v1/certificates",
+            Role::Monitor,
+            "certificates status",
+            "List the certificate authorities and the issuer of each node's certificate",
+            certificates,
+        ),
+        Route::post(
+            "/admin/v1/certificates/renew",
+            Role::Admin,
+            "certificates renew",
+            "Create a new certificate authority and reissue all node certificates",
+            renew_certificates,
+        )
+        .audited()
+        .answers::<Authorities>(202),
+    ]
+}
 
 /// The format versions that a node supports. Null if the node has not reported them yet.
 #[derive(Debug, Serialize, ToSchema)]
@@ -39,7 +77,7 @@ pub struct UpgradeView {
 }
 
 /// Returns the active version, the versions that each node supports, and the version that can be activated.
-pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
+async fn show(app: Data<App>) -> Answer<UpgradeView> {
     let node = app.cluster.clone();
     let status = app.on_cluster_runtime(async move { node.upgrade_status() }).await;
     let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
@@ -61,7 +99,7 @@ pub struct FinalizedUpgrade {
 }
 
 /// Activates the next version.
-pub async fn finalize(app: Data<App>) -> Answer<FinalizedUpgrade> {
+async fn finalize(app: Data<App>) -> Answer<FinalizedUpgrade> {
     let node = app.cluster.clone();
     check_reply(app.on_cluster_runtime(async move { node.finalize(META_TIMEOUT).await }).await)?;
     Ok(Json(FinalizedUpgrade { version: app.cluster.version().into() }))
@@ -81,7 +119,7 @@ pub struct Authorities {
 }
 
 /// Creates a new certificate authority. Every node then gets a new certificate automatically.
-pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
+async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
     let node = app.cluster.clone();
     check_reply(app.on_cluster_runtime(async move { node.renew_certificates(META_TIMEOUT).await }).await)?;
     Ok(HttpResponse::Accepted().json(Authorities { authorities: authorities(&app) }))
@@ -104,7 +142,7 @@ pub struct Certificates {
 }
 
 /// Lists the authorities, and the one that signed each node's certificate.
-pub async fn certificates(app: Data<App>) -> Answer<Certificates> {
+async fn certificates(app: Data<App>) -> Answer<Certificates> {
     let nodes = app.cluster.certificates().into_iter();
     let nodes = nodes.map(|(node, certified)| NodeCertificate { node, authority: certified }).collect();
     Ok(Json(Certificates { authorities: authorities(&app), nodes }))

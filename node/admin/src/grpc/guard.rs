@@ -18,7 +18,7 @@ use node_services::auth::access::{Access, Caller};
 use node_services::auth::credentials::Permit;
 use node_services::http::extractors::limits;
 use node_services::http::registry::register;
-use node_services::http::route::Route;
+use node_services::http::route::{self, Route};
 use proto::ids::SiteId;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -109,8 +109,11 @@ fn routes<A: Copy>(table: &[Route<A>], path: &str) -> Vec<Route<A>> {
         let route = table.iter().find(|route| route.path == path && route.method.name() == method);
         route.expect("the HTTP API has routes for the settings").access
     };
-    let read = |path| Route::get(path, access("GET"), "", "", || web::get().to(HttpResponse::NoContent));
-    vec![read(GET), read(WATCH), Route::put(PUT, access("PUT"), "", "", || web::put().to(config::put)).audited()]
+    let read = |path| {
+        Route::without_schemas(route::Method::Get, path, access("GET"), || web::get().to(HttpResponse::NoContent))
+    };
+    let write = Route::without_schemas(route::Method::Put, PUT, access("PUT"), || web::put().to(config::put));
+    vec![read(GET), read(WATCH), write.audited()]
 }
 
 impl Call {

@@ -49,9 +49,8 @@ pub fn open_routes() -> Vec<Route<Open>> {
             Open::Visitors,
             "visitors transcript",
             "Get the visitor's transcript",
-            || web::get().to(transcript),
+            transcript,
         )
-        .query::<TranscriptQuery>()
         .sends(&["text/html", "application/json"])
         .refuses(&[400, 401, 403, 404, 429, 503]),
         Route::get(
@@ -59,18 +58,16 @@ pub fn open_routes() -> Vec<Route<Open>> {
             Open::Visitors,
             "visitors transcript-status",
             "Check whether the transcript can be emailed to the visitor",
-            || web::get().to(transcript_status),
+            transcript_status,
         )
-        .answers::<TranscriptStatus>(200)
         .refuses(&[401, 404, 503]),
         Route::post(
             "/v1/visitors/transcript/mail",
             Open::Visitors,
             "visitors mail-transcript",
             "Email the transcript to the visitor",
-            || web::post().to(mail_transcript),
+            mail_transcript,
         )
-        .takes::<MailBody>()
         .accepts()
         .refuses(&[400, 401, 403, 404, 409, 413, 415, 422, 429, 503]),
     ]

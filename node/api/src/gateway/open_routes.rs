@@ -5,13 +5,12 @@
 use super::login::{self, login};
 use super::widget::{site_key, suggestions, widget};
 use super::{help_center, pictures, visitors};
-use crate::gateway::experiments::{Conversion, VisitorVariant, convert, enroll};
+use crate::gateway::experiments::{Conversion, convert, enroll};
 use crate::gateway::public_questions::PublicQuestions;
-use crate::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
-use actix_web::web;
+use crate::{LINK_PATH, LoggedIn, SETUP_PATH, link_emails, set_up, use_link};
 use node_services::appearance::widget_view::WidgetView;
 use node_services::http::route::{Open, Route};
-use proto::client::http::{Login, SiteState, VisitorCreated};
+use proto::client::http::{SiteState, VisitorCreated};
 use proto::model::end_to_end::PublishedKey;
 
 /// Returns all open routes, including those for attachments and transcripts.
@@ -28,26 +27,18 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// The routes by which agents get their tokens.
 pub(super) fn login_routes() -> Vec<Route<Open>> {
     vec![
-        Route::post(login::PATH, Open::Anyone, "agents login", "Sign in with a username and password", || {
-            web::post().to(login)
-        })
-        .takes::<Login>()
-        .answers::<LoggedIn>(200)
-        .refuses(&[400, 401, 403, 413, 415, 429, 503]),
-        Route::post(LINK_PATH, Open::Anyone, "agents use-link", "Set a password with a link and sign in", || {
-            web::post().to(use_link)
-        })
-        .takes::<LinkBody>()
-        .answers::<LoggedIn>(200)
-        .refuses(&[400, 401, 403, 404, 413, 415, 422, 429, 503]),
+        Route::post(login::PATH, Open::Anyone, "agents login", "Sign in with a username and password", login)
+            .answers::<LoggedIn>(200)
+            .refuses(&[400, 401, 403, 413, 415, 429, 503]),
+        Route::post(LINK_PATH, Open::Anyone, "agents use-link", "Set a password with a link and sign in", use_link)
+            .refuses(&[400, 401, 403, 404, 413, 415, 422, 429, 503]),
         Route::post(
             "/v1/agents/password-reset",
             Open::Anyone,
             "agents reset-password",
             "Request a password reset email",
-            || web::post().to(link_emails::request_reset),
+            link_emails::request_reset,
         )
-        .takes::<link_emails::ResetBody>()
         .accepts()
         .refuses(&[400, 413, 415, 429, 503]),
         Route::get(
@@ -55,19 +46,16 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
             Open::Anyone,
             "sites password-reset",
             "Check whether agents can reset their passwords by email",
-            || web::get().to(link_emails::reset_status),
+            link_emails::reset_status,
         )
-        .answers::<link_emails::ResetStatus>(200)
         .refuses(&[503]),
         Route::post(
             SETUP_PATH,
             Open::Anyone,
             "setup use-link",
             "Create the first site and its owner with the setup link",
-            || web::post().to(set_up),
+            set_up,
         )
-        .takes::<SetupBody>()
-        .answers::<LoggedIn>(200)
         .refuses(&[400, 404, 409, 413, 415, 422, 429, 503]),
     ]
 }
@@ -80,7 +68,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             Open::Anyone,
             "visitors create",
             "Create or identify a visitor",
-            || web::post().to(visitors::create),
+            visitors::create,
         )
         .takes::<visitors::NewVisitor>()
         .answers::<VisitorCreated>(200)
@@ -90,7 +78,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             Open::Anyone,
             "sites widget",
             "Get a site's widget configuration",
-            || web::get().to(widget),
+            widget,
         )
         .query::<super::widget::WidgetQuery>()
         .answers::<WidgetView>(200)
@@ -100,30 +88,36 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             Open::Anyone,
             "sites show",
             "Check whether a site is within business hours",
-            || web::get().to(visitors::site),
+            visitors::site,
         )
         .answers::<SiteState>(200)
         .refuses(&[403, 404, 503]),
-        Route::post("/v1/visitors/logout", Open::Visitors, "visitors logout", "Revoke the visitor's token", || {
-            web::post().to(visitors::logout)
-        })
+        Route::post(
+            "/v1/visitors/logout",
+            Open::Visitors,
+            "visitors logout",
+            "Revoke the visitor's token",
+            visitors::logout,
+        )
         .refuses(&[401, 503]),
-        Route::get("/v1/pictures/{agent}/{picture}", Open::Anyone, "pictures show", "Get an agent's picture", || {
-            web::get().to(pictures::picture)
-        })
+        Route::get(
+            "/v1/pictures/{agent}/{picture}",
+            Open::Anyone,
+            "pictures show",
+            "Get an agent's picture",
+            pictures::picture,
+        )
         .sends(&["image/jpeg"])
         .refuses(&[404, 503]),
-        Route::get("/v1/sites/{site}/logo/{picture}", Open::Anyone, "sites logo", "Get a site's logo", || {
-            web::get().to(pictures::logo)
-        })
-        .sends(&["image/png", "image/jpeg"])
-        .refuses(&[404, 503]),
+        Route::get("/v1/sites/{site}/logo/{picture}", Open::Anyone, "sites logo", "Get a site's logo", pictures::logo)
+            .sends(&["image/png", "image/jpeg"])
+            .refuses(&[404, 503]),
         Route::get(
             "/v1/sites/{site}/suggestions",
             Open::Anyone,
             "sites suggestions",
             "List questions to suggest",
-            || web::get().to(suggestions),
+            suggestions,
         )
         .answers::<PublicQuestions>(200)
         .refuses(&[403, 404, 503]),
@@ -132,15 +126,12 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             Open::Visitors,
             "visitors enroll",
             "Get the visitor's greeting",
-            || web::post().to(enroll),
+            enroll,
         )
-        .answers::<VisitorVariant>(200)
         .refuses(&[401, 403, 429, 503]),
-        Route::post("/v1/visitors/conversions", Open::Visitors, "visitors convert", "Report a conversion", || {
-            web::post().to(convert)
-        })
-        .takes::<Conversion>()
-        .refuses(&[400, 401, 403, 429, 503]),
+        Route::post("/v1/visitors/conversions", Open::Visitors, "visitors convert", "Report a conversion", convert)
+            .takes::<Conversion>()
+            .refuses(&[400, 401, 403, 429, 503]),
         site_key_route(),
         articles_route(),
         article_image_route(),
@@ -149,7 +140,7 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
 
 fn articles_route() -> Route<Open> {
     let (path, about) = ("/v1/sites/{site}/articles", "Search the help center's articles");
-    Route::get(path, Open::Anyone, "sites articles", about, || web::get().to(help_center::search))
+    Route::get(path, Open::Anyone, "sites articles", about, help_center::search)
         .query::<help_center::ArticlesQuery>()
         .answers::<help_center::ArticleList>(200)
         .refuses(&[400, 403, 404, 429, 503])
@@ -158,14 +149,14 @@ fn articles_route() -> Route<Open> {
 fn article_image_route() -> Route<Open> {
     let path = "/v1/sites/{site}/article-images/{image}";
     let about = "Get an image of a public article";
-    Route::get(path, Open::Anyone, "sites article-image", about, || web::get().to(help_center::image))
+    Route::get(path, Open::Anyone, "sites article-image", about, help_center::image)
         .sends(&["image/png", "image/jpeg"])
         .refuses(&[403, 404, 429, 503])
 }
 
 fn site_key_route() -> Route<Open> {
     let about = "Get the site key for end-to-end encryption";
-    Route::get("/v1/sites/{site}/end-to-end", Open::Anyone, "sites end-to-end", about, || web::get().to(site_key))
+    Route::get("/v1/sites/{site}/end-to-end", Open::Anyone, "sites end-to-end", about, site_key)
         .answers::<PublishedKey>(200)
         .refuses(&[403, 404, 503])
 }

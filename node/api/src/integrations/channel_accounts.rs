@@ -18,15 +18,17 @@ use node_channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, 
 use node_helpdesk::bots::{NamePath, change_connector};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources::{checked_name, remove_where};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::SiteId;
-use proto::log::command::{Command, MetaCommand};
+use proto::log::command::{AgentRole, Command, MetaCommand};
 use proto::model::channel::ChannelChange;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
@@ -38,6 +40,36 @@ use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_024;
 const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved bot token again to replace it";
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Admin, Scope::ReadChannels);
+    let write = Access::new(AgentRole::Admin, Scope::WriteChannels);
+    let reply = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::get("/v1/channel-accounts", read, "channels list", "List channel accounts", list),
+        Route::put("/v1/channel-accounts/{name}", write, "channels set", "Create or update a channel account", set)
+            .audited(),
+        Route::delete("/v1/channel-accounts/{name}", write, "channels remove", "Delete a channel account", remove)
+            .audited(),
+        Route::post(
+            "/v1/channel-accounts/{name}/test",
+            write,
+            "channels test",
+            "Test a channel account's connection",
+            test,
+        )
+        .audited()
+        .once(),
+        Route::post(
+            "/v1/conversations/{session}/resend",
+            reply,
+            "conversations resend",
+            "Resend a message that a channel did not deliver",
+            resend,
+        )
+        .unaudited(),
+    ]
+}
 
 /// Omitted fields stay unchanged.
 #[derive(Deserialize, ToSchema)]
@@ -214,14 +246,14 @@ pub struct ResendBody {
     seq: u64,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelAccounts> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelAccounts> {
     catch_up(&app).await;
     let statuses = Statuses::read(&app, site).await?;
     let accounts = accounts::of_site(&app, site).into_iter().map(|account| view(&app, &account, &statuses));
     Ok(Json(ChannelAccounts { accounts: accounts.collect::<Result<_, _>>()?, has_proxy: app.outbound.has_proxy() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
@@ -255,7 +287,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such account. Its conversations stay.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     if let Some(account) = find(&app, site, checked_name(&path.name)?).await {
         change_connector(&app, MetaCommand::RemoveConnector { key: key_of(site, &account.name) }).await?;
         let prefix = format!("{}/", account.name);
@@ -264,7 +296,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn test(
+async fn test(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
@@ -304,7 +336,7 @@ pub async fn test(
     Ok(Json(result))
 }
 
-pub async fn resend(
+async fn resend(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<SessionPath>,

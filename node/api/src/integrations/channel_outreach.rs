@@ -17,15 +17,16 @@ use node_helpdesk::bots::NamePath;
 use node_helpdesk::conversations::writes::take_queued_ticket;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Command, Party};
+use proto::log::command::{AgentRole, Command, Party};
 use proto::model::channel::ChannelChange;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
@@ -36,6 +37,29 @@ use utoipa::ToSchema;
 
 /// The list of mailboxes does not wait longer for the site's desk.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let reply = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/template",
+            reply,
+            "conversations send-template",
+            "Send the channel's message template, at most once a day",
+            send_template,
+        )
+        .unaudited(),
+        Route::get("/v1/mailboxes", reply, "mailboxes list", "List the mailboxes of email channels", mailboxes),
+        Route::post(
+            "/v1/mailboxes/{name}/sessions",
+            reply,
+            "mailboxes open",
+            "Open a session for a new email",
+            new_email,
+        )
+        .unaudited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Mailboxes {
@@ -81,7 +105,7 @@ pub struct NewEmail {
     session: SessionId,
 }
 
-pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
+async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
     let has_threads = app.cluster.has(Feature::Threads);
     let accounts = email_accounts(&app, site).await;
     let mut statuses = None;
@@ -101,7 +125,7 @@ pub async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes
     Ok(Json(Mailboxes { mailboxes, emails_missed_replies: rules.on && rules.missed_after_s > 0 && has_server }))
 }
 
-pub async fn new_email(
+async fn new_email(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
@@ -162,7 +186,7 @@ pub async fn new_email(
     Ok(Json(NewEmail { session }))
 }
 
-pub async fn send_template(
+async fn send_template(
     app: Data<App>,
     Tenant(site): Tenant,
     caller: ReqData<Caller>,

@@ -9,8 +9,11 @@ use node_channels::accounts;
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -18,6 +21,28 @@ use utoipa::ToSchema;
 
 const DISPLAY_NAME_CHARS_MAX: usize = 64;
 const WELCOME_BYTES_MAX: usize = 1_024;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    let write = Access::new(AgentRole::Admin, Scope::WriteChannels);
+    vec![
+        Route::get(
+            "/v1/channel-names",
+            read,
+            "channels names",
+            "List the display names of channel accounts",
+            display_names,
+        ),
+        Route::post(
+            "/v1/channel-accounts/{name}/menu",
+            write,
+            "channels publish-menu",
+            "Publish a WeChat account's saved menu",
+            publish_menu,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -70,13 +95,13 @@ pub struct ChannelDisplayNames {
     names: BTreeMap<String, String>,
 }
 
-pub async fn display_names(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelDisplayNames> {
+async fn display_names(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelDisplayNames> {
     let named = accounts::of_site(&app, site).into_iter().filter(|one| !one.settings.display_name.is_empty());
     let names = named.map(|one| (one.name.clone(), one.settings.display_name.clone())).collect();
     Ok(Json(ChannelDisplayNames { names }))
 }
 
-pub async fn publish_menu(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ChannelTest> {
+async fn publish_menu(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ChannelTest> {
     let account = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such channel"))?;
     let host = NodeHost(app.clone());
     let published = Box::pin(account.client(&host).publish_menu()).await;

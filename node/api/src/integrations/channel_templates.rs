@@ -13,12 +13,14 @@ use node_channels::accounts::{self, LiveAccount};
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,6 +29,42 @@ use utoipa::ToSchema;
 
 /// WhatsApp's limit for a template's name.
 const NAME_BYTES_MAX: usize = 512;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let reply = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::get(
+            "/v1/whatsapp-numbers",
+            reply,
+            "whatsapp list",
+            "List the WhatsApp channels with templates",
+            numbers,
+        ),
+        Route::get(
+            "/v1/whatsapp-numbers/{name}/templates",
+            reply,
+            "whatsapp templates",
+            "List approved WhatsApp templates",
+            list,
+        ),
+        Route::post(
+            "/v1/whatsapp-numbers/{name}/sessions",
+            reply,
+            "whatsapp open",
+            "Open a session for a phone number",
+            open,
+        )
+        .unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/templates",
+            reply,
+            "conversations fill-template",
+            "Send a WhatsApp template with variables",
+            send,
+        )
+        .unaudited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WhatsappNumbers {
@@ -81,11 +119,11 @@ pub struct WhatsappTemplateBody {
     variables: BTreeMap<String, String>,
 }
 
-pub async fn numbers(app: Data<App>, Tenant(site): Tenant) -> Answer<WhatsappNumbers> {
+async fn numbers(app: Data<App>, Tenant(site): Tenant) -> Answer<WhatsappNumbers> {
     Ok(Json(WhatsappNumbers { numbers: senders(&app, site).await.iter().map(|one| one.name.clone()).collect() }))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<WhatsappTemplates> {
+async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<WhatsappTemplates> {
     let account = sender(&app, site, &path.name).await.ok_or_else(no_such_number)?;
     let view = |Template { name, language, category, text, variables, is_supported: supported }| WhatsappTemplate {
         name,
@@ -98,7 +136,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) ->
     Ok(Json(WhatsappTemplates { templates: approved(&app, &account, "").await?.into_iter().map(view).collect() }))
 }
 
-pub async fn open(
+async fn open(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
@@ -122,7 +160,7 @@ pub async fn open(
     Ok(Json(WhatsappSession { session }))
 }
 
-pub async fn send(
+async fn send(
     app: Data<App>,
     Tenant(site): Tenant,
     caller: ReqData<Caller>,

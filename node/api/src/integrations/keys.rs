@@ -9,13 +9,14 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{SCOPES, Scope};
+use node_services::auth::access::{Access, SCOPES, Scope};
 use node_services::auth::caller::KEY_PREFIX;
 use node_services::auth::credentials::expires_ms;
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
-use proto::log::command::MetaCommand;
+use proto::log::command::{AgentRole, MetaCommand};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
@@ -23,6 +24,31 @@ use utoipa::openapi::{RefOr, Schema};
 /// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to
 /// set passwords. It grants nothing, so older builds can store it too.
 const NO_PASSWORDS: &str = "-passwords";
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get("/v1/keys", Access::new(AgentRole::Admin, Scope::Nothing), "keys list", "List API keys", list),
+        Route::post(
+            "/v1/keys",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "keys create",
+            "Create an API key",
+            create,
+        )
+        .audited()
+        .answers::<CreatedKey>(201)
+        .secret(),
+        Route::delete(
+            "/v1/keys/{name}",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "keys revoke",
+            "Revoke an API key",
+            revoke,
+        )
+        .works_without_desk()
+        .audited(),
+    ]
+}
 
 /// Whether a key with these stored scopes can add an agent with a password, and so log in as them.
 pub fn can_set_passwords(scopes: &[String]) -> bool {
@@ -86,7 +112,7 @@ pub struct KeyPath {
     name: String,
 }
 
-pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Result<HttpResponse, Problem> {
+async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Result<HttpResponse, Problem> {
     let NewKey { name, mut scopes, expires_in_s } = body.into_inner();
     let expires_ms = expires_ms(expires_in_s)?;
     scopes.sort_unstable();
@@ -106,7 +132,7 @@ pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) ->
     Ok(HttpResponse::Created().json(CreatedKey { name, key: secret.expose().to_owned() }))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     let now_ms = now_ms();
     let mut keys: Vec<KeyView> = read_meta(&app, |state| {
         let view = |row: &ApiKeyRow| KeyView {
@@ -123,7 +149,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     Ok(Json(Keys { keys }))
 }
 
-pub async fn revoke(app: Data<App>, Tenant(site): Tenant, path: Path<KeyPath>) -> Result<HttpResponse, Problem> {
+async fn revoke(app: Data<App>, Tenant(site): Tenant, path: Path<KeyPath>) -> Result<HttpResponse, Problem> {
     if !read_meta(&app, |state| state.api_keys.values().any(|row| row.site == site && row.name == path.name))? {
         return Err(Problem::not_found("no such key"));
     }

@@ -16,8 +16,9 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::check_unchanged;
 use node_services::audit;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::smtp::Origin;
 use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
@@ -44,6 +45,45 @@ const AFTER_S: std::ops::RangeInclusive<u32> = 2..=604_800;
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of emails per shard in one response.
 const QUEUE_MAX: u32 = 200;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Admin, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Admin, Scope::WriteSettings);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/transcript/mail",
+            Access::new(AgentRole::Agent, Scope::WriteConversations),
+            "conversations mail-transcript",
+            "Email a transcript",
+            transcript,
+        )
+        .also(&[429])
+        .unaudited(),
+        Route::get("/v1/mail", read, "mail show", "Get the email settings", show).answers::<MailView>(200),
+        Route::put("/v1/mail", write, "mail set", "Update the email settings", set)
+            .answers::<MailView>(200)
+            .also(&[412])
+            .audited(),
+        Route::post("/v1/mail/test", write, "mail test", "Send a test email", test).also(&[429]).audited(),
+        Route::get("/v1/mail/queue", read, "mail queue", "List pending and undeliverable emails", queue),
+        Route::post(
+            "/v1/mail/queue/{session}/{number}/retry",
+            write,
+            "mail retry",
+            "Retry an undeliverable email",
+            retry,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/mail/queue/{session}/{number}",
+            write,
+            "mail forget",
+            "Discard an undeliverable email",
+            forget,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub enum Language {
@@ -147,12 +187,12 @@ async fn check_mailbox(app: &App, site: SiteId, name: &str) -> Result<String, Pr
     Ok(account.name.clone())
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
     to_response(&app, site)
 }
 
 /// Changes the settings. With `If-Match`, only if they still have that `ETag`.
-pub async fn set(
+async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -251,7 +291,7 @@ pub struct MailTestResult {
     pub why: Option<String>,
 }
 
-pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<MailTestResult> {
+async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<MailTestResult> {
     let to = address(&body.to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?;
     let Some(transport) = Transport::of_site(&app, site) else {
         return Ok(Json(MailTestResult {
@@ -290,7 +330,7 @@ pub struct TranscriptBody {
     pub whole: bool,
 }
 
-pub async fn transcript(
+async fn transcript(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -402,7 +442,7 @@ impl From<Email> for QueuedEmail {
     }
 }
 
-pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
+async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
     let requests = app.cluster.router.shards().into_iter().map(|shard| {
         let app = app.clone();
         async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
@@ -441,12 +481,12 @@ async fn change_email(
 }
 
 /// Succeeds even if there is no such undeliverable email.
-pub async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     change_email(&app, site, &path, |session, number| EmailChange::Retry { session, number }).await
 }
 
 /// Succeeds even if there is no such email.
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
+async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     change_email(&app, site, &path, |session, number| EmailChange::Discard { session, number }).await
 }
 

@@ -15,14 +15,16 @@ use node_base::http::problem::Problem;
 use node_channels::mailer::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site, site_email_settings};
 use node_services::app::App;
 use node_services::attachments::is_form;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
 use node_sockets::calls::sessions::{SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::Serialize;
 use std::time::Duration;
@@ -33,6 +35,22 @@ pub const PATH: &str = "/v1/mail/inbound/mime";
 /// How many bytes of an email that is too large are read, and for how long.
 const START_BYTES: usize = 64 << 10;
 const START_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::post(
+            mail_replies::PATH,
+            Access::new(AgentRole::Supervisor, Scope::ReceiveMail),
+            "mail receive",
+            "Receive a visitor's email reply (send the raw email as the body)",
+            receive,
+        )
+        .takes_file()
+        .also(&[404])
+        .once()
+        .unaudited(),
+    ]
+}
 
 /// The result of receiving an email. Do not deliver the email again.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -49,12 +67,7 @@ pub struct ReceivedView {
 }
 
 /// `POST /v1/mail/inbound/mime`: the body is the raw email, or a form with it.
-pub async fn receive(
-    app: Data<App>,
-    caller: ReqData<Caller>,
-    request: HttpRequest,
-    body: Payload,
-) -> Answer<ReceivedView> {
+async fn receive(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, body: Payload) -> Answer<ReceivedView> {
     let outcome = Box::pin(process(&app, caller.site, &request, body)).await;
     let result = match &outcome {
         Ok(view) if view.ignored.is_some() => "ignored",

@@ -10,11 +10,29 @@ use node_channels::status::{self, ChannelError};
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
 const FIELD_BYTES_MAX: usize = 4_096;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteChannels);
+    vec![
+        Route::post(
+            "/v1/channel-accounts/{name}/authorize",
+            write,
+            "channels authorize",
+            "Complete a mailbox's OAuth sign-in",
+            authorize,
+        )
+        .audited()
+        .once(),
+    ]
+}
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -30,7 +48,7 @@ pub struct MailboxAuthorizeBody {
     code_verifier: String,
 }
 
-pub async fn authorize(
+async fn authorize(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,

@@ -11,18 +11,20 @@ use node_bots::Bots;
 use node_helpdesk::bots::{NamePath, batch_work, change_connector, merged, read_file};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::http::extractors::Answer;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::extractors::{Answer, Fields};
 use node_services::http::json_errors;
+use node_services::http::route::Route;
 use node_services::plugins::{Activity, Plugin, PluginError};
 use node_services::resources::checked_name;
 use node_sockets::calls::ask::{ask_responsive, members};
 use node_sockets::calls::meta::catch_up;
 use plugins::{MODULE_BYTES_MAX, Module, Settings};
 use proto::ids::{NodeId, SiteId};
-use proto::log::command::{MetaCommand, SecretBytes};
+use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::webhook::WebhookChange;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,6 +33,32 @@ use utoipa::ToSchema;
 
 const SECRETS_MAX: usize = 16;
 const NODES_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Admin, Scope::ReadPlugins);
+    let write = Access::new(AgentRole::Admin, Scope::WritePlugins);
+    vec![
+        Route::get("/v1/plugins", read, "plugins list", "List plug-ins", list),
+        Route::put(
+            "/v1/plugins/{name}/module",
+            write,
+            "plugins upload",
+            "Upload a plug-in's module (send the file as the body)",
+            set_module,
+        )
+        .audited()
+        .takes_file()
+        .once(),
+        Route::get("/v1/plugins/{name}", read, "plugins show", "Get a plug-in with its state and errors", show),
+        Route::put("/v1/plugins/{name}", write, "plugins set", "Update a plug-in's settings", set).audited(),
+        Route::delete("/v1/plugins/{name}", write, "plugins remove", "Delete a plug-in", remove).audited(),
+        Route::get("/v1/plugins/{name}/dead", read, "plugins dead", "List a plug-in's dead letters", dead),
+        Route::post("/v1/plugins/{name}/replay", write, "plugins replay", "Replay a plug-in's dead letters", replay)
+            .audited(),
+        Route::delete("/v1/plugins/{name}/dead/{letter}", write, "plugins forget", "Discard a dead letter", forget)
+            .audited(),
+    ]
+}
 
 /// Describes the request body. The handler reads it field by field.
 #[derive(Serialize, ToSchema)]
@@ -125,19 +153,14 @@ async fn published(app: &App, bots: &Bots, site: SiteId, name: &str) -> Answer<P
     Ok(Json(view(&*find(app, bots, site, name).await?)))
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<PluginList> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<PluginList> {
     catch_up(&app).await;
     Ok(Json(PluginList {
         plugins: bots.plugins.of_site(&app.cluster, site).iter().map(|plugin| view(plugin)).collect(),
     }))
 }
 
-pub async fn show(
-    app: Data<App>,
-    bots: Data<Bots>,
-    Tenant(site): Tenant,
-    path: Path<NamePath>,
-) -> Answer<PluginStatus> {
+async fn show(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<PluginStatus> {
     let plugin = find(&app, &bots, site, &path.name).await?;
     let (shards, unreachable) = webhooks::delivery_status(&app, plugin.row.id).await;
     let (per_node, mut all) = (activities(&app, site, &path.name).await, Activity::default());
@@ -154,7 +177,7 @@ pub async fn show(
     Ok(Json(PluginStatus { plugin: view(&plugin), state, calls, failures, retrying, dead, errors, partial }))
 }
 
-pub async fn set_module(
+async fn set_module(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -175,12 +198,12 @@ pub async fn set_module(
     published(&app, &bots, site, &path.name).await
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut fields): Json<Map<String, Value>>,
+    Json(Fields(mut fields, _)): Json<Fields<PluginBody>>,
 ) -> Answer<PluginView> {
     let old = find(&app, &bots, site, &path.name).await?;
     let changes: BTreeMap<String, Option<String>> = match fields.remove("secrets") {
@@ -215,7 +238,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such plug-in. Bots that use it skip it.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -227,11 +250,11 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn dead(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<DeadLetters> {
+async fn dead(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<DeadLetters> {
     webhooks::dead_letters(&app, find(&app, &bots, site, &path.name).await?.row.id).await
 }
 
-pub async fn replay(
+async fn replay(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -241,7 +264,7 @@ pub async fn replay(
     webhooks::replay_dead_letters(&app, find(&app, &bots, site, &path.name).await?.row.id, &body).await
 }
 
-pub async fn forget(
+async fn forget(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

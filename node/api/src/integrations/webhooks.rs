@@ -8,14 +8,17 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
+use node_services::http::route::Route;
+use node_services::http::signature::Input;
 use node_services::webhooks::{SECRET_BYTES, is_subscribed, secret_text};
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::calls::shards::call_shard;
 use proto::client::EVENT_KINDS;
 use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
-use proto::log::command::{Command, MetaCommand, Role, SecretBytes};
+use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -30,6 +33,99 @@ const COUNT_PAGE_SIZE: u32 = 1_000;
 const COUNT_PAGES_MAX: usize = 16;
 /// Maximum number of delayed sessions in one response.
 const LAGS_MAX: usize = 100;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Admin, Scope::ReadWebhooks);
+    let write = Access::new(AgentRole::Admin, Scope::WriteWebhooks);
+    vec![
+        Route::get("/v1/webhooks", read, "webhooks list", "List webhooks", list),
+        Route::get("/v1/webhooks/{name}", read, "webhooks show", "Get a webhook and its delivery status", show),
+        Route::put("/v1/webhooks/{name}", write, "webhooks set", "Create or update a webhook", set).audited().secret(),
+        Route::delete("/v1/webhooks/{name}", write, "webhooks remove", "Remove a webhook", remove).audited(),
+        Route::post(
+            "/v1/webhooks/{name}/secret",
+            write,
+            "webhooks rotate",
+            "Rotate the signing secret (the old one stays valid for a day)",
+            rotate,
+        )
+        .audited()
+        .secret(),
+        Route::get(
+            "/v1/webhooks/{name}/dead",
+            read,
+            "webhooks dead",
+            "List dead letters (events that could not be delivered)",
+            dead,
+        ),
+        Route::post("/v1/webhooks/{name}/replay", write, "webhooks replay", "Replay one or all dead letters", replay)
+            .audited(),
+        Route::delete("/v1/webhooks/{name}/dead/{letter}", write, "webhooks forget", "Discard a dead letter", forget)
+            .audited(),
+    ]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::get("/admin/v1/sites/{site}/webhooks", Role::Monitor, "webhooks list", "List a site's webhooks", list),
+        Route::get(
+            "/admin/v1/sites/{site}/webhooks/{name}",
+            Role::Monitor,
+            "webhooks show",
+            "Get a webhook and its delivery status",
+            show,
+        ),
+        Route::put(
+            "/admin/v1/sites/{site}/webhooks/{name}",
+            Role::Admin,
+            "webhooks set",
+            "Create or update a webhook",
+            set,
+        )
+        .audited()
+        .secret(),
+        Route::delete(
+            "/admin/v1/sites/{site}/webhooks/{name}",
+            Role::Admin,
+            "webhooks remove",
+            "Remove a webhook and its pending events",
+            remove,
+        )
+        .audited(),
+        Route::post(
+            "/admin/v1/sites/{site}/webhooks/{name}/secret",
+            Role::Admin,
+            "webhooks rotate",
+            "Rotate a webhook's signing secret. Deliveries are also signed with the old secret for 24 hours",
+            rotate,
+        )
+        .audited()
+        .secret(),
+        Route::get(
+            "/admin/v1/sites/{site}/webhooks/{name}/dead",
+            Role::Viewer,
+            "webhooks dead",
+            "List undelivered events",
+            dead,
+        ),
+        Route::post(
+            "/admin/v1/sites/{site}/webhooks/{name}/replay",
+            Role::Operator,
+            "webhooks replay",
+            "Retry one or all undelivered events",
+            replay,
+        )
+        .audited(),
+        Route::delete(
+            "/admin/v1/sites/{site}/webhooks/{name}/dead/{letter}",
+            Role::Operator,
+            "webhooks forget",
+            "Delete an undelivered event",
+            forget,
+        )
+        .audited(),
+    ]
+}
 
 fn kinds() -> RefOr<Schema> {
     let about = "The kinds of events to send. If empty, all events are sent. Questions for custom bots are sent only if `question` is listed.";
@@ -174,6 +270,8 @@ pub struct ReplayBody {
 #[derive(Debug, Clone, Copy)]
 pub struct CanSeeUrls(bool);
 
+impl Input for CanSeeUrls {}
+
 impl FromRequest for CanSeeUrls {
     type Error = Problem;
     type Future = std::future::Ready<Result<CanSeeUrls, Problem>>;
@@ -229,7 +327,7 @@ pub fn find(app: &App, site: SiteId, name: &str) -> Result<WebhookView, Problem>
     view.ok_or_else(|| Problem::not_found("no such webhook"))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, can_see_urls: CanSeeUrls) -> Answer<Webhooks> {
+async fn list(app: Data<App>, Tenant(site): Tenant, can_see_urls: CanSeeUrls) -> Answer<Webhooks> {
     let webhooks = read_meta(&app, |state| {
         let site_webhooks = state.webhooks.iter().filter(|(_, row)| row.site == site);
         site_webhooks.map(|(id, row)| WebhookView::of(state, *id, row).view_for(can_see_urls)).collect()
@@ -243,7 +341,7 @@ fn generate_secret() -> Result<SecretBytes, Problem> {
     Ok(SecretBytes(secret))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
@@ -278,7 +376,7 @@ pub(super) async fn apply_to_all_shards(app: &Data<App>, webhook: WebhookId, cha
     futures_util::future::join_all(requests).await.iter().all(Result::is_ok)
 }
 
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
     // Succeeds even if there is no such webhook. The shards clean up a removed webhook on their own.
     catch_up(&app).await;
     if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(id, _)| id))? {
@@ -287,7 +385,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn rotate(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<WebhookSecret> {
+async fn rotate(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<WebhookSecret> {
     let webhook = find(&app, site, &path.name)?.webhook;
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
@@ -338,7 +436,7 @@ async fn count_pending(
     count + head.saturating_sub(after)
 }
 
-pub async fn show(
+async fn show(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
@@ -371,7 +469,7 @@ pub async fn show(
     }))
 }
 
-pub async fn dead(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<DeadLetters> {
+async fn dead(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<DeadLetters> {
     dead_letters(&app, find(&app, site, &path.name)?.webhook).await
 }
 
@@ -401,7 +499,7 @@ async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: Web
     }
 }
 
-pub async fn replay(
+async fn replay(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
@@ -429,7 +527,7 @@ pub(super) async fn replay_dead_letters(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
+async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
     delete_dead_letter(&app, find(&app, site, &path.name)?.webhook, &path.letter).await
 }
 

@@ -18,10 +18,11 @@ use node_channels::mailer::Changed;
 use node_helpdesk::names::agent_of;
 use node_helpdesk::routing::seat::call_agent;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::auth::credentials::Credential;
 use node_services::auth::login_limit::{Account, Queue};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::passwords::{self, busy};
 use node_services::resources;
 use node_sockets::calls::agents::{Logins, LoginsRequest, name_of};
@@ -35,6 +36,53 @@ use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let own = Access::new(AgentRole::Viewer, Scope::Nothing);
+    let people = Access::new(AgentRole::Admin, Scope::WritePeople);
+    vec![
+        Route::put(
+            "/v1/me/password",
+            own,
+            "me set-password",
+            "Change your password and revoke all earlier logins",
+            set_password,
+        )
+        .audited()
+        .also(&[429])
+        .secret(),
+        Route::get("/v1/me/logins", own, "me logins", "List your logins", logins),
+        Route::delete("/v1/me/logins", own, "me log-out-everywhere", "Sign out everywhere", end_own_logins).unaudited(),
+        Route::delete(
+            "/v1/me/logins/{login}",
+            own,
+            "me log-out",
+            "Revoke one of your logins (use `current` for the login that makes the request)",
+            end_login,
+        )
+        .unaudited(),
+        Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reactivate an agent", suspend)
+            .works_without_desk()
+            .audited(),
+        Route::delete(
+            "/v1/agents/{agent}",
+            people,
+            "agents remove",
+            "Remove an agent (past conversations still show the agent's name)",
+            remove,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/agents/{agent}/logins",
+            people,
+            "agents log-out",
+            "Sign an agent out everywhere",
+            end_logins,
+        )
+        .works_without_desk()
+        .audited(),
+    ]
+}
 
 /// Who is recorded as having changed the account.
 pub fn changed_by(caller: &Caller) -> ChangedBy {
@@ -121,7 +169,7 @@ pub struct LoggedIn {
 
 /// Sets the caller's own password. This revokes all earlier logins, including the current one, so the response contains
 /// a new token, or a ticket if the current login has not passed a second factor that a sign-in would need.
-pub async fn set_password(
+async fn set_password(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -196,7 +244,7 @@ fn explain_password_was_set(denied: Denied) -> Denied {
     }
 }
 
-pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
+async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
     logins_of(&app, &caller).await.map(Json)
 }
 
@@ -244,11 +292,7 @@ pub struct LoginPath {
 
 /// Ends one of the caller's own logins; `current` is the one that sends the request. Succeeds even if it had already
 /// ended.
-pub async fn end_login(
-    app: Data<App>,
-    caller: ReqData<Caller>,
-    path: Path<LoginPath>,
-) -> Result<HttpResponse, Problem> {
+async fn end_login(app: Data<App>, caller: ReqData<Caller>, path: Path<LoginPath>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     let login = match path.login.as_str() {
         "current" => login_name(&caller.hash),
@@ -259,18 +303,14 @@ pub async fn end_login(
 }
 
 /// Ends all of the caller's own logins, including the one that sends the request.
-pub async fn end_own_logins(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
+async fn end_own_logins(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     change(&app, agent, ChangedBy::Agent(agent), AccountChange::EndLogins).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
 /// Ends all logins of another agent.
-pub async fn end_logins(
-    app: Data<App>,
-    caller: ReqData<Caller>,
-    path: Path<AgentPath>,
-) -> Result<HttpResponse, Problem> {
+async fn end_logins(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
     let agent = of_site(&app, &caller, &path)?;
     change(&app, agent, changed_by(&caller), AccountChange::EndLogins).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -284,7 +324,7 @@ pub struct SuspendBody {
     pub suspended: bool,
 }
 
-pub async fn suspend(
+async fn suspend(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,
@@ -296,7 +336,7 @@ pub async fn suspend(
 }
 
 /// Removes an agent permanently. Conversations keep the agent's name.
-pub async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Result<HttpResponse, Problem> {
     let agent = of_site(&app, &caller, &path)?;
     remove_agent(&app, agent, changed_by(&caller)).await?;
     Ok(HttpResponse::NoContent().finish())

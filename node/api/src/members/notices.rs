@@ -10,14 +10,16 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_base::sign_in::Login;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::credentials::Credential;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::done;
 use node_sockets::notices::{self, Browser, BrowserKeys};
 use proto::ids::{AgentId, NodeId};
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardReply;
 use reqwest::Url;
@@ -30,6 +32,16 @@ const ENDPOINT_BYTES_MAX: usize = 2_048;
 /// How long to wait for other nodes to learn that an agent enabled notifications. Nodes that do not respond learn it
 /// later.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let own = Access::new(AgentRole::Agent, Scope::Nothing);
+    vec![
+        Route::get("/v1/me/push", own, "me push", "Get the public key for push notifications", show),
+        Route::put("/v1/me/push", own, "me set-push", "Enable push notifications for this login", set).unaudited(),
+        Route::delete("/v1/me/push", own, "me remove-push", "Disable push notifications for this login", remove)
+            .unaudited(),
+    ]
+}
 
 /// The push notification settings of a login.
 #[derive(Debug, Serialize, ToSchema)]
@@ -80,7 +92,7 @@ fn no_leader() -> Problem {
     Problem::unavailable("the site's routing shard has no leader right now: try again in a moment")
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
+async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
     let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
     let found = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
@@ -90,7 +102,7 @@ pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
 }
 
 /// Stores the browser's subscription, and notifies every node that the agent has enabled notifications.
-pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
+async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
     let (Login { agent, generation, proof, .. }, login) = login_of(&app, &caller)?;
     let (site, node) = (caller.site, app.cluster.clone());
     let PushBody { endpoint, keys: PushKeys { p256dh, auth }, .. } = body.into_inner();
@@ -116,7 +128,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     Ok(Json(PushView { key, on: true }))
 }
 
-pub async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
     let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
     let removed = app.on_cluster_runtime(async move { notices::forbid(&node, site, agent, &login).await });
     done(removed.await.unwrap_or(ShardReply::Unknown))?;

@@ -14,15 +14,51 @@ use node_base::roles::Role;
 use node_helpdesk::names::agent_of;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::AgentId;
 use proto::log::command::{AccountChange, AgentRole, MetaCommand};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/me",
+            Access::new(AgentRole::Viewer, Scope::ReadConversations),
+            "me show",
+            "Get the authenticated agent or API key",
+            me,
+        ),
+        Route::get(
+            "/v1/agents",
+            Access::new(AgentRole::Viewer, Scope::ReadPeople),
+            "agents list",
+            "List agents",
+            agents,
+        ),
+        Route::post(
+            "/v1/agents",
+            Access::new(AgentRole::Admin, Scope::WritePeople),
+            "agents add",
+            "Add an agent",
+            add_agent,
+        )
+        .audited(),
+        Route::put(
+            "/v1/agents/{agent}/role",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "agents set-role",
+            "Change an agent's role",
+            set_role,
+        )
+        .audited(),
+    ]
+}
 
 /// The authenticated caller.
 #[derive(Debug, Serialize, ToSchema)]
@@ -50,7 +86,7 @@ pub struct CurrentKey {
     pub scopes: Vec<String>,
 }
 
-pub async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
+async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
     let Caller { site, who, .. } = caller.into_inner();
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     let of = |agent: AgentId| read_meta(&app, |state| AgentView::of(state, agent));
@@ -83,7 +119,7 @@ pub struct AgentsQuery {
     limit: Option<u32>,
 }
 
-pub async fn agents(app: Data<App>, Tenant(site): Tenant, query: Query<AgentsQuery>) -> Answer<Agents> {
+async fn agents(app: Data<App>, Tenant(site): Tenant, query: Query<AgentsQuery>) -> Answer<Agents> {
     agents_of(&app, Some(site), query.after.as_deref(), query.limit)
 }
 
@@ -106,7 +142,7 @@ pub struct NewAgent {
 }
 
 /// Adds an agent. Never changes an existing one.
-pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
+async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
     let NewAgent { name, password, role } = body.into_inner();
     let role = role.map_or(AgentRole::Agent, AgentRole::from);
     if role > caller.role() {
@@ -145,7 +181,7 @@ pub struct AgentPath {
 }
 
 /// Changes an agent's role. You can assign roles up to your own, and lower only your own role or one below it.
-pub async fn set_role(
+async fn set_role(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,

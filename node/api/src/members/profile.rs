@@ -12,8 +12,9 @@ use node_helpdesk::names::agent_of;
 use node_services::app::App;
 use node_services::appearance::widget_view::ProfileView;
 use node_services::attachments::{Sender, portrait, read_picture};
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use node_sockets::calls::shards::call_shard;
 use proto::ids::{AgentId, SiteId};
@@ -23,6 +24,42 @@ use proto::peer::{ShardCall, ShardReply};
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use utoipa::ToSchema;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let own = Access::new(AgentRole::Agent, Scope::Nothing);
+    let write = Access::new(AgentRole::Admin, Scope::WritePeople);
+    vec![
+        Route::get("/v1/me/profile", own, "me profile", "Get your display name and picture", get_own_profile),
+        Route::put("/v1/me/profile", own, "me set-profile", "Set your display name", set_mine).unaudited(),
+        Route::put(
+            "/v1/me/picture",
+            own,
+            "me set-picture",
+            "Set your picture (send an image, or an empty body to remove it)",
+            set_my_picture,
+        )
+        .takes_file()
+        .unaudited(),
+        Route::get(
+            "/v1/agents/{agent}/profile",
+            Access::new(AgentRole::Viewer, Scope::ReadPeople),
+            "agents profile",
+            "Get an agent's display name and picture",
+            show,
+        ),
+        Route::put("/v1/agents/{agent}/profile", write, "agents set-profile", "Set an agent's display name", set)
+            .audited(),
+        Route::put(
+            "/v1/agents/{agent}/picture",
+            write,
+            "agents set-picture",
+            "Set an agent's picture (send an image of up to 5 MiB, or an empty body to remove it)",
+            set_picture,
+        )
+        .takes_file()
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -71,19 +108,19 @@ async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> A
     profile_view(app, agent)
 }
 
-pub async fn get_own_profile(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
+async fn get_own_profile(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
     profile_view(&app, own_agent(&caller)?)
 }
 
-pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<ProfileBody>) -> Answer<ProfileView> {
+async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<ProfileBody>) -> Answer<ProfileView> {
     rename(&app, caller.site, own_agent(&caller)?, body.into_inner()).await
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Answer<ProfileView> {
+async fn show(app: Data<App>, caller: ReqData<Caller>, path: Path<AgentPath>) -> Answer<ProfileView> {
     profile_view(&app, find_agent(&app, &caller, &path, false).await?)
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,
@@ -93,7 +130,7 @@ pub async fn set(
     rename(&app, caller.site, agent, body.into_inner()).await
 }
 
-pub async fn set_my_picture(
+async fn set_my_picture(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -103,7 +140,7 @@ pub async fn set_my_picture(
     store_picture(&app, &caller, agent, &request, body).await
 }
 
-pub async fn set_picture(
+async fn set_picture(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,

@@ -10,11 +10,13 @@ use node_helpdesk::routing::desk::site_id_by_name;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::audit::verify::{EntryView, PointView};
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, unexpected};
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::SiteId;
-use proto::log::command::{Command, MetaCommand, Target};
+use proto::log::command::{AgentRole, Command, MetaCommand, Role, Target};
 use proto::model::audit::{AuditPage, ChainPosition, OPERATORS, chain_name, has_customer_data};
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{ShardCall, ShardReply};
@@ -24,6 +26,44 @@ use utoipa::{IntoParams, ToSchema};
 
 /// The number of entries that `prune` reads at a time.
 const SCAN_ENTRIES: u32 = 1_000;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![Route::get(
+        "/v1/audit",
+        Access::new(AgentRole::Admin, Scope::ReadAudit),
+        "audit list",
+        "List audit log entries",
+        of_site,
+    )]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/audit",
+            Role::Viewer,
+            "audit operators",
+            "List the operators' audit log entries",
+            operator_log,
+        ),
+        Route::get(
+            "/admin/v1/sites/{site}/audit",
+            Role::Viewer,
+            "audit site",
+            "List a site's audit log entries",
+            of_site,
+        ),
+        Route::post(
+            "/admin/v1/audit/prune",
+            Role::Admin,
+            "audit prune",
+            "Delete audit log entries up to the last one with customer data from an earlier release",
+            prune,
+        )
+        .audited()
+        .also(&[404]),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -74,12 +114,12 @@ async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) 
 }
 
 /// Lists operators' actions and rejected requests to the admin API.
-pub async fn operator_log(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
+async fn operator_log(app: Data<App>, query: Query<AuditQuery>) -> Answer<AuditView> {
     page(&app, OPERATORS, query.into_inner()).await
 }
 
 /// Lists the actions of a site's admins.
-pub async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQuery>) -> Answer<AuditView> {
+async fn of_site(app: Data<App>, Tenant(site): Tenant, query: Query<AuditQuery>) -> Answer<AuditView> {
     page(&app, site, query.into_inner()).await
 }
 
@@ -102,7 +142,7 @@ pub struct PrunedAudit {
 
 /// Deletes a log's entries up to the last one with customers' data. The caller cannot choose that entry, and this
 /// release logs no such data, so nobody can use this to hide a recent action.
-pub async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAudit> {
+async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAudit> {
     let AuditPruning { site, dry_run } = body.into_inner();
     let site = site.map_or(Ok(OPERATORS), |name| site_id_by_name(&app, &name))?;
     app.cluster.require(Feature::AuditPruning).map_err(Problem::refused)?;

@@ -34,13 +34,11 @@ const READER_LAG_MAX: u64 = FEED_ENTRIES_RETAINED / 4;
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Admin, Scope::ReadDesk), Access::new(Admin, Scope::WriteImports));
     vec![
-        Route::get("/v1/imports", read, "imports list", "List imports and their progress", || web::get().to(list))
-            .answers::<Imports>(200),
-        Route::post("/v1/imports", write, "imports add", "Store a batch of the import command", || web::post().to(add))
+        Route::get("/v1/imports", read, "imports list", "List imports and their progress", list),
+        Route::post("/v1/imports", write, "imports add", "Store a batch of the import command", add)
             .audited()
             .takes_file()
-            .also(&[507])
-            .answers::<ImportedBatch>(200),
+            .also(&[507]),
     ]
 }
 

@@ -9,11 +9,13 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::appearance::{Appearance, LOGO_ITEM};
 use node_services::attachments::{Sender, logo, read_picture};
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use proto::ids::AgentId;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use proto::version::Feature;
 use serde::Serialize;
@@ -21,6 +23,20 @@ use utoipa::ToSchema;
 
 /// A logo is stored as the picture of this placeholder agent. Real agent IDs start at 1.
 pub const LOGO_OWNER: AgentId = AgentId(0);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::put(
+            "/v1/appearance/logo",
+            Access::new(AgentRole::Admin, Scope::WriteDesk),
+            "appearance set-logo",
+            "Set the logo (send an image of up to 5 MiB, or an empty body to remove it)",
+            set,
+        )
+        .takes_file()
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LogoView {
@@ -30,7 +46,7 @@ pub struct LogoView {
 }
 
 /// Stores the body as the site's logo. An empty body removes the logo.
-pub async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, body: Payload) -> Answer<LogoView> {
+async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, body: Payload) -> Answer<LogoView> {
     app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
     let site = caller.site;
     let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;

@@ -9,12 +9,13 @@ use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Scope, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::identity::tokens;
 use proto::ids::SiteId;
-use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
+use proto::log::command::{AgentRole, IdentityMode, MetaCommand, SecretBytes, SiteChange};
 use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
 use proto::version::Feature;
@@ -25,6 +26,37 @@ use utoipa::ToSchema;
 const KEY_BYTES: usize = 32;
 /// How many sites the advice about the archive names.
 const ADVISED_SITES_MAX: usize = 5;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteSettings);
+    vec![
+        Route::get(
+            "/v1/settings",
+            Access::new(AgentRole::Admin, Scope::ReadDesk),
+            "settings show",
+            "Get the site settings",
+            show,
+        ),
+        Route::put("/v1/settings", write, "settings set", "Update the site settings", set).audited(),
+        Route::put(
+            "/v1/identity-keys/{name}",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "identity-keys set",
+            "Generate a key for identity verification",
+            create_identity_key,
+        )
+        .secret()
+        .audited(),
+        Route::delete(
+            "/v1/identity-keys/{name}",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "identity-keys remove",
+            "Remove an identity key",
+            remove_key,
+        )
+        .audited(),
+    ]
+}
 
 /// Whether identity verification is required for visitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -297,7 +329,7 @@ pub struct CreatedIdentityKey {
     pub secret: String,
 }
 
-pub async fn create_identity_key(
+async fn create_identity_key(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<IdentityKeyPath>,
@@ -315,7 +347,7 @@ pub async fn create_identity_key(
 
 /// Succeeds even if there is no such key. Visitors who were verified with the key are logged out, unless the site keeps
 /// such logins.
-pub async fn remove_key(
+async fn remove_key(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<IdentityKeyPath>,

@@ -3,17 +3,43 @@
 use actix_web::web::{Data, Json};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::site::storage_quota::{FileBytesRequest, quota_bytes, setting};
-use proto::log::command::MetaCommand;
+use proto::log::command::{AgentRole, MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::ToSchema;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![Route::get(
+        "/v1/storage",
+        Access::new(AgentRole::Admin, Scope::ReadDesk),
+        "storage show",
+        "Get storage usage and quota",
+        show,
+    )]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/sites/{site}/quota",
+            Role::Monitor,
+            "sites quota",
+            "Get a site's storage use and quota",
+            show,
+        ),
+        Route::put("/admin/v1/sites/{site}/quota", Role::Admin, "sites set-quota", "Set a site's storage quota", set)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct StorageView {
@@ -32,7 +58,7 @@ pub struct QuotaBody {
     pub mib: u32,
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
+async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
     let quota_bytes = quota_bytes(&app.cluster, site);
     let used_bytes = quota_bytes.and_then(|_| app.hub.storage_quotas.used_bytes(site));
     let responses = ask_responsive(&app, &FileBytesRequest { site }, RESPONSE_TIMEOUT).await;
@@ -41,7 +67,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
     Ok(Json(StorageView { used_bytes, file_bytes, quota_bytes }))
 }
 
-pub async fn set(app: Data<App>, tenant: Tenant, body: Json<QuotaBody>) -> Answer<StorageView> {
+async fn set(app: Data<App>, tenant: Tenant, body: Json<QuotaBody>) -> Answer<StorageView> {
     let value = (body.mib > 0).then(|| body.mib.to_string());
     propose(&app, MetaCommand::SetSetting { name: setting(tenant.0), value }).await?;
     catch_up(&app).await;

@@ -15,13 +15,14 @@ use node_bots::Bots;
 use node_bots::actions::{StoredAction, check_headers};
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope, Who};
-use node_services::http::extractors::Answer;
+use node_services::http::extractors::{Answer, Fields};
+use node_services::http::route::Route;
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::catch_up;
 use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use url::Url;
 use utoipa::ToSchema;
@@ -30,6 +31,24 @@ use utoipa::ToSchema;
 const VALUE_BYTES_MAX: usize = 200;
 /// A test returns this much of the response.
 const SHOWN_BODY_BYTES_MAX: usize = 4 << 10;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Supervisor, Scope::ReadActions);
+    let write = write_access();
+    vec![
+        Route::get("/v1/bot-actions", read, "actions list", "List bot actions", list),
+        Route::put("/v1/bot-actions/{name}", write, "actions set", "Create or update a bot action", set).audited(),
+        Route::delete("/v1/bot-actions/{name}", write, "actions remove", "Delete a bot action", remove).audited(),
+        Route::post(
+            "/v1/bot-actions/{name}/test",
+            write,
+            "actions test",
+            "Send a bot action's request as a test",
+            test,
+        )
+        .audited(),
+    ]
+}
 
 /// Describes the request body. The handler reads it field by field.
 #[derive(Serialize, ToSchema)]
@@ -90,11 +109,7 @@ pub struct BotActionTestResult {
     pub value: Option<String>,
 }
 
-pub fn read_access() -> Access {
-    Access::new(AgentRole::Supervisor, Scope::ReadActions)
-}
-
-pub fn write_access() -> Access {
+fn write_access() -> Access {
     Access::new(AgentRole::Admin, Scope::WriteActions)
 }
 
@@ -111,17 +126,17 @@ fn view(StoredAction { name, settings, headers }: StoredAction) -> BotActionView
     BotActionView { name, settings, header_names: headers.into_keys().collect() }
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<BotActionList> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<BotActionList> {
     catch_up(&app).await;
     Ok(Json(BotActionList { actions: bots.actions(site).into_iter().map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut fields): Json<Map<String, Value>>,
+    Json(Fields(mut fields, _)): Json<Fields<BotActionBody>>,
 ) -> Answer<BotActionView> {
     if app.cluster.version() < ConnectorKind::Action.version() {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
@@ -157,7 +172,7 @@ pub async fn set(
 }
 
 /// Sends the real request, because only the receiver can show whether the settings work.
-pub async fn test(
+async fn test(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -188,7 +203,7 @@ pub async fn test(
 }
 
 /// Succeeds even if there is no such action. Entries that call it hand off.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

@@ -11,11 +11,41 @@ use node_base::http::problem::Problem;
 use node_bots::article_images;
 use node_services::app::App;
 use node_services::attachments::{Sender, article_image, read_picture};
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    let read = Access::new(AgentRole::Viewer, Scope::ReadDesk);
+    vec![
+        Route::post(
+            "/v1/article-images",
+            write,
+            "knowledge upload-image",
+            "Upload an image for articles (send an image of up to 5 MiB)",
+            upload_image,
+        )
+        .takes_file()
+        .once()
+        .audited(),
+        Route::get("/v1/article-images/{image}", read, "knowledge image", "Get an uploaded image", image)
+            .sends(&["image/png", "image/jpeg"]),
+        Route::post(
+            "/v1/article-preview",
+            Access::new(AgentRole::Agent, Scope::ReadDesk),
+            "knowledge preview",
+            "Preview an answer as an article",
+            preview,
+        )
+        .unaudited()
+        .once(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ArticleImage {
@@ -24,7 +54,7 @@ pub struct ArticleImage {
     pub url: String,
 }
 
-pub async fn upload_image(
+async fn upload_image(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -38,7 +68,7 @@ pub async fn upload_image(
     Ok(Json(ArticleImage { url: format!("{IMAGE_SCHEME}{id}") }))
 }
 
-pub async fn image(app: Data<App>, Tenant(site): Tenant, id: Path<String>) -> Result<HttpResponse, Problem> {
+async fn image(app: Data<App>, Tenant(site): Tenant, id: Path<String>) -> Result<HttpResponse, Problem> {
     let image = article_images::read(&app, site, &id).await?;
     Ok(image_response(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")), image))
 }
@@ -70,7 +100,7 @@ pub struct ArticlePreview {
     pub text: Option<String>,
 }
 
-pub async fn preview(Json(ArticlePreviewBody { answer }): Json<ArticlePreviewBody>) -> Answer<ArticlePreview> {
+async fn preview(Json(ArticlePreviewBody { answer }): Json<ArticlePreviewBody>) -> Answer<ArticlePreview> {
     if answer.len() > ENTRY_BYTES_MAX {
         return Err(Problem::refused(format!("answer must be at most {ENTRY_BYTES_MAX} bytes")));
     }

@@ -17,14 +17,15 @@ use node_base::shedding::{self, Work};
 use node_bots::llm_calls::{Llm, Purpose};
 use node_bots::{Bots, Search, Site, turns, user_of};
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::transcript;
 use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::sessions::{SessionPath, SessionView, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Event;
+use proto::log::command::{AgentRole, Event};
 use proto::model::desk::RoutingRequest;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -38,6 +39,33 @@ const EVENTS_MAX: u32 = 100;
 /// How long a request waits for a site's first model on this node.
 const MODEL_WAIT: Duration = Duration::from_secs(2);
 const SUGGESTIONS_MAX: usize = 3;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Agent, Scope::ReadConversations);
+    let own = Access::new(AgentRole::Agent, Scope::Nothing);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/suggestions",
+            read,
+            "conversations suggest",
+            "Suggest replies from the knowledge base",
+            suggestions,
+        )
+        .unaudited()
+        .once(),
+        Route::get("/v1/assist", read, "assist status", "Check whether agent assist is on", status),
+        Route::post(
+            "/v1/conversations/{session}/assist",
+            own,
+            "conversations assist",
+            "Draft, rewrite, summarize or translate with an LLM",
+            assist,
+        )
+        .unaudited()
+        .once()
+        .sends(&["text/event-stream"]),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -110,7 +138,7 @@ pub(super) async fn rank(bots: &Arc<Bots>, site: &Arc<Site>, text: &str) -> Opti
     Some((base, bots.rank(site, search).await))
 }
 
-pub async fn suggestions(
+async fn suggestions(
     app: Data<App>,
     bots: Data<Bots>,
     caller: ReqData<Caller>,
@@ -162,7 +190,7 @@ fn assist_llm(bots: &Bots, site: SiteId) -> Option<Llm> {
     bots.llms(site).into_iter().find(|llm| llm.settings.on && llm.settings.assist)
 }
 
-pub async fn status(bots: Data<Bots>, Tenant(site): Tenant) -> Answer<AssistStatus> {
+async fn status(bots: Data<Bots>, Tenant(site): Tenant) -> Answer<AssistStatus> {
     Ok(Json(AssistStatus { on: assist_llm(&bots, site).is_some() }))
 }
 
@@ -213,7 +241,7 @@ impl AssistBody {
 }
 
 /// Streams the LLM's text as server-sent events. Closing the connection cancels the call.
-pub async fn assist(
+async fn assist(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

@@ -11,13 +11,21 @@ use node_base::util::background;
 use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
 const NAMES_MAX: usize = 200;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![Route::post("/v1/knowledge", write, "knowledge change", "Change or delete many entries", change).audited()]
+}
 
 /// Omitted fields keep their values.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -44,7 +52,7 @@ pub struct ChangedEntries {
     missing: Vec<String>,
 }
 
-pub async fn change(
+async fn change(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

@@ -12,19 +12,36 @@ use node_bots::Bots;
 use node_bots::llm_calls::{LastError, Llm, Purpose};
 use node_bots::settings::LlmSettings;
 use node_services::app::App;
-use node_services::http::extractors::Answer;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::extractors::{Answer, Fields};
+use node_services::http::route::Route;
 use node_services::resources::{checked_name, write_many};
 use node_sockets::calls::meta::catch_up;
 use proto::ids::SiteId;
-use proto::log::command::{MetaCommand, SecretBytes};
+use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::{Item, ItemKind};
 use proto::version::Feature;
 use serde::Serialize;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::time::Instant;
 use url::Url;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Supervisor, Scope::ReadLlms);
+    // Like a webhook, a connector sends conversations to a URL that its creator chooses.
+    let write = Access::new(AgentRole::Admin, Scope::WriteLlms);
+    vec![
+        Route::get("/v1/connectors", read, "connectors list", "List LLM connectors", list),
+        Route::put("/v1/connectors/{name}", write, "connectors set", "Create or update an LLM connector", set)
+            .audited(),
+        Route::delete("/v1/connectors/{name}", write, "connectors remove", "Delete an LLM connector", remove).audited(),
+        Route::post("/v1/connectors/{name}/test", write, "connectors test", "Test the connection to an LLM", test)
+            .audited()
+            .once(),
+    ]
+}
 
 /// Describes the request body. The handler reads it field by field.
 #[derive(Serialize, ToSchema)]
@@ -92,7 +109,7 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Option<Llm> {
     bots.llms(site).into_iter().find(|llm| is_same(&llm.name, name))
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ConnectorList> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ConnectorList> {
     catch_up(&app).await;
     current_base(&app, &bots, site).await?;
     let errors = if !app.cluster.has(Feature::LlmExtra) {
@@ -104,12 +121,12 @@ pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Ans
     Ok(Json(ConnectorList { connectors }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut fields): Json<Map<String, Value>>,
+    Json(Fields(mut fields, _)): Json<Fields<ConnectorBody>>,
 ) -> Answer<ConnectorView> {
     let existing = find(&app, &bots, site, checked_name(&path.name)?).await;
     let mut old = existing.unwrap_or_else(|| Llm {
@@ -157,7 +174,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such connector. Bots that use it skip their LLM step.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -175,12 +192,7 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn test(
-    app: Data<App>,
-    bots: Data<Bots>,
-    Tenant(site): Tenant,
-    path: Path<NamePath>,
-) -> Answer<ConnectorTest> {
+async fn test(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ConnectorTest> {
     let llm = find(&app, &bots, site, &path.name).await.ok_or_else(|| Problem::not_found("no such connector"))?;
     let started = Instant::now();
     let ask = |bots: std::sync::Arc<Bots>, site: std::sync::Arc<node_bots::Site>| async move {

@@ -7,26 +7,48 @@ use actix_web::web::{Data, Path, ReqData};
 use node_base::http::problem::Problem;
 use node_bots::Bots;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::ids::TeamId;
-use proto::log::command::Command;
+use proto::log::command::{AgentRole, Command};
 use proto::model::bot::{BotAnswer, BotRecord, HandoffReason, Step};
 use proto::peer::ShardCall;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let own = Access::new(AgentRole::Agent, Scope::Nothing);
+    let keys_only = Access { role: None, ..Access::new(AgentRole::Agent, Scope::WriteConversations) };
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/takeover",
+            own,
+            "conversations take-over",
+            "Take over a conversation from its bot",
+            take_over,
+        )
+        .unaudited()
+        .once(),
+        Route::post(
+            "/v1/conversations/{session}/answers",
+            keys_only,
+            "conversations answer",
+            "Answer a question as a custom bot",
+            answer,
+        )
+        .unaudited()
+        .once(),
+    ]
+}
 
 fn no_bot() -> Problem {
     Problem::conflict("no bot has this conversation any more")
 }
 
 /// Succeeds even if the caller already has the conversation.
-pub async fn take_over(
-    app: Data<App>,
-    caller: ReqData<Caller>,
-    path: Path<SessionPath>,
-) -> Result<HttpResponse, Problem> {
+async fn take_over(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Result<HttpResponse, Problem> {
     let Who::Agent { agent, .. } = caller.who else { return Err(Problem::refused("only agents can take over")) };
     let view = read_site_session(&app, caller.site, &path.session).await?;
     if view.agent != Some(agent) {
@@ -59,7 +81,7 @@ pub struct BotAnswerBody {
     pub team: Option<TeamId>,
 }
 
-pub async fn answer(
+async fn answer(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

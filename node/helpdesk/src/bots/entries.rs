@@ -14,11 +14,13 @@ use node_base::util::background;
 use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
+use node_services::http::route::Route;
 use node_services::resources::write_many;
 use proto::ids::SiteId;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -29,6 +31,17 @@ const PAGE_DEFAULT: u32 = 50;
 const PAGE_MAX: u32 = 200;
 /// Maximum number of a source's pages in a response.
 const SOURCE_PAGES_MAX: usize = 1_000;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/knowledge", read, "knowledge list", "List or search knowledge base entries", list),
+        Route::get("/v1/knowledge/{name}", read, "knowledge get", "Get an entry", get_entry),
+        Route::put("/v1/knowledge/{name}", write, "knowledge set", "Create or replace an entry", set).audited(),
+        Route::delete("/v1/knowledge/{name}", write, "knowledge remove", "Delete an entry", remove).audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -115,12 +128,7 @@ fn failed() -> Problem {
     Problem::fault("the knowledge base could not be searched")
 }
 
-pub async fn list(
-    app: Data<App>,
-    bots: Data<Bots>,
-    Tenant(site): Tenant,
-    query: Query<EntriesQuery>,
-) -> Answer<EntryPage> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, query: Query<EntriesQuery>) -> Answer<EntryPage> {
     let EntriesQuery { q, category, public, agents_only, source, page, after, limit } = query.into_inner();
     let (limit, q) = (limit.unwrap_or(PAGE_DEFAULT), q.unwrap_or_default());
     if !(1..=PAGE_MAX).contains(&limit) || q.chars().count() > 256 {
@@ -175,19 +183,14 @@ pub(super) fn stored_name(base: &KnowledgeBase, name: &str) -> Result<String, Pr
     Ok(chat::text::find_name(base.entries.keys().map(String::as_str), name).unwrap_or(name).to_owned())
 }
 
-pub async fn get_entry(
-    app: Data<App>,
-    bots: Data<Bots>,
-    Tenant(site): Tenant,
-    path: Path<NamePath>,
-) -> Answer<EntryView> {
+async fn get_entry(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<EntryView> {
     let base = current_base(&app, &bots, site).await?;
     let found = stored_name(&base, &path.name).ok().and_then(|name| base.entries.get_key_value(&name));
     let (name, entry) = found.ok_or_else(|| Problem::not_found("no such entry"))?;
     Ok(Json(EntryView { name: name.clone(), entry: entry.clone() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -214,7 +217,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such entry.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

@@ -9,12 +9,14 @@ use futures_util::{StreamExt, stream};
 use knowledge::detect::{self, Phrases};
 use node_bots::Bots;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::transcript;
 use node_sockets::calls::shards::call_session;
 use node_sockets::reads::inbox::{InboxRequest, PartialInboxPage, Sort};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Party};
+use proto::log::command::{AgentRole, Event, EventBody, Party};
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::Serialize;
 use std::collections::HashSet;
@@ -27,6 +29,16 @@ const READS_MAX: usize = 16;
 /// A conversation with more events is skipped.
 const EVENTS_MAX: u32 = 100;
 
+pub fn routes() -> Vec<Route<Access>> {
+    vec![Route::get(
+        "/v1/bots/{name}/questions",
+        Access::new(AgentRole::Supervisor, Scope::ReadConversations),
+        "bots questions",
+        "List recent first questions to test a bot with",
+        list,
+    )]
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 pub struct FirstQuestions {
     /// Up to 50 different questions, from the most recently active conversation to the least.
@@ -35,12 +47,7 @@ pub struct FirstQuestions {
     pub partial: bool,
 }
 
-pub async fn list(
-    app: Data<App>,
-    bots: Data<Bots>,
-    Tenant(site): Tenant,
-    path: Path<NamePath>,
-) -> Answer<FirstQuestions> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<FirstQuestions> {
     let bot = settings::find(&app, &bots, site, &path.name).await?;
     let request = InboxRequest::all(site, Sort::Last, CONVERSATIONS_MAX);
     let pages: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;

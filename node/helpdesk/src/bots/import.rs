@@ -13,8 +13,10 @@ use node_base::http::problem::Problem;
 use node_bots::entry_writes::to_items;
 use node_bots::{Bots, document_parser};
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
@@ -23,6 +25,16 @@ use utoipa::{IntoParams, ToSchema};
 
 const PREVIEW_MAX: usize = 20;
 const MERGE_WARNINGS_MAX: usize = 100;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::put("/v1/knowledge", write, "knowledge import", "Import entries (send the file as the body)", import)
+            .audited()
+            .takes_file()
+            .once(),
+    ]
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -72,7 +84,7 @@ pub struct ImportResult {
     pub preview: Vec<EntryView>,
 }
 
-pub async fn import(
+async fn import(
     app: Data<App>,
     bots: Data<Bots>,
     caller: ReqData<Caller>,

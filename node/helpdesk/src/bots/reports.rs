@@ -5,15 +5,23 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use node_bots::Bots;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
+use node_services::http::route::Route;
 use proto::ids::{BotId, SiteId};
+use proto::log::command::AgentRole;
 use proto::peer::report::{HOUR_MS, Metrics, ReportKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::{IntoParams, ToSchema};
 
 const ENTRY_PERIOD_MS: u64 = 30 * 24 * HOUR_MS;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let report = Access::new(AgentRole::Viewer, Scope::ReadReports).except_agents();
+    vec![Route::get("/v1/reports/bots", report, "reports bots", "Get a report on bots", bot_report)]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -57,7 +65,7 @@ pub struct BotMetrics {
     pub handed_off: u64,
 }
 
-pub async fn bot_report(
+async fn bot_report(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

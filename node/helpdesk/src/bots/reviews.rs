@@ -11,12 +11,14 @@ use futures_util::{StreamExt, stream};
 use node_base::http::problem::Problem;
 use node_bots::Bots;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources::{items, write_many};
 use node_services::transcript::lines;
 use node_sockets::calls::shards::call_session;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Party;
+use proto::log::command::{AgentRole, Party};
 use proto::model::resources::ItemKind;
 use proto::peer::{Page, ShardCall, ShardReply};
 use proto::version::Feature;
@@ -31,6 +33,21 @@ const EVENTS_MAX: u64 = 100;
 /// Longer questions and replies are truncated.
 const QUESTION_BYTES_MAX: usize = 1_000;
 const REPLY_BYTES_MAX: usize = 4 << 10;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::get(
+            "/v1/reviews",
+            Access::new(AgentRole::Supervisor, Scope::ReadConversations),
+            "reviews list",
+            "List questions that bots could not answer",
+            list,
+        ),
+        Route::post("/v1/reviews/dismiss", write, "reviews dismiss", "Remove questions from the review queue", dismiss)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ReviewQueue {
@@ -82,7 +99,7 @@ async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQ
     Ok(question.contains(char::is_alphabetic).then_some(ReviewQuestion { id, session, question, reply, at }))
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {
     if !app.cluster.has(Feature::Bots) {
         return Ok(Json(ReviewQueue { groups: Vec::new() }));
     }
@@ -125,7 +142,7 @@ pub struct DismissReviewsBody {
     pub ids: Vec<String>,
 }
 
-pub async fn dismiss(
+async fn dismiss(
     app: Data<App>,
     Tenant(site): Tenant,
     Json(body): Json<DismissReviewsBody>,

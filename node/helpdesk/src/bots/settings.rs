@@ -11,19 +11,19 @@ use node_base::http::problem::Problem;
 use node_bots::settings::{Bot, BotSettings, StoredBot};
 use node_bots::{Bots, ModelStatus, model_chunks};
 use node_services::app::App;
-use node_services::auth::access::Caller;
-use node_services::http::extractors::Answer;
+use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::extractors::{Answer, Fields};
+use node_services::http::route::Route;
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::catch_up;
 use proto::ids::{BotId, SiteId};
-use proto::log::command::MetaCommand;
+use proto::log::command::{AgentRole, MetaCommand};
 use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 use std::sync::Arc;
 use std::time::Duration;
 use utoipa::ToSchema;
@@ -31,6 +31,48 @@ use utoipa::ToSchema;
 /// How long a response waits for training. A small knowledge base is ready by then.
 const TRAINING_WAIT: Duration = Duration::from_millis(500);
 const TEST_WAIT: Duration = Duration::from_secs(10);
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Supervisor, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Admin, Scope::WriteSettings);
+    vec![
+        Route::get("/v1/bots", read, "bots list", "List bots", list),
+        Route::put("/v1/bots/{name}", write, "bots set", "Create or update a bot", set).audited(),
+        Route::delete("/v1/bots/{name}", write, "bots remove", "Delete a bot", remove).audited(),
+        // A test can call the bot's LLM, which costs tokens.
+        Route::post(
+            "/v1/bots/{name}/test",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "bots test",
+            "Test a bot with a question",
+            test,
+        )
+        .unaudited()
+        .once(),
+        Route::put(
+            "/v1/bots/{name}/mode",
+            Access::new(AgentRole::Supervisor, Scope::WriteSettings),
+            "bots set-mode",
+            "Set whether a bot's LLM decides",
+            set_mode,
+        )
+        .audited(),
+        Route::get("/v1/bots/{name}/evaluation", read, "bots evaluate", "Cross-validate a bot's entries", evaluate)
+            .also(&[422]),
+        Route::put(
+            "/v1/bots/{name}/model",
+            write,
+            "bots set-model",
+            "Upload a model file (send the file as the body)",
+            set_model,
+        )
+        .audited()
+        .takes_file()
+        .once(),
+        Route::delete("/v1/bots/{name}/model", write, "bots remove-model", "Remove a bot's model file", remove_model)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct BotView {
@@ -92,16 +134,16 @@ async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: S
     Ok(Json(views(app, bots, site, vec![Arc::new(bot)]).await?.remove(0)))
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<BotList> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<BotList> {
     Ok(Json(BotList { bots: views(&app, &bots, site, all(&app, &bots, site).await).await? }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Named(fields): Named<Map<String, Value>>,
+    Named(Fields(fields, _)): Named<Fields<BotSettings>>,
 ) -> Answer<BotView> {
     let existing = find(&app, &bots, site, checked_name(&path.name)?).await.ok();
     let (name, stored) = existing
@@ -124,7 +166,7 @@ pub struct BotModeBody {
     pub llm_decides: bool,
 }
 
-pub async fn set_mode(
+async fn set_mode(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -137,7 +179,7 @@ pub async fn set_mode(
 }
 
 /// Succeeds even if there is no such bot. Its conversations are handed off.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -151,7 +193,7 @@ pub async fn remove(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn set_model(
+async fn set_model(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -173,7 +215,7 @@ pub async fn set_model(
     remove_unused_models(&app, &bots, site).await.map(|()| view)
 }
 
-pub async fn remove_model(
+async fn remove_model(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -231,7 +273,7 @@ pub struct Entity {
     pub value: String,
 }
 
-pub async fn test(
+async fn test(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
@@ -279,7 +321,7 @@ pub async fn test(
     }))
 }
 
-pub async fn evaluate(
+async fn evaluate(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,

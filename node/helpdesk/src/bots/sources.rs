@@ -14,15 +14,16 @@ use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun, deletions};
 use node_services::app::App;
-use node_services::http::extractors::Answer;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::extractors::{Answer, Fields};
+use node_services::http::route::Route;
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
-use proto::log::command::MetaCommand;
+use proto::log::command::{AgentRole, MetaCommand};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
@@ -30,6 +31,24 @@ use utoipa::{IntoParams, ToSchema};
 const PREVIEW_PAGES: usize = 3;
 const PREVIEW_ENTRIES: usize = 20;
 const PREVIEW_TIMEOUT: Duration = Duration::from_secs(90);
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Supervisor, Scope::ReadSources);
+    let write = Access::new(AgentRole::Admin, Scope::WriteSources);
+    vec![
+        Route::get("/v1/knowledge-sources", read, "sources list", "List knowledge sources", list),
+        Route::put(
+            "/v1/knowledge-sources/{name}",
+            write,
+            "sources set",
+            "Create, update or refresh a knowledge source",
+            set,
+        )
+        .audited(),
+        Route::delete("/v1/knowledge-sources/{name}", write, "sources remove", "Delete a knowledge source", remove)
+            .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -108,7 +127,7 @@ fn view(name: String, source: Source, last: Option<StoredRun>) -> SourceView {
     SourceView { name, settings: source.settings, running, run: last.map(|last| last.run), preview: None }
 }
 
-pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<SourceList> {
+async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<SourceList> {
     let sources = all(&app, site).await?;
     // Before the upgrade is finalized, there are none, and the desk's leader may not know their runs.
     if sources.is_empty() {
@@ -123,13 +142,13 @@ pub async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Ans
 }
 
 /// Omitted fields keep their values. Every request starts a run.
-pub async fn set(
+async fn set(
     app: Data<App>,
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
     query: Query<SourceQuery>,
-    Json(fields): Json<Map<String, Value>>,
+    Json(Fields(fields, _)): Json<Fields<SourceSettings>>,
 ) -> Answer<SourceView> {
     let (name, old, previous) = match find(&app, site, &path.name).await? {
         Some((name, source)) => (name, source.settings, source.request),
@@ -211,7 +230,7 @@ async fn preview(mut crawl: Crawl, discovers: bool) -> SourcePreview {
 }
 
 /// Succeeds even if there is no such source. Its entries stay.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     let name = find(&app, site, &path.name).await?.map_or_else(|| path.name.clone(), |(name, _)| name);
     if app.cluster.version() >= ConnectorKind::Source.version() {
         let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };

@@ -31,24 +31,17 @@ pub fn routes() -> Vec<Route<Access>> {
     let (read, write) = (Access::new(Supervisor, Scope::ReadDesk), Access::new(Supervisor, Scope::WriteAutomations));
     let path = "/v1/automations/{name}";
     vec![
-        Route::get("/v1/automations", read, "automations list", "List automation rules", || web::get().to(list))
-            .answers::<Automations>(200),
-        Route::put(path, write, "automations set", "Create or update an automation rule", || web::put().to(set))
-            .audited()
-            .takes::<AutomationSettings>()
-            .answers::<AutomationView>(200),
-        Route::delete(path, write, "automations remove", "Remove an automation rule", || web::delete().to(remove))
-            .audited(),
+        Route::get("/v1/automations", read, "automations list", "List automation rules", list),
+        Route::put(path, write, "automations set", "Create or update an automation rule", set).audited(),
+        Route::delete(path, write, "automations remove", "Remove an automation rule", remove).audited(),
         Route::post(
             "/v1/automation-preview",
             Access::new(Supervisor, Scope::ReadConversations),
             "automations preview",
             "List the conversations that a rule matches",
-            || web::post().to(preview),
+            preview,
         )
-        .unaudited()
-        .takes::<AutomationSettings>()
-        .answers::<AutomationPreview>(200),
+        .unaudited(),
     ]
 }
 

@@ -9,8 +9,9 @@ use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionView, read_site_session};
@@ -28,6 +29,30 @@ const TEXT_BYTES_MAX: usize = 8 << 10;
 
 /// Maximum shortcut length, in bytes.
 const SHORTCUT_BYTES_MAX: usize = 64;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Agent, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Agent, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/canned", read, "canned list", "List personal, team and shared canned replies", list),
+        Route::put(
+            "/v1/canned/{shortcut}",
+            write,
+            "canned set",
+            "Create or update a canned reply (shared replies require the supervisor role)",
+            set,
+        )
+        .audited(),
+        Route::delete("/v1/canned/{shortcut}", write, "canned remove", "Remove a canned reply", remove).audited(),
+        Route::get(
+            "/v1/conversations/{session}/canned/{shortcut}",
+            Access::new(AgentRole::Agent, Scope::ReadConversations),
+            "canned fill",
+            "Get a canned reply with its variables filled in",
+            filled,
+        ),
+    ]
+}
 
 /// The stored form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,7 +164,7 @@ async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, Stor
     Ok(visible_replies)
 }
 
-pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedReplies> {
+async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedReplies> {
     let view = |(shortcut, StoredReply { text, team, agent }): (String, StoredReply)| CannedView {
         shortcut,
         text,
@@ -149,7 +174,7 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedRepli
     Ok(Json(CannedReplies { canned: visible_replies(&app, &caller).await?.into_iter().map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<ShortcutPath>,
@@ -167,7 +192,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such reply.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<ShortcutPath>,
@@ -215,7 +240,7 @@ fn preferred(all: Vec<StoredReply>, teams: &[TeamId]) -> Option<StoredReply> {
 
 /// Fills in a shortcut's canned reply for a session. A personal reply takes precedence, then a reply of the requested
 /// team or the caller's teams, then a shared reply.
-pub async fn filled(
+async fn filled(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionCannedPath>,

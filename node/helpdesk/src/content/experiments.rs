@@ -14,17 +14,35 @@ use node_bots::experiments::statistics::{self, VariantMetrics};
 use node_bots::experiments::{self, Experiment, ExperimentSettings};
 use node_services::app::App;
 use node_services::appearance::Appearance;
-use node_services::http::extractors::Answer;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::extractors::{Answer, Fields};
 use node_services::http::query::QueryTime;
+use node_services::http::route::Route;
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
-use proto::log::command::MetaCommand;
+use proto::log::command::{AgentRole, MetaCommand};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::peer::report::ReportKind;
 use serde::Serialize;
-use serde_json::{Map, Value};
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadReports).except_agents();
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/experiments", read, "experiments list", "List experiments", list),
+        Route::put("/v1/experiments/{name}", write, "experiments set", "Create or update an experiment", set).audited(),
+        Route::delete("/v1/experiments/{name}", write, "experiments remove", "Delete an experiment", remove).audited(),
+        Route::get(
+            "/v1/experiments/{name}/report",
+            read,
+            "experiments report",
+            "Compare an experiment's variants",
+            report,
+        ),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ExperimentView {
@@ -75,16 +93,16 @@ async fn find(app: &App, site: SiteId, name: &str) -> Option<Experiment> {
     experiments::of_site(&app.cluster, site).into_iter().find(|experiment| is_same(&experiment.name, name))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ExperimentList> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ExperimentList> {
     catch_up(&app).await;
     Ok(Json(ExperimentList { experiments: experiments::of_site(&app.cluster, site).into_iter().map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Named(fields): Named<Map<String, Value>>,
+    Named(Fields(fields, _)): Named<Fields<ExperimentSettings>>,
 ) -> Answer<ExperimentView> {
     let found = find(&app, site, checked_name(&path.name)?).await;
     let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
@@ -117,7 +135,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such experiment.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     if let Some(Experiment { name, .. }) = find(&app, site, &path.name).await {
         let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name };
         change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
@@ -125,7 +143,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) 
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ExperimentReport> {
+async fn report(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Answer<ExperimentReport> {
     let experiment = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such experiment"))?;
     let period = ReportQuery::for_period(Some(QueryTime::At(experiment.report_start_ms(now_ms()))), None, None);
     let (mut sums, partial) = totals(&app, site, ReportKind::Variant, period).await?;

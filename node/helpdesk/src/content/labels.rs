@@ -7,15 +7,40 @@ use chat::limits::LABEL_BYTES_MAX;
 use chat::text;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::SiteId;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 /// Maximum length of the description of a label, in bytes.
 const ABOUT_BYTES_MAX: usize = 256;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Supervisor, Scope::WriteDesk);
+    vec![
+        Route::get(
+            "/v1/labels",
+            Access::new(AgentRole::Viewer, Scope::ReadDesk),
+            "labels list",
+            "List the site's labels and their colors",
+            list,
+        ),
+        Route::put("/v1/labels/{label}", write, "labels set", "Create or update a label", set).audited(),
+        Route::delete(
+            "/v1/labels/{label}",
+            write,
+            "labels remove",
+            "Remove a label from the list (conversations keep it)",
+            remove,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -63,19 +88,14 @@ pub async fn canonical_label(app: &App, site: SiteId, label: String) -> String {
     text::find_name(all.iter().map(|(name, _)| name.as_str()), &label).map_or(label.clone(), str::to_owned)
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {
     let all: Vec<(String, SiteLabel)> = resources::all(&app, site, ItemKind::Label).await?;
     let mut labels: Vec<LabelView> = all.into_iter().map(|(label, body)| LabelView { label, body }).collect();
     labels.sort_by(|one, other| one.label.cmp(&other.label));
     Ok(Json(Labels { labels }))
 }
 
-pub async fn set(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<LabelPath>,
-    body: Json<SiteLabel>,
-) -> Answer<LabelView> {
+async fn set(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>, body: Json<SiteLabel>) -> Answer<LabelView> {
     let (label, body) = (checked_label(&path.label)?, body.into_inner());
     let is_color = body.color.strip_prefix('#').is_some_and(|digits| {
         digits.len() == 6 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
@@ -91,7 +111,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such label. Conversations keep it.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>) -> Result<HttpResponse, Problem> {
     resources::put::<SiteLabel>(&app, site, ItemKind::Label, checked_label(&path.label)?, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -14,9 +14,11 @@ use cluster::shard::now_ms;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
+use proto::log::command::AgentRole;
 use proto::model::action::Act;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
@@ -26,6 +28,24 @@ use utoipa::ToSchema;
 const ACTIONS_MAX: usize = 16;
 /// Maximum length of the text of an action, in bytes.
 const TEXT_BYTES_MAX: usize = 4 << 10;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Agent, Scope::ReadDesk);
+    let shared = Access::new(AgentRole::Supervisor, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/macros", read, "macros list", "List macros", list),
+        Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", set).audited(),
+        Route::delete("/v1/macros/{name}", shared, "macros remove", "Remove a macro", remove).audited(),
+        Route::post(
+            "/v1/conversations/{session}/macros/{name}",
+            Access::new(AgentRole::Agent, Scope::WriteConversations),
+            "macros run",
+            "Run a macro in a session",
+            run,
+        )
+        .unaudited(),
+    ]
+}
 
 /// An action: exactly one of these.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -136,13 +156,13 @@ impl Action {
     }
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Macros> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Macros> {
     let all: Vec<(String, MacroBody)> = resources::all(&app, site, ItemKind::Macro).await?;
     let view = |(name, body): (String, MacroBody)| MacroView { name, actions: body.actions };
     Ok(Json(Macros { macros: all.into_iter().map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<MacroPath>,
@@ -165,7 +185,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such macro.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<MacroPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<MacroPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&path.name)?.to_owned();
     resources::put::<MacroBody>(&app, site, ItemKind::Macro, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -178,7 +198,7 @@ pub struct MacroResult {
     pub done: usize,
 }
 
-pub async fn run(
+async fn run(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionMacroPath>,

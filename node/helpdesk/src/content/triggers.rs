@@ -10,14 +10,45 @@ use chat::limits::TRIGGERS_MAX;
 use chat::text::is_same;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::triggers::Rule;
 use proto::client::limits::TRIGGER_BYTES_MAX;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/triggers",
+            Access::new(AgentRole::Agent, Scope::ReadDesk),
+            "triggers list",
+            "List triggers and their statistics",
+            list,
+        ),
+        Route::put(
+            "/v1/triggers/{name}",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "triggers set",
+            "Create or update a trigger",
+            set,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/triggers/{name}",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "triggers remove",
+            "Remove a trigger and its statistics",
+            remove,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TriggerView {
@@ -50,7 +81,7 @@ pub struct TriggerPath {
     name: String,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> {
     let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
     let counts: Vec<(String, (u64, u64))> = resources::all(&app, site, ItemKind::TriggerCount).await?;
     let counts: BTreeMap<String, (u64, u64)> = counts.into_iter().collect();
@@ -61,7 +92,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> 
     Ok(Json(TriggersView { triggers: all.into_iter().map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<TriggerPath>,
@@ -85,7 +116,7 @@ pub async fn set(
 }
 
 /// Also removes the trigger's counts. Succeeds even if there is no such trigger.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&path.name)?.to_owned();
     let name = resources::put::<Rule>(&app, site, ItemKind::Trigger, name, None).await?;
     resources::put::<(u64, u64)>(&app, site, ItemKind::TriggerCount, name, None).await?;

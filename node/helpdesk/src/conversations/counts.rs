@@ -10,17 +10,25 @@ use futures_util::future::join;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{Counts, CountsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::client::SlaCounts;
 use proto::ids::{AgentId, SiteId, TeamId};
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![Route::get("/v1/inbox/counts", read, "inbox counts", "Count waiting, open and snoozed conversations", show)]
+}
 
 static FULL: SiteCache<InboxCounts> = SiteCache::new();
 static SUMMARIES: SiteCache<InboxCounts> = SiteCache::new();
@@ -105,7 +113,7 @@ impl InboxCounts {
     }
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
+async fn show(app: Data<App>, Tenant(site): Tenant, query: Query<CountsQuery>) -> Answer<InboxCounts> {
     let age = max_age(query.max_age_ms)?;
     if query.summary == Some(true) {
         return summary(&app, site, age).await.map(Json);

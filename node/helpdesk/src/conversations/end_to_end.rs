@@ -31,38 +31,30 @@ const SECRET_BYTES: RangeInclusive<usize> = 60..=KEY_BYTES_MAX;
 pub fn routes() -> Vec<Route<Access>> {
     let (anyone, owner) = (Access::new(Viewer, Scope::Nothing), Access::new(Owner, Scope::Nothing));
     let path = "/v1/end-to-end";
-    let routes = [
-        Route::get(path, anyone, "end-to-end show", "Get the end-to-end encryption keys and devices", || {
-            web::get().to(show)
-        }),
-        Route::put(path, owner, "end-to-end set", "Turn end-to-end encryption on or off", || web::put().to(enable))
-            .audited()
-            .takes::<EndToEndBody>(),
-        Route::delete(path, owner, "end-to-end reset", "Delete all site keys and devices", || web::delete().to(reset))
+    vec![
+        Route::get(path, anyone, "end-to-end show", "Get the end-to-end encryption keys and devices", show),
+        Route::put(path, owner, "end-to-end set", "Turn end-to-end encryption on or off", enable).audited(),
+        Route::delete(path, owner, "end-to-end reset", "Delete all site keys and devices", reset).audited(),
+        Route::post("/v1/end-to-end/keys", owner, "end-to-end add-key", "Add a site key", add_key).audited(),
+        Route::post("/v1/end-to-end/devices", anyone, "end-to-end add-device", "Register your device", add_device)
             .audited(),
-        Route::post("/v1/end-to-end/keys", owner, "end-to-end add-key", "Add a site key", || web::post().to(add_key))
-            .audited()
-            .takes::<NewSiteKey>(),
-        Route::post("/v1/end-to-end/devices", anyone, "end-to-end add-device", "Register your device", || {
-            web::post().to(add_device)
-        })
-        .audited()
-        .takes::<NewDevice>(),
-        Route::put("/v1/end-to-end/devices/{device}/approval", owner, "end-to-end approve", "Approve a device", || {
-            web::put().to(approve)
-        })
-        .audited()
-        .takes::<Approval>(),
+        Route::put(
+            "/v1/end-to-end/devices/{device}/approval",
+            owner,
+            "end-to-end approve",
+            "Approve a device",
+            approve,
+        )
+        .audited(),
         Route::delete(
             "/v1/end-to-end/devices/{device}",
             anyone,
             "end-to-end remove-device",
             "Remove a device (those of others require the owner role)",
-            || web::delete().to(remove_device),
+            remove_device,
         )
         .audited(),
-    ];
-    routes.map(|route| route.answers::<Keyring>(200)).into()
+    ]
 }
 
 #[derive(Debug, Deserialize, ToSchema)]

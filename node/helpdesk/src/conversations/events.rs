@@ -8,14 +8,16 @@ use actix_web::web::{Bytes, Data, Json, Query};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::credentials::Permit;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::http::stream_limits::StreamPermit;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::connection::client_event;
 use proto::client;
 use proto::ids::{SiteId, VisitorId};
+use proto::log::command::{AgentRole, Role};
 use proto::peer::feed::{FeedItem, FeedPage};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
@@ -36,6 +38,34 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const SITE_STREAM_DURATION: Duration = Duration::from_secs(60);
 /// How often an idle stream sends a keep-alive comment.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/events",
+            Access::new(AgentRole::Supervisor, Scope::ReadEvents),
+            "events list",
+            "List the site's events from a cursor",
+            list,
+        )
+        .answers::<Events>(200)
+        .also(&[410]),
+    ]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/sites/{site}/events",
+            Role::Viewer,
+            "events list",
+            "List a site's events after a cursor",
+            list,
+        )
+        .answers::<Events>(200)
+        .also(&[410]),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -166,7 +196,7 @@ async fn start_cursor(app: &Data<App>, site: SiteId, after: Option<&str>) -> Res
     }
 }
 
-pub async fn list(
+async fn list(
     app: Data<App>,
     Tenant(site): Tenant,
     query: Query<EventsQuery>,

@@ -11,7 +11,9 @@ use actix_web::web::{Data, Json, Query};
 use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::sessions::{Conversation, read_session};
 use node_sockets::calls::shards::call_session;
@@ -20,9 +22,21 @@ use node_sockets::reads::tickets::TicketView;
 use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::Serialize;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![Route::get(
+        "/v1/export/sessions",
+        read,
+        "conversations export",
+        "Get sessions with their events, tickets and customers",
+        sessions,
+    )]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ExportedSessions {
@@ -44,7 +58,7 @@ pub struct ExportedSession {
     customer: Option<ExportedCustomer>,
 }
 
-pub async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
+async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<ExportedSessions> {
     let ids = session_ids(&query.sessions)?;
     let found = try_join_all(ids.iter().map(|session| read(&app, site, *session))).await?;
     let mut sessions: Vec<ExportedSession> = found.into_iter().flatten().collect();

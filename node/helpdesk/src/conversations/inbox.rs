@@ -10,8 +10,10 @@ use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::{QueryTime, range_ms};
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::reads::inbox::{
@@ -20,6 +22,7 @@ use node_sockets::reads::inbox::{
 use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
 use proto::ids::{SessionId, ShardId};
+use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
@@ -32,6 +35,20 @@ const LINES_DEFAULT: usize = 50;
 const SESSIONS_MAX: usize = 100;
 /// Maximum length of a visitor search, in bytes.
 const WHO_BYTES_MAX: usize = 128;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/inbox", read, "inbox list", "List inbox entries, sorted and filtered", list),
+        Route::get(
+            "/v1/inbox/lines",
+            read,
+            "inbox lines",
+            "Get inbox entries by session, including visitors with no messages",
+            lines,
+        ),
+    ]
+}
 
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -198,7 +215,7 @@ pub fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
     Ok(sessions)
 }
 
-pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
+async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
     let sessions = session_ids(&query.sessions)?;
     let found: Vec<Lines> = ask_leaders(&app, &LinesRequest { site, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));

@@ -8,7 +8,9 @@ use actix_web::{HttpRequest, HttpResponse};
 use node_base::http::paging::{id_of, limit};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionState, read_site_session};
 use node_sockets::calls::shards::call_session;
@@ -17,9 +19,32 @@ use node_sockets::connection::{client_event, with_names};
 use proto::client;
 use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
 use proto::ids::{AgentId, SessionId, VisitorId};
+use proto::log::command::AgentRole;
 use proto::peer::{Page, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/conversations", read, "conversations list", "List conversations", list),
+        Route::get(
+            "/v1/conversations/{session}",
+            read,
+            "conversations show",
+            "Get a session and its conversation",
+            get_conversation,
+        ),
+        Route::get(
+            "/v1/conversations/{session}/events",
+            read,
+            "conversations history",
+            "List a session's events",
+            events,
+        )
+        .answers::<HistoryView>(200),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -65,7 +90,7 @@ pub struct ConversationSummary {
     pub head: u64,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
+async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
     let request = SessionsRequest {
         site: Some(site),
         state: query.state,
@@ -89,7 +114,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
     }))
 }
 
-pub async fn get_conversation(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
+async fn get_conversation(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
     Ok(Json(read_site_session(&app, site, &path.session).await?.shown))
 }
 
@@ -116,7 +141,7 @@ pub struct HistoryView {
     pub head: u64,
 }
 
-pub async fn events(
+async fn events(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<SessionPath>,

@@ -11,13 +11,15 @@ use futures_util::future::join_all;
 use node_base::http::problem::Problem;
 use node_search::ParsedQuery;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::{QueryTime, range_ms};
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::calls::shards::{call_shard, refusal};
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, VisitorId};
-use proto::log::command::Party;
+use proto::log::command::{AgentRole, Party};
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
@@ -30,6 +32,11 @@ use utoipa::{IntoParams, ToSchema};
 const LIMIT_DEFAULT: u32 = 20;
 /// Maximum number of hits per response.
 const LIMIT_MAX: u32 = 100;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![Route::get("/v1/search", read, "search", "Search messages and notes, newest first", search)]
+}
 
 /// The author of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -244,7 +251,7 @@ impl Filters {
     }
 }
 
-pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
+async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
     let allow_partial = query.allow_partial.unwrap_or(false);
     let (from, to) = range_ms(query.from, query.to, query.zone.as_deref())?;
     let SearchQuery { q, by, agent, team, label, state, rating_min, rating_max, channel, after, limit, .. } =

@@ -39,23 +39,19 @@ pub(super) fn routes() -> Vec<Route<Access>> {
             write,
             "conversations merge",
             "Merge an email thread into another one, or link two conversations",
-            || web::post().to(merge),
+            merge,
         )
         .unaudited()
-        .once()
-        .takes::<MergeTicketBody>()
-        .answers::<MergedTicket>(200),
+        .once(),
         Route::post(
             "/v1/conversations/{session}/ticket/customer",
             write,
             "conversations change-customer",
             "Give an email thread to another customer",
-            || web::post().to(change_customer),
+            change_customer,
         )
         .unaudited()
-        .once()
-        .takes::<TicketCustomerBody>()
-        .answers::<TicketView>(200),
+        .once(),
     ]
 }
 

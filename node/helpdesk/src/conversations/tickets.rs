@@ -27,19 +27,15 @@ use utoipa::{IntoParams, ToSchema};
 pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     let mut routes = vec![
-        Route::get("/v1/tickets", read, "tickets list", "Get tickets by session or by number", || web::get().to(list))
-            .query::<TicketsQuery>()
-            .answers::<Tickets>(200),
+        Route::get("/v1/tickets", read, "tickets list", "Get tickets by session or by number", list),
         Route::put(
             "/v1/conversations/{session}/ticket",
             Access::new(AgentRole::Agent, Scope::WriteConversations),
             "conversations mark",
             "Set the priority, or mark as waiting, spam or unread",
-            || web::put().to(mark),
+            mark,
         )
-        .unaudited()
-        .takes::<MarkBody>()
-        .answers::<Conversation>(200),
+        .unaudited(),
     ];
     routes.extend(super::ticket_moves::routes());
     routes

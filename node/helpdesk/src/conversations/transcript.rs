@@ -6,14 +6,30 @@ use actix_web::{HttpRequest, HttpResponse};
 use node_base::http::problem::Problem;
 use node_channels::mailer::site_email_settings;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::route::Route;
 use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
 use node_services::transcript::{Format, Transcript, answer, lines, newest};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::compression::compressed;
-use proto::log::command::Party;
+use proto::log::command::{AgentRole, Party};
 use serde::Deserialize;
 use utoipa::IntoParams;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![
+        Route::get(
+            "/v1/conversations/{session}/transcript",
+            read,
+            "conversations transcript",
+            "Get a transcript",
+            transcript,
+        )
+        .sends(&["text/html", "application/json"]),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -32,7 +48,7 @@ pub struct TranscriptQuery {
     zone: Option<String>,
 }
 
-pub async fn transcript(
+async fn transcript(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<SessionPath>,

@@ -8,14 +8,32 @@ use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::AgentId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    let write = Access::new(AgentRole::Agent, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/views", read, "views list", "List personal and shared views", list),
+        Route::put(
+            "/v1/views/{name}",
+            write,
+            "views set",
+            "Create or update a saved view (shared views require the supervisor role)",
+            set,
+        )
+        .audited(),
+        Route::delete("/v1/views/{name}", write, "views remove", "Remove a saved view", remove).audited(),
+    ]
+}
 
 /// The stored form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +102,7 @@ fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> 
     }
 }
 
-pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
+async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
     let me = agent_of(&caller);
     let all: Vec<(String, StoredView)> = resources::all_for(&app, caller.site, ItemKind::View, me).await?;
     let is_visible = |(_, stored_view): &(String, StoredView)| stored_view.agent.is_none() || stored_view.agent == me;
@@ -98,7 +116,7 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
     Ok(Json(Views { views }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<ViewPath>,
@@ -115,7 +133,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such view.
-pub async fn remove(
+async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<ViewPath>,

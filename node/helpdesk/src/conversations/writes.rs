@@ -11,10 +11,11 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
+use node_services::http::route::Route;
 use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{
@@ -33,6 +34,37 @@ use utoipa::ToSchema;
 /// How long a response waits for a new assignment to become visible.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
 const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/events",
+            Access::new(AgentRole::Agent, Scope::WriteMessages),
+            "conversations send",
+            "Send a message, note or other action",
+            send,
+        )
+        .unaudited()
+        .once(),
+        Route::post(
+            "/v1/conversations/{session}/close",
+            write,
+            "conversations close",
+            "Close the open conversation",
+            close,
+        )
+        .unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/transfer",
+            write,
+            "conversations transfer",
+            "Transfer the open conversation",
+            transfer,
+        )
+        .unaudited(),
+    ]
+}
 
 /// Whether ticket ownership applies, so that any agent can take the conversation. False while the desk is unavailable,
 /// so that supervisors can still work on it.
@@ -247,7 +279,7 @@ pub async fn wait_for_assignment(
     }
 }
 
-pub async fn send(
+async fn send(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -308,7 +340,7 @@ pub struct CloseBody {
 
 /// Succeeds even if no conversation is open. Agents can close their own conversations. Supervisors and API keys can
 /// close any.
-pub async fn close(
+async fn close(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -342,7 +374,7 @@ pub struct TransferBody {
 }
 
 /// Agents can transfer their own conversations. Supervisors and API keys can transfer any.
-pub async fn transfer(
+async fn transfer(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,

@@ -9,14 +9,16 @@ use actix_web::{HttpRequest, HttpResponse};
 use chat::text;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{conversation_for, is_placeholder};
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
 use node_sockets::reads::customers::DETAILS;
 use proto::client::limits::ATTRIBUTE_BYTES_MAX;
 use proto::ids::SiteId;
+use proto::log::command::AgentRole;
 use proto::model::action::{Act, Whose};
 use proto::model::identity::IDENTITY_NAMES;
 use proto::model::resources::ItemKind;
@@ -31,6 +33,43 @@ const OPTIONS_MAX: usize = 64;
 const TITLE_BYTES_MAX: usize = 128;
 /// Maximum number of attributes in one request.
 const SET_MAX: usize = 16;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::put(
+            "/v1/conversations/{session}/attributes",
+            write,
+            "conversations set-attributes",
+            "Set visitor or conversation attributes",
+            set_values,
+        )
+        .unaudited(),
+        Route::get(
+            "/v1/attributes",
+            Access::new(AgentRole::Viewer, Scope::ReadDesk),
+            "attributes list",
+            "List attribute definitions",
+            list,
+        ),
+        Route::put(
+            "/v1/attributes/{whose}/{name}",
+            Access::new(AgentRole::Admin, Scope::WriteDesk),
+            "attributes set",
+            "Create or update an attribute definition",
+            set,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/attributes/{whose}/{name}",
+            Access::new(AgentRole::Admin, Scope::WriteDesk),
+            "attributes remove",
+            "Remove an attribute",
+            remove,
+        )
+        .audited(),
+    ]
+}
 
 /// Type of an attribute's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -182,7 +221,7 @@ fn is_date(text: &str) -> bool {
     text.len() == 10 && text.parse::<jiff::civil::Date>().is_ok_and(|date| date.to_string() == text)
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Attributes> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Attributes> {
     let all: Vec<(String, AttributeBody)> = resources::all(&app, site, ItemKind::Attribute).await?;
     let view = |(name, attribute): (String, AttributeBody)| {
         let (whose, name) = name.split_once('/')?;
@@ -192,7 +231,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Attributes> {
     Ok(Json(Attributes { attributes: all.into_iter().filter_map(view).collect() }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AttributePath>,
@@ -209,7 +248,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such attribute. Values that were set remain, and can no longer be changed.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AttributePath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<AttributePath>) -> Result<HttpResponse, Problem> {
     let (whose, name) = path.checked()?;
     resources::put::<AttributeBody>(&app, site, ItemKind::Attribute, item_name(whose, &name), None).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -228,7 +267,7 @@ pub struct ValuesBody {
 }
 
 /// Sets several attributes, each once per idempotency key. If any value is invalid, none is set.
-pub async fn set_values(
+async fn set_values(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,

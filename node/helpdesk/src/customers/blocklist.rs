@@ -6,12 +6,43 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::site::blocklist::Blocked;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/blocklist",
+            Access::new(AgentRole::Supervisor, Scope::ReadDesk),
+            "blocklist list",
+            "List blocked networks and words",
+            list,
+        ),
+        Route::put(
+            "/v1/blocklist/{name}",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "blocklist set",
+            "Add a blocklist entry",
+            set,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/blocklist/{name}",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "blocklist remove",
+            "Remove a blocklist entry",
+            remove,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct BlockedView {
@@ -31,13 +62,13 @@ pub struct BlocklistPath {
     name: String,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView> {
+async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView> {
     let all: Vec<(String, Blocked)> = resources::all(&app, site, ItemKind::Blocked).await?;
     let blocked = all.into_iter().map(|(name, blocked)| BlockedView { name, blocked }).collect();
     Ok(Json(BlocklistView { blocked }))
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<BlocklistPath>,
@@ -52,7 +83,7 @@ pub async fn set(
 }
 
 /// Succeeds even if there is no such entry.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
+async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&path.name)?.to_owned();
     resources::put::<Blocked>(&app, site, ItemKind::Blocked, name, None).await?;
     Ok(HttpResponse::NoContent().finish())

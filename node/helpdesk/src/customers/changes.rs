@@ -12,9 +12,10 @@ use chat::session_of;
 use futures_util::future::join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{customer_for, is_placeholder};
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id, read_session};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::Customer;
@@ -36,6 +37,23 @@ const IMPORT_MAX: usize = 500;
 const IMPORT_IN_FLIGHT: usize = 128;
 /// How many times, and at what interval, a merge request checks whether the other shard has received the merge.
 const MERGE_CHECKS: (usize, Duration) = (100, Duration::from_millis(30));
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    let manage = Access::new(AgentRole::Supervisor, Scope::WriteConversations);
+    vec![
+        Route::post("/v1/customers", write, "customers add", "Add a customer", add).audited().also(&[404, 409, 507]),
+        Route::put("/v1/customers", manage, "customers import", "Add or update up to 500 customers", import)
+            .audited()
+            .also(&[409, 507]),
+        Route::put("/v1/customers/{session}", write, "customers set", "Update a customer's details", update)
+            .audited()
+            .also(&[409]),
+        Route::post("/v1/customers/{session}/merge", manage, "customers merge", "Merge a customer into another", merge)
+            .audited()
+            .also(&[409]),
+    ]
+}
 
 /// The details to change. Omitted fields stay unchanged, and null or an empty string removes a value.
 #[derive(Debug, Deserialize, ToSchema)]

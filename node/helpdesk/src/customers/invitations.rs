@@ -9,11 +9,13 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionPath;
 use proto::ids::{NodeId, SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::model::action::Act;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -21,6 +23,21 @@ use utoipa::ToSchema;
 const MINUTE_MS: u64 = 60_000;
 const MINUTES_MAX: u32 = (chat::limits::INVITE_MS_MAX / MINUTE_MS) as u32;
 const MINUTES_DEFAULT: u32 = 10;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/invite",
+            write,
+            "conversations invite",
+            "Invite an online visitor to chat with you",
+            invite,
+        )
+        .unaudited()
+        .once(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -33,7 +50,7 @@ pub struct InviteBody {
     pub minutes: Option<u32>,
 }
 
-pub async fn invite(
+async fn invite(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,

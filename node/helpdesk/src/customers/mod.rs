@@ -3,7 +3,7 @@
 
 pub mod attributes;
 pub mod blocklist;
-mod changes;
+pub(crate) mod changes;
 mod details;
 pub mod directory;
 pub mod invitations;
@@ -26,19 +26,29 @@ use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::{Customer, CustomerRequest};
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, PartialInboxPage, Place, Sort};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Target;
+use proto::log::command::{AgentRole, Target};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 const LIMIT_DEFAULT: usize = 50;
 /// The longest chain of merged customers that a lookup follows.
 const MERGES_MAX: usize = 32;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
+    vec![
+        Route::get("/v1/customers", read, "customers list", "List or search customers", list),
+        Route::get("/v1/customers/{session}", read, "customers show", "Get a customer", show),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -65,7 +75,7 @@ pub struct Customers {
     pub partial: bool,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>) -> Answer<Customers> {
+async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>) -> Answer<Customers> {
     let request = InboxRequest {
         who: inbox::words("q", query.q.as_deref())?,
         after: id_of("after", query.after.as_deref())?,
@@ -100,7 +110,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQu
     Ok(Json(Customers { customers, next, partial }))
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Customer> {
+async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Customer> {
     Ok(Json(directory::view::customer(&app, site, parse_session_id(&path.session)?).await?))
 }
 

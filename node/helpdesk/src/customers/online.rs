@@ -8,12 +8,14 @@ use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::connection::{Socket, VisitHistory, Who};
 use node_sockets::push::Hub;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
-use proto::log::command::Target;
+use proto::log::command::{AgentRole, Target};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::UNIX_EPOCH;
@@ -24,6 +26,16 @@ use woothee::parser::Parser;
 const LIMIT_MAX: usize = 1_000;
 /// Default number of visitors per response.
 const LIMIT_DEFAULT: usize = 100;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![Route::get(
+        "/v1/visitors/online",
+        Access::new(AgentRole::Viewer, Scope::ReadConversations),
+        "visitors online",
+        "List online visitors and the pages they viewed",
+        list,
+    )]
+}
 
 /// Requests a site's online visitors from one node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -111,7 +123,7 @@ pub struct OnlineQuery {
     sessions: Option<String>,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -> Answer<OnlineView> {
+async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -> Answer<OnlineView> {
     let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 1000"));

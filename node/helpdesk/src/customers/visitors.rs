@@ -16,10 +16,11 @@ use node_base::http::problem::Problem;
 use node_channels::email::filtered::email_state;
 use node_services::app::App;
 use node_services::audit::new_action_id;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::restore_record::record_for_restore;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
+use node_services::http::route::Route;
 use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::meta::propose;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, read_session, read_site_session};
@@ -28,7 +29,7 @@ use node_sockets::connection::client_event;
 use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::{Command, MetaCommand, Party, Target};
+use proto::log::command::{AgentRole, Command, MetaCommand, Party, Target};
 use proto::model::audit::AuditAction;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
@@ -49,6 +50,58 @@ const EXPORT_EVENTS_MAX: usize = 10_000;
 /// The warning of an erasure that ran before the directory was known to have all sessions.
 const REVIEW_WARNING: &str = "review list may be incomplete, because customers were still being linked or a shard was \
     unavailable: in a few minutes, search the customers for each erased address and number";
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::put(
+            "/v1/conversations/{session}/block",
+            Access::new(AgentRole::Supervisor, Scope::WriteConversations),
+            "conversations block",
+            "Block a visitor temporarily or permanently",
+            block,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/conversations/{session}/block",
+            Access::new(AgentRole::Supervisor, Scope::WriteConversations),
+            "conversations unblock",
+            "Unblock a visitor",
+            unblock,
+        )
+        .audited(),
+        Route::get(
+            "/v1/visitors/{visitor}/export",
+            Access::new(AgentRole::Admin, Scope::ReadConversations),
+            "visitors export",
+            "Export a visitor's data",
+            export,
+        ),
+        Route::delete(
+            "/v1/visitors/{visitor}/logins",
+            Access::new(AgentRole::Supervisor, Scope::WriteConversations),
+            "visitors log-out",
+            "Sign a visitor out on all devices",
+            end_logins,
+        )
+        .audited(),
+        Route::post(
+            "/v1/visitors/erase",
+            Access::new(AgentRole::Admin, Scope::ErasePeople),
+            "visitors erase-many",
+            "Erase the data of several visitors",
+            erase_many,
+        )
+        .audited(),
+        Route::delete(
+            "/v1/visitors/{visitor}",
+            Access::new(AgentRole::Admin, Scope::ErasePeople),
+            "visitors erase",
+            "Erase a visitor's data",
+            erase,
+        )
+        .audited(),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -92,7 +145,7 @@ async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Op
 }
 
 /// Refuses everything that the visitor sends from now on, on all channels of their customer.
-pub async fn block(
+async fn block(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -102,7 +155,7 @@ pub async fn block(
 }
 
 /// Succeeds even if the visitor was not blocked.
-pub async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Conversation> {
+async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Conversation> {
     set_block(&app, &caller, &path.session, None).await
 }
 
@@ -182,7 +235,7 @@ fn parse_cursor(text: &str, mut sessions: impl Iterator<Item = SessionId>) -> Re
     Ok((sessions.position(|session| session == id).ok_or_else(gone)?, seq))
 }
 
-pub async fn export(
+async fn export(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<VisitorPath>,
@@ -231,11 +284,7 @@ pub(super) async fn export_sessions(
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
-pub async fn end_logins(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<VisitorPath>,
-) -> Result<HttpResponse, Problem> {
+async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Result<HttpResponse, Problem> {
     let view = view_of(&app, site, &path.visitor).await?;
     app.cluster.require(Feature::VisitorLogins).map_err(Problem::conflict)?;
     let sessions: Vec<SessionId> =
@@ -263,7 +312,7 @@ pub struct Erased {
 }
 
 /// Closes any open conversation, then erases the visitor's messages and all other data about them.
-pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
+async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
     let is_linked = Box::pin(wait_for_links(&app)).await.is_ok();
     let view = view_of(&app, site, &path.visitor).await?;
     let warning = if is_linked { None } else { Some(log_review_warning(&app, site).await?) };
@@ -279,7 +328,7 @@ pub struct EraseBody {
 }
 
 /// Erases several visitors like [`erase`]. It is safe to retry.
-pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
+async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
     if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
         return Err(Problem::refused("send 1 to 100 visitors per request"));
     }

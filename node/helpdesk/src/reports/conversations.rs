@@ -11,7 +11,9 @@ use actix_web::web::{Bytes, Data, Query};
 use futures_util::{StreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::query::QueryTime;
+use node_services::http::route::Route;
 use node_services::http::stream_limits::StreamPermit;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::ticket_numbers::{self, Numbers};
@@ -20,6 +22,7 @@ use node_sockets::reads::reports::ConversationTimesRequest;
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::peer::report::ConversationTimes;
 use proto::peer::search::Standing;
 use proto::version::Feature;
@@ -54,6 +57,20 @@ const HEADERS: [Words; 19] = [
     ("Comment", "评价内容"),
     ("Ticket number", "工单编号"),
 ];
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/reports/conversations",
+            Access::new(AgentRole::Supervisor, Scope::ReadConversations),
+            "reports conversations",
+            "Export conversations as CSV",
+            export,
+        )
+        .audited()
+        .sends(&["text/csv"]),
+    ]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -90,7 +107,7 @@ pub struct ExportQuery {
     mailbox: Option<String>,
 }
 
-pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>) -> Result<HttpResponse, Problem> {
+async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>) -> Result<HttpResponse, Problem> {
     let ExportQuery { from, to, zone, language, state, team, agent, label, channel, mailbox } = query.into_inner();
     let (_, zone) = reports::time_zone(&app, site, zone).await?;
     let (from_ms, to_ms) = ReportQuery::for_period(from, to, None).times(cluster::shard::now_ms(), &zone);

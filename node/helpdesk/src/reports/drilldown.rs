@@ -11,8 +11,10 @@ use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_bots::experiments;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::query::QueryTime;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use node_sockets::reads::inbox::{LINES_MAX, Lines, LinesRequest, Place};
@@ -20,7 +22,7 @@ use node_sockets::reads::reports::{Counted, DrilldownRequest, ErasedCountsReques
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
 use proto::ids::{BotId, SessionId, ShardId, SiteId};
-use proto::log::command::Target;
+use proto::log::command::{AgentRole, Target};
 use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
 use proto::version::Feature;
@@ -30,6 +32,16 @@ use utoipa::{IntoParams, ToSchema};
 
 /// Default number of entries per response.
 const ENTRIES_DEFAULT: usize = 50;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![Route::get(
+        "/v1/reports/drilldown",
+        Access::new(AgentRole::Viewer, Scope::ReadConversations).except_agents(),
+        "reports drilldown",
+        "List the conversations that a figure counts",
+        list,
+    )]
+}
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -97,7 +109,7 @@ pub struct DrilldownEntry {
     pub line: Option<InboxLine>,
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
+async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>) -> Answer<DrilldownView> {
     let DrilldownQuery { metric, from, to, zone, team, agent, label, channel, mailbox, bot, variant, after, limit } =
         query.into_inner();
     let bot = id_of::<BotId>("bot", bot.as_deref())?;

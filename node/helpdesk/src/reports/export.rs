@@ -11,7 +11,18 @@ use actix_web::HttpResponse;
 use actix_web::web::{Data, Query};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
+use node_services::http::route::Route;
+use proto::log::command::AgentRole;
 use proto::peer::report::ReportKind;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadReports).except_agents();
+    vec![
+        Route::get("/v1/reports/export", read, "reports export", "Export a report for spreadsheets", export)
+            .sends(&["text/csv"]),
+    ]
+}
 
 /// A header, and the function that fills the cells below it.
 type Column = (Words, fn(&RowView) -> String);
@@ -64,7 +75,7 @@ const COLUMNS: &[Column] = &[
     }),
 ];
 
-pub async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ReportQuery>) -> Result<HttpResponse, Problem> {
+async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ReportQuery>) -> Result<HttpResponse, Problem> {
     let mut query = query.into_inner();
     // Unlike the JSON report, the file shows hours in local time, so it always needs the zone.
     let (zone, tz) = reports::time_zone(&app, site, query.zone.take()).await?;

@@ -21,13 +21,16 @@ use jiff::tz::TimeZone;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::query::parse_zone;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::reads::reports::TIME_RANGES_MAX;
 use node_sockets::site::business_hours;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{AgentId, ShardId, SiteId, TeamId};
+use proto::log::command::AgentRole;
 use proto::model::desk::Channel;
 use proto::peer::report::{Metrics, ReportKind, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
@@ -41,7 +44,16 @@ use time::{Unit, date_of, starts};
 /// Maximum number of rows in a report.
 const ROWS_MAX: usize = 10_000;
 
-pub async fn summary(
+pub fn routes() -> Vec<Route<Access>> {
+    // Reports include figures about colleagues, so every role except `agent` can read them.
+    let read = Access::new(AgentRole::Viewer, Scope::ReadReports).except_agents();
+    vec![
+        Route::get("/v1/reports/summary", read, "reports summary", "Get a report as JSON or CSV", summary)
+            .answers::<ReportView>(200),
+    ]
+}
+
+async fn summary(
     app: Data<App>,
     Tenant(site): Tenant,
     request: HttpRequest,

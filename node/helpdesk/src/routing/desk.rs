@@ -10,18 +10,72 @@ use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::{invalid_seat_field, invalid_team_field};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::site::desk::{DeskRequest, DeskView, Seat, Team, TeamView};
 use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
-use proto::log::command::{Command, Target};
+use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", poll),
+        Route::get("/v1/queue", read, "desk queue", "List queued conversations", queue),
+        Route::delete("/v1/teams/{team}", write, "teams remove", "Remove a team", remove_team).audited(),
+    ]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::get(
+            "/admin/v1/sites/{site}/desk",
+            Role::Viewer,
+            "desks show",
+            "Get a site's teams, seats, routing rules and queue length",
+            show,
+        ),
+        Route::get(
+            "/admin/v1/sites/{site}/queue",
+            Role::Viewer,
+            "desks queue",
+            "List the visitors in a site's queue",
+            queue,
+        ),
+        Route::put(
+            "/admin/v1/sites/{site}/teams/{team}",
+            Role::Operator,
+            "teams set",
+            "Create or update a team",
+            set_team,
+        )
+        .audited(),
+        Route::delete(
+            "/admin/v1/sites/{site}/teams/{team}",
+            Role::Operator,
+            "teams remove",
+            "Remove a team. Its queued visitors can then be assigned to any agent",
+            remove_team,
+        )
+        .audited(),
+        Route::put(
+            "/admin/v1/sites/{site}/seats/{agent}",
+            Role::Operator,
+            "seats set",
+            "Set an agent's capacity, teams and skills",
+            set_seat,
+        )
+        .audited(),
+    ]
+}
 
 static DESKS: SiteCache<DeskView> = SiteCache::new();
 
@@ -100,7 +154,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<DeskView> {
 }
 
 /// Like [`show`], with the options that make frequent requests cheap.
-pub async fn poll(app: Data<App>, caller: ReqData<Caller>, query: Query<DeskQuery>) -> Answer<DeskView> {
+async fn poll(app: Data<App>, caller: ReqData<Caller>, query: Query<DeskQuery>) -> Answer<DeskView> {
     let (site, age) = (caller.site, max_age(query.max_age_ms)?);
     let is_filtered = query.seats == Some(SeatFilter::Mine);
     let me = match caller.who {
@@ -182,18 +236,13 @@ pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Ans
     Ok(Json(TeamView { team, rules: Team::of(rules) }))
 }
 
-pub async fn set_team(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<TeamPath>,
-    body: Json<Team>,
-) -> Answer<TeamView> {
+async fn set_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>, body: Json<Team>) -> Answer<TeamView> {
     let team = resolve_team(&app, site, &path).await?;
     put_team(&app, site, team, body.into_inner()).await
 }
 
 /// Succeeds even if there is no such team.
-pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>) -> Result<HttpResponse, Problem> {
+async fn remove_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>) -> Result<HttpResponse, Problem> {
     let team = team_of(&app, site, &path.team).await?;
     set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -225,7 +274,7 @@ pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> A
     Ok(Json(Seat::of(rules)))
 }
 
-pub async fn set_seat(
+async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AgentPath>,

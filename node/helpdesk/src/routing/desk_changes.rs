@@ -9,11 +9,23 @@ use actix_web::web::{Data, Json, Path};
 use chat::limits::OPEN_MAX_PER_AGENT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::site::desk::{ChannelLimit, Seat, Team, TeamView};
 use proto::ids::TeamId;
+use proto::log::command::AgentRole;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", set_team).audited(),
+        Route::put("/v1/seats/{agent}", write, "seats set", "Update an agent's capacity, teams and skills", set_seat)
+            .audited(),
+    ]
+}
 
 /// The team settings to update. Omitted fields are unchanged. A new team requires a name.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -71,7 +83,7 @@ impl SeatChange {
     }
 }
 
-pub async fn set_team(
+async fn set_team(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<TeamPath>,
@@ -86,7 +98,7 @@ pub async fn set_team(
     put_team(&app, site, team, body.into_inner().apply_to(current)).await
 }
 
-pub async fn set_seat(
+async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AgentPath>,

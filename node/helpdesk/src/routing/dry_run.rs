@@ -8,17 +8,32 @@ use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::shards::{local_shard, read_as_leader};
 use node_sockets::site::desk::ChannelName;
 use node_sockets::triggers::address::normalize_host;
 use proto::ids::{AgentId, SiteId, TeamId};
-use proto::log::command::Target;
+use proto::log::command::{AgentRole, Target};
 use proto::model::desk;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::post(
+            "/v1/rules/dry-run",
+            Access::new(AgentRole::Agent, Scope::ReadDesk),
+            "desk dry-run",
+            "Preview how a conversation would be routed",
+            dry_run,
+        )
+        .unaudited(),
+    ]
+}
 
 /// A hypothetical new conversation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -88,7 +103,7 @@ pub async fn local_dry_run(node: &ClusterNode, site: SiteId, body: DryRunBody) -
     })
 }
 
-pub async fn dry_run(app: Data<App>, Tenant(site): Tenant, Named(body): Named<DryRunBody>) -> Answer<DryRunView> {
+async fn dry_run(app: Data<App>, Tenant(site): Tenant, Named(body): Named<DryRunBody>) -> Answer<DryRunView> {
     let leader = leader_of(&app, app.cluster.router.shard_of(Target::Desk(site)))?;
     Ok(Json(ask(&app, leader, &DryRunRequest { site, body }).await?))
 }

@@ -13,12 +13,13 @@ use chat::{invalid_site_field, rules_hash};
 use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
+use node_services::http::route::Route;
 use node_sockets::calls::shards::call_shard;
 use node_sockets::site::hours::HoursView;
 use node_sockets::site::routing::{ConditionView, RouteView, Rules, TicketLimits};
 use proto::ids::SiteId;
-use proto::log::command::{Command, Target};
+use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::model::ownership::OwnershipChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
@@ -27,6 +28,33 @@ use utoipa::ToSchema;
 
 /// How many times a change is attempted when it conflicts with concurrent changes.
 const ATTEMPTS_MAX: usize = 5;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = Access::new(AgentRole::Viewer, Scope::ReadDesk);
+    let write = Access::new(AgentRole::Admin, Scope::WriteDesk);
+    vec![
+        Route::get("/v1/rules", read, "desk rules", "Get the routing rules", show).answers::<Rules>(200),
+        Route::put("/v1/rules", write, "desk set-rules", "Update the routing rules", set_rules)
+            .audited()
+            .answers::<Rules>(200)
+            .also(&[412]),
+    ]
+}
+
+pub fn operator_routes() -> Vec<Route> {
+    vec![
+        Route::put(
+            "/admin/v1/sites/{site}/rules",
+            Role::Operator,
+            "desks set-rules",
+            "Set a site's routing rules",
+            set_rules,
+        )
+        .audited()
+        .answers::<Rules>(200)
+        .also(&[412]),
+    ]
+}
 
 /// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults,
 /// except for the ticket settings.
@@ -97,13 +125,13 @@ fn to_response(rules: &Rules) -> HttpResponse {
     HttpResponse::Ok().insert_header((ETAG, etag_of(rules))).json(rules)
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
     Ok(to_response(&rules_of(&app, site).await?))
 }
 
 /// With `If-Match`, sets the rules only if they still have that `ETag`. The site API leaves omitted fields unchanged.
 /// The admin API replaces all rules, as in the first release.
-pub async fn set_rules(
+async fn set_rules(
     app: Data<App>,
     Tenant(site): Tenant,
     request: HttpRequest,

@@ -10,8 +10,9 @@ use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::conversation_actions;
 use node_sockets::calls::meta::unexpected;
@@ -20,13 +21,56 @@ use node_sockets::calls::shards::{call_session, call_shard, done, local_shard, r
 use node_sockets::push::replying::{self, Replying};
 use node_sockets::site::desk::{ChannelName, State};
 use proto::ids::{AgentId, SessionId};
-use proto::log::command::{Command, Target};
+use proto::log::command::{AgentRole, Command, Target};
 use proto::model::desk::SeatState;
 use proto::model::ownership::OwnershipChange;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let own = Access::new(AgentRole::Agent, Scope::Nothing);
+    vec![
+        Route::get("/v1/me/seat", own, "me seat", "Get your status, conversations, offers and mentions", show),
+        Route::put("/v1/me/seat", own, "me set-seat", "Set your status to online, busy or away", set).unaudited(),
+        Route::delete("/v1/me/mentions/{session}/{seq}", own, "me dismiss", "Dismiss a mention", dismiss).unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/accept",
+            own,
+            "conversations accept",
+            "Accept an offered conversation",
+            accept,
+        )
+        .unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/decline",
+            own,
+            "conversations decline",
+            "Decline an offered conversation",
+            decline,
+        )
+        .unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/take",
+            own,
+            "conversations take",
+            "Assign a queued conversation to yourself",
+            take,
+        )
+        .unaudited(),
+        Route::put("/v1/conversations/{session}/cursor", own, "conversations read", "Set your read position", cursor)
+            .unaudited(),
+        Route::put(
+            "/v1/conversations/{session}/typing",
+            own,
+            "conversations typing",
+            "Set the typing indicator",
+            typing,
+        )
+        .unaudited(),
+    ]
+}
 
 /// A conversation assigned to the agent.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -112,7 +156,7 @@ pub async fn call_agent(app: &App, agent: AgentId, command: Command) -> Result<(
     done(call_shard(app, shard, ShardCall::Propose(command)).await).map(drop)
 }
 
-pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<OwnSeat> {
+async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<OwnSeat> {
     seat_of(&app, me(&caller)?).await
 }
 
@@ -135,7 +179,7 @@ pub struct SeatBody {
     pub out_of_office: Option<bool>,
 }
 
-pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> Answer<OwnSeat> {
+async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> Answer<OwnSeat> {
     let agent = me(&caller)?;
     let state = match body.state {
         RequestedState::Online => SeatState::Online,
@@ -158,11 +202,7 @@ pub struct MentionPath {
 }
 
 /// Succeeds even if there was no such mention.
-pub async fn dismiss(
-    app: Data<App>,
-    caller: ReqData<Caller>,
-    path: Path<MentionPath>,
-) -> Result<HttpResponse, Problem> {
+async fn dismiss(app: Data<App>, caller: ReqData<Caller>, path: Path<MentionPath>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     let session = read_site_session(&app, caller.site, &path.session).await?.session;
     call_agent(&app, agent, Command::DismissMention { agent, session, seq: path.seq }).await?;
@@ -176,7 +216,7 @@ pub struct OfferBody {
     pub offer: u64,
 }
 
-pub async fn accept(
+async fn accept(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -188,7 +228,7 @@ pub async fn accept(
     wait_until_assigned(&app, &caller, session.await?).await
 }
 
-pub async fn decline(
+async fn decline(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -206,7 +246,7 @@ pub struct TakeBody {
     pub conversation: u64,
 }
 
-pub async fn take(
+async fn take(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -263,7 +303,7 @@ pub struct CursorBody {
 }
 
 /// Cursors never move backward. The response contains their current positions.
-pub async fn cursor(
+async fn cursor(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -287,7 +327,7 @@ pub struct TypingBody {
 
 /// The visitor sees the typing indicator for a few seconds, unless it is renewed. In an email conversation, any agent
 /// can set it, and their teammates see it.
-pub async fn typing(
+async fn typing(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,

@@ -5,14 +5,37 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::site::hours::HoursView;
 use node_sockets::sla::publisher::publish;
 use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
 use proto::ids::SiteId;
+use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use proto::version::Feature;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/sla",
+            Access::new(AgentRole::Viewer, Scope::ReadDesk),
+            "sla show",
+            "Get the response time targets",
+            show,
+        ),
+        Route::put(
+            "/v1/sla",
+            Access::new(AgentRole::Supervisor, Scope::WriteDesk),
+            "sla set",
+            "Set the response time targets",
+            set,
+        )
+        .audited(),
+    ]
+}
 
 async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
     // Nodes of earlier versions do not support this resource kind.
@@ -23,7 +46,7 @@ async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
     Ok(stored.map(|(_, settings)| settings).unwrap_or_default())
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
+async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
     let mut settings = stored(&app, site).await?;
     if !settings.teams.is_empty() {
         let teams = desk_of(&app, site).await?.teams;
@@ -32,7 +55,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
     Ok(Json(settings))
 }
 
-pub async fn set(app: Data<App>, Tenant(site): Tenant, Json(mut settings): Json<SlaSettings>) -> Answer<SlaSettings> {
+async fn set(app: Data<App>, Tenant(site): Tenant, Json(mut settings): Json<SlaSettings>) -> Answer<SlaSettings> {
     if settings.channels.is_none() {
         settings.channels = stored(&app, site).await?.channels;
     }

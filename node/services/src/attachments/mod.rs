@@ -21,7 +21,7 @@ pub use body::file_bytes_max;
 pub use form::is_form;
 pub use portrait::{article_image, logo, portrait, read_picture};
 pub use serve::{read_file, read_preview};
-pub use upload::{UploadQuery, Uploaded, from_agent, from_channel, moderate};
+pub use upload::{UploadQuery, Uploaded, agent_routes, from_channel, moderate};
 
 use crate::app::App;
 use crate::http::registry::register_public;
@@ -39,12 +39,8 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 /// The media types in which images are stored.
 const IMAGES: &[&str] = &["image/png", "image/jpeg", "image/gif"];
 
-/// The routes for visitors and browsers. The routes that only agents use are in `node/api`.
+/// The routes for visitors and browsers.
 pub fn open_routes() -> Vec<Route<Open>> {
-    let read = |path, words, about, handler: fn() -> actix_web::Route, types| {
-        let route = Route::get(path, Open::Readers, words, about, handler).query::<serve::UrlSignature>();
-        route.sends(types).refuses(&[400, 401, 403, 404, 503])
-    };
     let image = "/v1/images/{session}/{attachment}";
     vec![
         Route::post(
@@ -52,37 +48,39 @@ pub fn open_routes() -> Vec<Route<Open>> {
             Open::Visitors,
             "attachments upload",
             "Upload an attachment as a visitor",
-            || web::post().to(upload::from_visitor),
+            upload::from_visitor,
         )
-        .query::<UploadQuery>()
         .takes_file()
-        .answers::<Uploaded>(200)
         .once()
         .refuses(&[400, 401, 403, 404, 409, 413, 422, 429, 503, 507]),
-        read(image, "attachments image", "Get an image", || web::get().to(serve::image), IMAGES),
-        read(
+        Route::get(image, Open::Readers, "attachments image", "Get an image", serve::image)
+            .sends(IMAGES)
+            .refuses(&[400, 401, 403, 404, 503]),
+        Route::get(
             "/v1/images/{session}/{attachment}/thumbnail",
+            Open::Readers,
             "attachments thumbnail",
             "Get an image thumbnail",
-            || web::get().to(serve::thumbnail),
-            IMAGES,
-        ),
-        read(
+            serve::thumbnail,
+        )
+        .sends(IMAGES)
+        .refuses(&[400, 401, 403, 404, 503]),
+        Route::get(
             "/v1/files/{session}/{attachment}",
+            Open::Readers,
             "attachments file",
             "Download a file",
-            || web::get().to(serve::file),
-            &["application/octet-stream", "audio/*", "video/*"],
+            serve::file,
         )
+        .sends(&["application/octet-stream", "audio/*", "video/*"])
         .refuses(&[400, 401, 403, 404, 416, 503]),
         Route::get(
             "/v1/emails/{session}/{attachment}",
             Open::Signed,
             "attachments html",
             "Get an email's HTML",
-            || web::get().to(email_html::show),
+            email_html::show,
         )
-        .query::<email_html::HtmlQuery>()
         .sends(&["text/html"])
         .refuses(&[400, 401, 404, 503]),
     ]

@@ -6,9 +6,10 @@ use super::body::{Body, check_size, file_bytes_max};
 use super::store::{PAUSE, STORE_TIMEOUT, Upload, random_id, source_hash};
 use super::{bearer, find_attachment, form, unauthorized};
 use crate::app::App;
-use crate::auth::access::Caller;
+use crate::auth::access::{Access, Caller, Scope};
 use crate::auth::visitor_login;
 use crate::http::extractors::{Answer, content_length};
+use crate::http::route::Route;
 use crate::http::{body_budget, idempotency};
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -25,7 +26,7 @@ use node_sockets::site::{disk_guard, storage_quota};
 use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
-use proto::log::command::{Party, TokenHash};
+use proto::log::command::{AgentRole, Party, TokenHash};
 use proto::model::attachment::AttachmentState;
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,22 @@ use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::time::Instant;
 use utoipa::{IntoParams, ToSchema};
+
+pub fn agent_routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteMessages);
+    vec![
+        Route::post(
+            "/v1/conversations/{session}/attachments",
+            write,
+            "conversations upload",
+            "Upload an attachment (send the file as the body)",
+            from_agent,
+        )
+        .takes_file()
+        .unaudited()
+        .once(),
+    ]
+}
 
 /// Parameters of an upload. The body is the file itself, or a form with the file.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -182,7 +199,7 @@ pub async fn moderate(
 }
 
 /// `POST /v1/conversations/{session}/attachments`: uploads the file of an agent or API key.
-pub async fn from_agent(
+async fn from_agent(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,

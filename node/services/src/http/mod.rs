@@ -15,4 +15,5 @@ pub mod redaction;
 pub mod registry;
 pub mod request_budget;
 pub mod route;
+pub mod signature;
 pub mod stream_limits;

@@ -1,7 +1,8 @@
 //! Builds the OpenAPI documents from the route tables.
 //! Invariant: each route is listed with every status that it may return.
 
-use super::route::{Content as Success, Method, Route, Shape};
+use super::route::{Content as Success, Method, Route};
+use super::signature::Shape;
 use crate::http::idempotency;
 use node_base::http::problem::{PROBLEM_JSON, Problem};
 use utoipa::ToSchema;

@@ -31,8 +31,8 @@ pub trait Guard: 'static {
     ) -> Result<ServiceResponse<BoxBody>, actix_web::Error>;
 }
 
-/// Registers one resource for each path of a table, in the table's order. `finish` adds the resource's settings and
-/// middleware.
+/// Registers one resource for each path of a table. If two paths match a request, a fixed segment wins over a
+/// parameter. `finish` adds the resource's settings and middleware.
 pub fn register<G: Guard, S: HttpServiceFactory + 'static>(
     config: &mut ServiceConfig,
     table: &'static [Route<G::Access>],
@@ -44,6 +44,7 @@ pub fn register<G: Guard, S: HttpServiceFactory + 'static>(
             paths.push(route.path);
         }
     }
+    paths.sort_by_cached_key(|path| path.split('/').map(|segment| segment.starts_with('{')).collect::<Vec<bool>>());
     for path in paths {
         let routes = table.iter().filter(|route| route.path == path);
         let numbers = NumberParameters::of(routes.clone().flat_map(|route| &route.query));

@@ -2,10 +2,11 @@
 //! generated from these descriptions.
 //! Invariant: every status that a route may return follows from its description.
 
+use super::signature::{Shape, Signature, TypedHandler};
+use actix_web::web;
 use proto::log::command::Role;
 use std::collections::BTreeSet;
 use utoipa::openapi::path::{Parameter, ParameterIn};
-use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, ToSchema};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,20 +30,14 @@ impl Method {
     pub fn is_write(self) -> bool {
         self != Method::Get
     }
-}
 
-/// The schema of a body, and the schemas that it refers to.
-pub struct Shape {
-    pub name: String,
-    pub schema: RefOr<Schema>,
-    pub uses: Vec<(String, RefOr<Schema>)>,
-}
-
-impl Shape {
-    pub fn of<T: ToSchema>() -> Shape {
-        let mut uses = Vec::new();
-        T::schemas(&mut uses);
-        Shape { name: T::name().into_owned(), schema: T::schema(), uses }
+    fn filter(self) -> actix_web::Route {
+        match self {
+            Method::Get => web::get(),
+            Method::Post => web::post(),
+            Method::Put => web::put(),
+            Method::Delete => web::delete(),
+        }
     }
 }
 
@@ -81,7 +76,7 @@ impl Open {
     }
 }
 
-/// One route. `A` is its access rule.
+/// One route. `A` is its access rule. The schemas of its query, body and response come from the handler's signature.
 pub struct Route<A = Role> {
     pub method: Method,
     pub path: &'static str,
@@ -90,7 +85,7 @@ pub struct Route<A = Role> {
     pub words: &'static str,
     /// What the route does, in one sentence.
     pub about: &'static str,
-    pub handler: fn() -> actix_web::Route,
+    pub handler: Box<dyn Fn() -> actix_web::Route + Send + Sync>,
     pub query: Vec<Parameter>,
     pub body: Option<Shape>,
     pub success: (u16, Content),
@@ -114,27 +109,24 @@ pub struct Route<A = Role> {
 }
 
 impl<A> Route<A> {
-    fn new(
+    /// A route without schemas, for a table that has no OpenAPI document.
+    pub fn without_schemas(
         method: Method,
         path: &'static str,
         access: A,
-        words: &'static str,
-        about: &'static str,
-        handler: fn() -> actix_web::Route,
+        handler: impl Fn() -> actix_web::Route + Send + Sync + 'static,
     ) -> Route<A> {
-        let (query, also) = (Vec::new(), Vec::new());
-        let success = (204, Content::Nothing);
         Route {
             method,
             path,
             access,
-            words,
-            about,
-            handler,
-            query,
+            words: "",
+            about: "",
+            handler: Box::new(handler),
+            query: Vec::new(),
             body: None,
-            success,
-            also,
+            success: (204, Content::Nothing),
+            also: Vec::new(),
             is_secret: false,
             is_idempotent: false,
             works_without_quorum: false,
@@ -146,62 +138,76 @@ impl<A> Route<A> {
         }
     }
 
-    pub fn get(
+    fn new<Args>(
+        method: Method,
         path: &'static str,
         access: A,
         words: &'static str,
         about: &'static str,
-        handler: fn() -> actix_web::Route,
+        handler: impl TypedHandler<Args>,
+    ) -> Route<A> {
+        let Signature { query, body, response } = handler.signature();
+        let route = Route::without_schemas(method, path, access, move || handler.attach(method.filter()));
+        let success = response.map_or((204, Content::Nothing), |shape| (200, Content::Json(Box::new(shape))));
+        let has_password = body.as_ref().is_some_and(Shape::has_password);
+        Route { words, about, query, body, success, has_password, ..route }
+    }
+
+    pub fn get<Args>(
+        path: &'static str,
+        access: A,
+        words: &'static str,
+        about: &'static str,
+        handler: impl TypedHandler<Args>,
     ) -> Route<A> {
         Route::new(Method::Get, path, access, words, about, handler)
     }
 
-    pub fn post(
+    pub fn post<Args>(
         path: &'static str,
         access: A,
         words: &'static str,
         about: &'static str,
-        handler: fn() -> actix_web::Route,
+        handler: impl TypedHandler<Args>,
     ) -> Route<A> {
         Route::new(Method::Post, path, access, words, about, handler)
     }
 
-    pub fn put(
+    pub fn put<Args>(
         path: &'static str,
         access: A,
         words: &'static str,
         about: &'static str,
-        handler: fn() -> actix_web::Route,
+        handler: impl TypedHandler<Args>,
     ) -> Route<A> {
         Route::new(Method::Put, path, access, words, about, handler)
     }
 
-    pub fn delete(
+    pub fn delete<Args>(
         path: &'static str,
         access: A,
         words: &'static str,
         about: &'static str,
-        handler: fn() -> actix_web::Route,
+        handler: impl TypedHandler<Args>,
     ) -> Route<A> {
         Route::new(Method::Delete, path, access, words, about, handler)
     }
 
+    /// Describes a query that the handler parses itself.
     pub fn query<T: IntoParams>(mut self) -> Route<A> {
         self.query = T::into_params(|| Some(ParameterIn::Query));
         self
     }
 
+    /// Describes a JSON body that the handler parses itself.
     pub fn takes<T: ToSchema>(mut self) -> Route<A> {
         let shape = Shape::of::<T>();
-        let types = std::iter::once(&shape.schema).chain(shape.uses.iter().map(|(_, schema)| schema));
-        let is_password = |schema: &RefOr<Schema>| {
-            serde_json::to_string(schema).is_ok_and(|text| text.contains("\"format\":\"password\""))
-        };
-        self.has_password = types.into_iter().any(is_password);
+        self.has_password = shape.has_password();
         self.body = Some(shape);
         self
     }
 
+    /// Describes the JSON body of a handler that returns an `HttpResponse`.
     pub fn answers<T: ToSchema>(mut self, status: u16) -> Route<A> {
         self.success = (status, Content::Json(Box::new(Shape::of::<T>())));
         self
@@ -327,19 +333,20 @@ pub fn role_name(role: Role) -> &'static str {
     }
 }
 
-/// For tests: checks that the guide has a table row for each route. `cells` writes the middle cells of a row.
+/// For tests: checks that the guide has a row for each route, in any order. `cells` writes the middle cells of a row.
 pub fn assert_routes_documented<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>) -> String) {
     let row = |route: &Route<A>| {
         let refusals: Vec<String> = route.refusals().iter().map(u16::to_string).collect();
         let (method, success) = (route.method.name(), route.success.0);
-        format!("| {method} | `{}` | {} | {success} | {} |\n", route.path, cells(route), refusals.join(" "))
+        format!("| {method} | `{}` | {} | {success} | {} |", route.path, cells(route), refusals.join(" "))
     };
-    let rows: String = table.iter().map(row).collect();
-    let path = format!("../../docs/{guide}");
-    assert!(
-        std::fs::read_to_string(path).expect("the guide exists").contains(&rows),
-        "docs/{guide} must hold:\n{rows}"
-    );
+    let rows: BTreeSet<String> = table.iter().map(row).collect();
+    let text = std::fs::read_to_string(format!("../../docs/{guide}")).expect("the guide exists");
+    let own_tables = text.split("\n\n").filter(|block| block.lines().any(|line| rows.contains(line)));
+    let documented: BTreeSet<String> = own_tables.flat_map(|block| block.lines().skip(2)).map(str::to_owned).collect();
+    let missing: Vec<&String> = rows.difference(&documented).collect();
+    let outdated: Vec<&String> = documented.difference(&rows).collect();
+    assert!(missing.is_empty() && outdated.is_empty(), "in docs/{guide}, add {missing:#?} and remove {outdated:#?}");
 }
 
 /// For tests: checks that each schema name identifies one schema. Otherwise one would replace the other in the

@@ -16,9 +16,10 @@ use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_channels::mailer::{Changed, address, site_email_settings};
 use node_services::app::App;
-use node_services::auth::access::{Caller, Who};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::auth::sign_in_store::{self, Account, is_linked};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::{AgentId, SiteId};
@@ -33,6 +34,18 @@ use utoipa::ToSchema;
 const KIND: ItemKind = ItemKind::AgentEmail;
 /// The name of the item with the last public URL that an owner saved. All other items are named by an agent's ID.
 const APPROVED_URL_ITEM: &str = "url";
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let admin = Access::new(AgentRole::Admin, Scope::Nothing);
+    let own = Access::new(AgentRole::Viewer, Scope::Nothing);
+    vec![
+        Route::put("/v1/agents/{agent}/email", admin, "agents set-email", "Set an agent's email address", set)
+            .audited(),
+        Route::get("/v1/agent-emails", admin, "agents emails", "List the agents' email addresses", list),
+        Route::get("/v1/me/email", own, "me email", "Get your email address", get_own_address),
+        Route::put("/v1/me/email", own, "me set-email", "Set your email address", set_mine).audited().also(&[429]),
+    ]
+}
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct StoredAddress {
@@ -206,7 +219,7 @@ pub struct OwnEmailBody {
     confirmation: Option<String>,
 }
 
-pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails> {
+async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails> {
     let book = AddressBook::read(&app, caller.site).await?;
     let emails = read_meta(&app, |state| {
         let agents = book.addresses.keys().filter(|agent| !state.is_removed(**agent));
@@ -215,11 +228,11 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails
     Ok(Json(AgentEmails { can_send: book.base_url.is_some(), emails }))
 }
 
-pub async fn get_own_address(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {
+async fn get_own_address(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {
     show(&app, caller.site, me(&caller)?).await
 }
 
-pub async fn set_mine(
+async fn set_mine(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
@@ -234,7 +247,7 @@ pub async fn set_mine(
     save(&app, caller.site, agent, stored).await
 }
 
-pub async fn set(
+async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,

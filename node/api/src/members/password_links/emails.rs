@@ -15,13 +15,14 @@ use node_base::util::client_address;
 use node_base::util::window_count::WindowCount;
 use node_channels::mailer::{LinkEmail, LinkPurpose, address, site_email_settings};
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::smtp::Origin;
 use node_sockets::calls::meta::read_meta;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::ChangedBy;
+use proto::log::command::{AgentRole, ChangedBy};
 use serde::{Deserialize, Serialize};
 use std::hash::Hash;
 use std::net::IpAddr;
@@ -38,6 +39,21 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of accounts with the same address that get a link from one request.
 const ACCOUNTS_PER_ADDRESS_MAX: usize = 5;
 const COUNTERS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("not zero");
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    let admin = Access::new(AgentRole::Admin, Scope::Nothing);
+    vec![
+        Route::post(
+            "/v1/agents/{agent}/link/mail",
+            admin,
+            "agents mail-link",
+            "Email a password link to an agent",
+            mail_link,
+        )
+        .audited()
+        .also(&[429]),
+    ]
+}
 
 static REQUESTS_PER_NETWORK: LazyLock<Quota<Option<IpAddr>>> =
     LazyLock::new(|| Quota::new(10, Duration::from_secs(15 * 60)));
@@ -62,7 +78,7 @@ pub struct MailedLink {
 }
 
 /// Creates a link like `create_password_link`, and emails it to the agent.
-pub async fn mail_link(
+async fn mail_link(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,

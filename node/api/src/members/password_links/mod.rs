@@ -26,10 +26,11 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::credentials::Credential;
 use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_services::passwords;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::{AgentId, SiteId};
@@ -50,6 +51,20 @@ const LINK_KIND: &str = "invite";
 const RESET_SUFFIX: &str = "-reset";
 /// Length of a stamp, in bytes.
 const STAMP_BYTES: usize = 12;
+
+pub(crate) fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::post(
+            "/v1/agents/{agent}/link",
+            Access::new(AgentRole::Admin, Scope::Nothing),
+            "agents link",
+            "Create a password link for an agent",
+            create_password_link,
+        )
+        .audited()
+        .secret(),
+    ]
+}
 
 /// A link that lets an agent set their own password.
 #[derive(Debug, Serialize, ToSchema)]
@@ -74,7 +89,7 @@ enum Creator {
     Node,
 }
 
-pub async fn create_password_link(
+async fn create_password_link(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<AgentPath>,

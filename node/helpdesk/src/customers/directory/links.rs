@@ -7,16 +7,48 @@ use crate::customers::{find, read};
 use actix_web::web::{Data, Json, Path, ReqData};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::auth::access::Caller;
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::customer_for;
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::model::directory::DirectoryChange;
 use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let manage = manage;
+    vec![
+        Route::put("/v1/customers/{session}/parent", manage, "customers link", "Link two customers", link)
+            .audited()
+            .also(&[409]),
+        Route::delete(
+            "/v1/customers/{session}/parent",
+            manage,
+            "customers unlink",
+            "Unlink a session from its customer",
+            unlink,
+        )
+        .audited()
+        .also(&[409]),
+        Route::put(
+            "/v1/customers/{session}/block",
+            manage,
+            "customers block",
+            "Block a customer on all channels",
+            block,
+        )
+        .audited()
+        .also(&[409]),
+        Route::delete("/v1/customers/{session}/block", manage, "customers unblock", "Unblock a customer", unblock)
+            .audited()
+            .also(&[409]),
+    ]
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -37,7 +69,7 @@ pub async fn join(app: &App, caller: &Caller, session: SessionId, parent: Sessio
     answer(app, caller, session).await
 }
 
-pub async fn link(
+async fn link(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -51,7 +83,7 @@ pub async fn link(
     join(&app, &caller, session, parent).await
 }
 
-pub async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
+async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
     let session = read(&app, caller.site, parse_session_id(&path.session)?).await?.0.session;
     let root = tree(&app, caller.site, session).await?.root();
     change(&app, caller.site, DirectoryChange::Unlink { session }).await?;
@@ -86,7 +118,7 @@ pub(crate) async fn block_customer(
 }
 
 /// Blocks all sessions of the customer, including those that are linked later.
-pub async fn block(
+async fn block(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionPath>,
@@ -95,6 +127,6 @@ pub async fn block(
     set_block(&app, &caller, &path.session, Some(body.until_ms()?)).await
 }
 
-pub async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
+async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
     set_block(&app, &caller, &path.session, None).await
 }

@@ -9,11 +9,14 @@ use actix_web::web::{Data, Json, Path};
 use chat::{InternalView, KnownCustomer};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::reads::customers::{Customer, DETAILS};
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::model::customer::Trust;
 use proto::model::directory::DirectoryQuery;
 use serde::Serialize;
@@ -24,6 +27,17 @@ use utoipa::ToSchema;
 const OTHERS_MAX: usize = 10;
 /// How long an agent waits for the customer, before only the session's data is used.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = read;
+    vec![Route::get(
+        "/v1/conversations/{session}/customer",
+        read,
+        "conversations customer",
+        "Get a conversation's customer",
+        show,
+    )]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ConversationCustomer {
@@ -49,7 +63,7 @@ pub enum CustomerScope {
     Session,
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ConversationCustomer> {
+async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ConversationCustomer> {
     let session = parse_session_id(&path.session)?;
     let own = read(&app, site, session).await?.0;
     let (known, partial) = known_or_session(&app, site, session).await?;

@@ -17,12 +17,14 @@ use chat::limits::DIRECTORY_PAGE_MAX;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, SessionState, SessionView, parse_session_id, read_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId, VisitorId};
-use proto::log::command::Command;
+use proto::log::command::{AgentRole, Command};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, LinkKind, Tree};
 use proto::peer::ShardCall;
@@ -33,6 +35,36 @@ use utoipa::ToSchema;
 
 /// Maximum number of sessions in a customer's timeline or export. An erasure and its preview have no limit.
 pub(super) const SESSIONS_MAX: usize = 10_000;
+
+pub fn routes() -> Vec<Route<Access>> {
+    vec![
+        Route::get(
+            "/v1/customers/{session}/export",
+            Access::new(AgentRole::Admin, Scope::ReadConversations),
+            "customers export",
+            "Export a customer's data",
+            export,
+        )
+        .also(&[422]),
+        Route::get(
+            "/v1/customers/{session}/erasure",
+            Access::new(AgentRole::Admin, Scope::ReadConversations),
+            "customers preview-erasure",
+            "Preview a customer's erasure",
+            preview,
+        )
+        .also(&[422]),
+        Route::delete(
+            "/v1/customers/{session}",
+            Access::new(AgentRole::Admin, Scope::ErasePeople),
+            "customers erase",
+            "Erase a customer's data",
+            erase,
+        )
+        .audited()
+        .also(&[409]),
+    ]
+}
 
 /// What erasing a customer would remove.
 #[derive(Debug, Serialize, ToSchema)]
@@ -154,7 +186,7 @@ pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem>
     Box::pin(names::refresh_members(app, view.site, &remaining)).await
 }
 
-pub async fn export(
+async fn export(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<SessionPath>,
@@ -166,7 +198,7 @@ pub async fn export(
     export_sessions(&app, site, views, &query).await
 }
 
-pub async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
+async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
     wait_for_links(&app).await?;
     let (_, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
     let listed = list_sessions(&app, site, &members_of(&tree), usize::MAX).await?;
@@ -193,7 +225,7 @@ async fn count_foreign_sources(app: &App, site: SiteId, threads: &[SessionId]) -
     Ok(sources.difference(&threads.iter().copied().collect()).count())
 }
 
-pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
+async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
     wait_for_links(&app).await?;
     let root = view::root(&app, site, parse_session_id(&path.session)?).await?.1.root();
     if !app.cluster.has(Feature::Directory) {

@@ -9,16 +9,30 @@ use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{SessionPath, SessionView, parse_session_id, read_session};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use proto::model::directory::{DirectoryQuery, Identifier, IdentifierKind, LinkKind, Member, Source, Tree};
 use proto::model::import::UNVERIFIED_FACT;
 use serde::Serialize;
 use utoipa::ToSchema;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = read;
+    vec![Route::get(
+        "/v1/customers/{session}/profile",
+        read,
+        "customers profile",
+        "Get a customer's identities and channels",
+        show,
+    )]
+}
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CustomerProfile {
@@ -147,7 +161,7 @@ fn reach_of(app: &App, view: &SessionView, source: Source) -> Option<CustomerRea
     is_reachable.then_some(CustomerReach { channel: view.channel, session: Some(view.session), mailbox: None, address })
 }
 
-pub async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<CustomerProfile> {
+async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<CustomerProfile> {
     let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
     let customer = view::completed(&app, site, root, &tree).await?;
     catch_up(&app).await;

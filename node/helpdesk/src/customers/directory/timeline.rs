@@ -9,12 +9,15 @@ use actix_web::web::{Data, Json, Path, Query};
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_services::app::App;
+use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id};
 use node_sockets::reads::customers::Customer;
 use node_sockets::site::desk::ChannelName;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
+use proto::log::command::AgentRole;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -25,6 +28,14 @@ const LIMIT_DEFAULT: usize = 50;
 const LIMIT_MAX: usize = 200;
 /// How many listings a node keeps the order of. Each has at most 10,000 positions of 32 bytes.
 const ORDERS_MAX: usize = 64;
+
+pub fn routes() -> Vec<Route<Access>> {
+    let read = read;
+    vec![
+        Route::get("/v1/customers/{session}/timeline", read, "customers timeline", "List a customer's sessions", list)
+            .also(&[422]),
+    ]
+}
 
 static ORDERS: Orders = Orders::new();
 
@@ -57,7 +68,7 @@ pub struct TimelineEntry {
     at_ms: u64,
 }
 
-pub async fn list(
+async fn list(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<SessionPath>,
