@@ -33,7 +33,7 @@ const VALUE_BYTES_MAX: usize = 200;
 const SHOWN_BODY_BYTES_MAX: usize = 4 << 10;
 
 pub fn routes() -> Vec<Route<Access>> {
-    let read = Access::new(AgentRole::Supervisor, Scope::ReadActions);
+    let read = read_access();
     let write = write_access();
     vec![
         Route::get("/v1/bot-actions", read, "actions list", "List bot actions", list),
@@ -107,6 +107,10 @@ pub struct BotActionTestResult {
     pub name: String,
     /// Null if the response has no usable value at the result's pointer.
     pub value: Option<String>,
+}
+
+pub(super) fn read_access() -> Access {
+    Access::new(AgentRole::Supervisor, Scope::ReadActions)
 }
 
 fn write_access() -> Access {

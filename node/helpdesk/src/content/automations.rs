@@ -5,7 +5,7 @@ use crate::conversations::inbox::{ask_leaders, is_partial};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
-use actix_web::web::{self, Data, Json, Path};
+use actix_web::web::{Data, Json, Path};
 use chat::limits::RULES_MAX;
 use chat::text::is_same;
 use cluster::shard::now_ms;

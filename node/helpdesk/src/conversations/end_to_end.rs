@@ -1,7 +1,7 @@
 //! Manages a site's keyring for end-to-end encryption.
 //! Invariant: only owners can see and change other agents' devices.
 
-use actix_web::web::{self, Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path, ReqData};
 use node_base::http::paging::LIMIT_MAX;
 use node_base::http::problem::Problem;
 use node_services::app::App;

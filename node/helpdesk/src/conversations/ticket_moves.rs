@@ -4,7 +4,7 @@
 use super::tickets::by_sessions;
 use super::writes::not_assignee_error;
 use actix_web::http::StatusCode;
-use actix_web::web::{self, Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email;
 use chat::limits::MERGE_SOURCES_MAX;
 use node_base::http::problem::Problem;

@@ -5,7 +5,7 @@ use super::inbox::{ask_leaders, is_partial, session_ids};
 use super::writes::SessionWriter;
 use crate::tenant::Tenant;
 use actix_web::HttpRequest;
-use actix_web::web::{self, Data, Json, Path, Query, ReqData};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};

@@ -5,7 +5,6 @@ mod filtered;
 pub mod headers;
 pub mod send;
 
-use super::event_writer::SentView;
 use crate::content::macros;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;

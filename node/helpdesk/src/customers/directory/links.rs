@@ -21,7 +21,7 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 pub fn routes() -> Vec<Route<Access>> {
-    let manage = manage;
+    let manage = Access::new(AgentRole::Supervisor, Scope::WriteConversations);
     vec![
         Route::put("/v1/customers/{session}/parent", manage, "customers link", "Link two customers", link)
             .audited()

@@ -29,10 +29,10 @@ const OTHERS_MAX: usize = 10;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub fn routes() -> Vec<Route<Access>> {
-    let read = read;
+    let access = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     vec![Route::get(
         "/v1/conversations/{session}/customer",
-        read,
+        access,
         "conversations customer",
         "Get a conversation's customer",
         show,

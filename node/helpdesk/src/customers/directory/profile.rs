@@ -24,7 +24,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 pub fn routes() -> Vec<Route<Access>> {
-    let read = read;
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     vec![Route::get(
         "/v1/customers/{session}/profile",
         read,

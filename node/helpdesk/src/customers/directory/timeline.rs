@@ -30,7 +30,7 @@ const LIMIT_MAX: usize = 200;
 const ORDERS_MAX: usize = 64;
 
 pub fn routes() -> Vec<Route<Access>> {
-    let read = read;
+    let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     vec![
         Route::get("/v1/customers/{session}/timeline", read, "customers timeline", "List a customer's sessions", list)
             .also(&[422]),
