@@ -35,9 +35,6 @@ impl KnowledgeBase {
             entry.is_some_and(|entry| applies_to_bot(entry, bot) && (bot.is_some() || !entry.is_flow()))
         };
         let all = || self.entries.keys().filter(|name| is_usable(name)).map(|name| self.source(name, &[]));
-        if llm::Source::all_fit(all()) {
-            return all().collect();
-        }
         let searches: [Vec<&str>; 4] = [
             ranking.matches.iter().map(|found| found.name.as_str()).collect(),
             ranking.passages.iter().map(|passage| passage.entry.as_str()).collect(),
@@ -47,6 +44,11 @@ impl KnowledgeBase {
         // The searches take turns, so that the long entries of one cannot use up the budget.
         let longest = searches.iter().map(Vec::len).max().unwrap_or_default();
         let closest = (0..longest).flat_map(|at| searches.iter().filter_map(move |names| names.get(at).copied()));
+        if llm::Source::all_fit(all()) {
+            let rank =
+                |source: &llm::Source| closest.clone().position(|name| name == source.name).unwrap_or(usize::MAX);
+            return all().map(|source| llm::Source { rank: rank(&source), ..source }).collect();
+        }
         let mut seen = BTreeSet::new();
         let source = |(at, name): (usize, &str)| {
             let is_first = at < FIRST_SOURCES && self.entries[name].answer.len() <= FIRST_ANSWER_BYTES_MAX;
@@ -70,7 +72,7 @@ impl KnowledgeBase {
         let own = passages.iter().filter(|passage| passage.entry == name);
         let text = if entry.is_flow() { describe_flow(entry) } else { excerpt(&entry.answer, own) };
         lines.push(to_chat(&text).into_owned());
-        llm::Source { name: name.to_owned(), text: lines.join("\n") }
+        llm::Source::new(name, lines.join("\n"))
     }
 }
 

@@ -13,6 +13,8 @@ const INVALID_URL: Error = Error::Invalid("the URL must look like https://api.ex
 
 /// The limit on the extra request fields, as JSON.
 const EXTRA_BYTES_MAX: usize = 4 << 10;
+/// Leaves room for one whole answer.
+const SOURCE_HALVINGS_MAX: u8 = 3;
 /// These fields have their own setting, carry the conversation, or keep visitors apart.
 const RESERVED_FIELDS: [&str; 10] = [
     "model",
@@ -55,6 +57,8 @@ pub struct Endpoint {
     pub mask: bool,
     /// Sends only the fields that every OpenAI-compatible service accepts. See [`crate::should_retry_plain`].
     pub plain: bool,
+    /// How often the room for sources was halved. See [`Endpoint::halve_sources`].
+    pub source_halvings: u8,
     /// Fields that are added to each request, or replace its own. Null removes a field.
     pub extra: Map<String, Value>,
 }
@@ -72,6 +76,13 @@ impl fmt::Debug for Endpoint {
 }
 
 impl Endpoint {
+    /// Halves the room for sources after [`Error::ContextFull`]. Returns false if it is at its minimum.
+    pub fn halve_sources(&mut self) -> bool {
+        let can_halve = self.source_halvings < SOURCE_HALVINGS_MAX;
+        self.source_halvings += u8::from(can_halve);
+        can_halve
+    }
+
     pub(crate) fn request(&self, body: Value) -> Result<Request<Vec<u8>>, Error> {
         let mut request = Request::post(self.chat_url()?)
             .header(CONTENT_TYPE, "application/json")

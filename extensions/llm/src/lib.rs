@@ -8,7 +8,7 @@
 //! let endpoint = Endpoint { url: "https://llm.example/v1".into(), model: "small".into(), ..Endpoint::default() };
 //! let question = Question {
 //!     history: vec![Turn { from_visitor: true, text: "Can I return this?".into() }],
-//!     sources: vec![Source { name: "Returns".into(), text: "Returns are free for 30 days.".into() }],
+//!     sources: vec![Source::new("Returns", "Returns are free for 30 days.")],
 //!     ..Question::default()
 //! };
 //! let (request, mut call) = Call::answer(&endpoint, &question)?;

@@ -73,9 +73,15 @@ pub struct Turn {
 pub struct Source {
     pub name: String,
     pub text: String,
+    /// If the model's context has no room for all sources, those with the lowest rank are kept.
+    pub rank: usize,
 }
 
 impl Source {
+    pub fn new(name: impl Into<String>, text: impl Into<String>) -> Source {
+        Source { name: name.into(), text: text.into(), rank: 0 }
+    }
+
     /// Whether a prompt has room for all of these sources. It reads no further than the first that does not fit.
     pub fn all_fit(sources: impl IntoIterator<Item = Source>) -> bool {
         let mut bytes = 0;
@@ -165,7 +171,7 @@ impl Prompt {
         }
         let instructions = truncate_text(question.instructions.trim(), INSTRUCTIONS_BYTES_MAX);
         prompt.link_source_text = format!("{instructions}\n");
-        let sources = prompt.add_sources(&question.sources);
+        let sources = prompt.add_sources(endpoint, &question.sources);
         if endpoint.format != Format::Openai {
             prompt.shape = OutputShape::Prefixed;
             prompt.conversation_id.clone_from(&question.conversation_id);
@@ -193,7 +199,7 @@ impl Prompt {
         match task {
             Task::Draft { history, sources } => {
                 prompt.set_transcript(history, &[])?;
-                let sources = prompt.add_sources(sources);
+                let sources = prompt.add_sources(endpoint, sources);
                 if endpoint.format == Format::Openai {
                     prompt.set_system(&[DRAFT_RULES, PRODUCT_RULE, DATA_RULE, DRAFT_JSON, &sources]);
                     prompt.shape = OutputShape::Draft;
@@ -309,10 +315,14 @@ impl Prompt {
     }
 
     /// Returns the part of the system message that lists the sources.
-    fn add_sources(&mut self, sources: &[Source]) -> String {
+    fn add_sources(&mut self, endpoint: &Endpoint, sources: &[Source]) -> String {
         let mut list = String::from(if sources.is_empty() { "There are no sources." } else { "Sources:" });
-        let mut bytes_left = ALL_SOURCES_BYTES_MAX;
-        for source in sources.iter().take(SOURCES_MAX) {
+        let mut bytes_left = ALL_SOURCES_BYTES_MAX >> endpoint.source_halvings;
+        let mut sources: Vec<&Source> = sources.iter().take(SOURCES_MAX).collect();
+        if endpoint.source_halvings > 0 {
+            sources.sort_by_key(|source| source.rank);
+        }
+        for source in sources {
             let text = truncate_text(&source.text, SOURCE_BYTES_MAX);
             // A later, shorter source may still fit.
             let Some(rest) = bytes_left.checked_sub(source.bytes()) else { continue };

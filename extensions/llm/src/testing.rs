@@ -72,7 +72,7 @@ pub fn fuzz(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let question = Question {
         history: vec![Turn { from_visitor: true, text: format!("ann@example.com {text}") }],
-        sources: vec![Source { name: "Returns".into(), text: "See https://shop.example/returns.".into() }],
+        sources: vec![Source::new("Returns", "See https://shop.example/returns.")],
         ..Question::default()
     };
     let streams = [openai(&[&text]), dify(&[&text]), coze(&[&text])];

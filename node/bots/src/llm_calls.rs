@@ -119,6 +119,8 @@ pub enum LlmError {
     /// The service works, but its reply to this request cannot be used.
     #[error("{0}")]
     Unusable(String),
+    #[error("{}", llm::Error::ContextFull)]
+    ContextFull,
 }
 
 impl From<llm::Error> for LlmError {
@@ -127,6 +129,7 @@ impl From<llm::Error> for LlmError {
             llm::Error::Repetition | llm::Error::TooLong | llm::Error::ReasoningTooLong => {
                 LlmError::Unterminated(error.to_string())
             }
+            llm::Error::ContextFull => LlmError::ContextFull,
             _ if error.is_outage() => LlmError::Outage(error.to_string()),
             _ => LlmError::Unusable(error.to_string()),
         }
@@ -213,7 +216,8 @@ impl Bots {
         };
         let (id, mask) = ((url.clone(), model.clone()), !egress::is_private(&url).await);
         let plain = site.llms_without_schema.lock().contains(&id);
-        let mut endpoint = Endpoint { format, url, model, key: llm.key.clone(), mask, plain, extra };
+        let mut endpoint =
+            Endpoint { format, url, model, key: llm.key.clone(), mask, plain, extra, source_halvings: 0 };
         let timeout = self.llm_timeout(site, llm, purpose);
         let mut charge = TokenUsageGuard { bots: self, site, connector: &llm.name, tokens: 0 };
         let mut first_failure = None;
@@ -229,6 +233,9 @@ impl Bots {
             let is_schema_refused = response.is_some_and(|(status, _)| llm::should_retry_plain(*status));
             let is_outage = matches!(result, Err(Failure { error: LlmError::Outage(_), .. }));
             self.outbound.record(&attempt, is_schema_refused || !is_outage);
+            if matches!(result, Err(Failure { error: LlmError::ContextFull, .. })) && endpoint.halve_sources() {
+                continue;
+            }
             if is_schema_refused && !std::mem::replace(&mut endpoint.plain, true) {
                 first_failure = result.err().filter(|_| purpose == Purpose::Test);
                 continue;

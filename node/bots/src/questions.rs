@@ -379,7 +379,7 @@ impl Services for Run<'_> {
         match result {
             Ok(reply) => LlmOutcome::Reply(reply),
             Err(LlmError::Outage(_) | LlmError::Unterminated(_)) => LlmOutcome::Outage,
-            Err(LlmError::Limit(_) | LlmError::Unusable(_)) => LlmOutcome::Skipped,
+            Err(LlmError::Limit(_) | LlmError::Unusable(_) | LlmError::ContextFull) => LlmOutcome::Skipped,
         }
     }
 

@@ -62,6 +62,21 @@ async fn broken_llm_responses_hand_off_and_store_nothing() -> anyhow::Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn model_with_a_small_context_gets_fewer_entries() -> anyhow::Result<()> {
+    let (shop, mock) = Shop::with_llm().await?;
+    for number in 0..20 {
+        let entry = json!({ "questions": [format!("Part {number}")], "answer": "Made of steel. ".repeat(80) });
+        shop.put(&format!("/v1/knowledge/part-{number}"), entry).await?;
+    }
+    mock.limit_context(14_000);
+    mock.answer(&["S1"], LLM_ANSWER);
+    let result = shop.post("/v1/bots/helper/test", json!({ "text": UNKNOWN[0] })).await?;
+    ensure!(result["step"] == "llm" && result["handoff"].is_null(), "{result}");
+    ensure!(mock.requests().len() > 1 && mock.last_request()?.body["response_format"].is_object());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_budget_stops_llm_calls() -> anyhow::Result<()> {
     let (shop, mock) = Shop::with_llm().await?;
     avoid_midnight(15).await?;

@@ -33,6 +33,8 @@ pub struct Request {
 #[derive(Default)]
 struct Shared {
     script: Mutex<Vec<Part>>,
+    /// Longer requests are refused as too large for the model's context.
+    request_bytes_max: Mutex<Option<usize>>,
     requests: Mutex<Vec<Request>>,
     releases: watch::Sender<()>,
 }
@@ -59,6 +61,10 @@ impl MockLlm {
     /// Sets the response to all further requests.
     pub fn respond(&self, script: impl Into<Vec<Part>>) {
         *self.shared.script.lock() = script.into();
+    }
+
+    pub fn limit_context(&self, request_bytes_max: usize) {
+        *self.shared.request_bytes_max.lock() = Some(request_bytes_max);
     }
 
     /// Responds with a complete stream.
@@ -139,7 +145,11 @@ async fn respond(mut socket: BufReader<TcpStream>, shared: &Shared) -> anyhow::R
     }
     let mut body = vec![0; harness::http::header(&head, "content-length").unwrap_or("0").parse()?];
     socket.read_exact(&mut body).await?;
-    let (script, mut releases) = (shared.script.lock().clone(), shared.releases.subscribe());
+    let mut script = shared.script.lock().clone();
+    if shared.request_bytes_max.lock().is_some_and(|max| body.len() > max) {
+        script = vec![Part::Status(400), Part::Bytes(br#"{"error": {"code": "context_length_exceeded"}}"#.to_vec())];
+    }
+    let mut releases = shared.releases.subscribe();
     let index = {
         let mut requests = shared.requests.lock();
         requests.push(Request { head, body: serde_json::from_slice(&body).unwrap_or_default(), is_cancelled: false });

@@ -116,7 +116,9 @@ impl Reader {
         let action = *self.state.action.get_or_insert(Action::Answer);
         rest.chars().chain(['\n']).try_for_each(|c| self.push_text(c))?;
         let text = self.state.words.text().to_owned();
-        if text.is_empty() && !matches!(action, Action::Handoff | Action::Run) && self.shape != OutputShape::Ping {
+        // A small model can copy the dots from the example in its instructions.
+        let is_empty = text.trim_matches(['.', '…']).is_empty();
+        if is_empty && !matches!(action, Action::Handoff | Action::Run) && self.shape != OutputShape::Ping {
             return Err(Error::Unusable);
         }
         let sources = self.state.sources.get_or_insert_default().clone();

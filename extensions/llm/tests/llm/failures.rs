@@ -104,6 +104,7 @@ fn unusable_output_is_not_an_outage() {
         r#"{"action":"refund"}"#,
         &format!(r#"{START}A "b" c"}}"#),
         &format!("{START} \"}}"),
+        &format!("{START}...\"}}"),
     ] {
         assert_eq!(read_output(Format::Openai, output).1, Err(Error::Unusable), "{output}");
     }

@@ -25,17 +25,16 @@ fn agent(text: &str) -> Turn {
 }
 
 fn question() -> Question {
-    let source = |name: &str, text: &str| Source { name: name.into(), text: text.into() };
     Question {
         bot_name: "Shop assistant".into(),
         instructions: "Our status page is https://status.example. Sizes: https://shop.example/Size_(EU)".into(),
         history: vec![visitor("Can I return my shoes? I am ann@example.com, (415) 555-0123.")],
         sources: vec![
-            source(
+            Source::new(
                 "Returns",
                 "Returns are free for 30 days: https://shop.example/returns. Write to help@shop.example.",
             ),
-            source("Shipping", "Shipping takes two days. See [帮助](https://shop.example/帮助)."),
+            Source::new("Shipping", "Shipping takes two days. See [帮助](https://shop.example/帮助)."),
         ],
         user: "v1".into(),
         ..Question::default()

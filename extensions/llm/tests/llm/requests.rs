@@ -69,7 +69,7 @@ fn schema_puts_the_text_last_and_plain_omits_it() {
 #[test]
 fn prompts_with_different_sources_share_all_rules_as_a_prefix() {
     let prompts = |name: &str, asked: &str| {
-        let sources = vec![Source { name: name.into(), text: "Yes.".into() }];
+        let sources = vec![Source::new(name, "Yes.")];
         let draft = Task::Draft { history: vec![visitor(asked)], sources: sources.clone() };
         let question = Question { history: vec![visitor(asked)], sources, ..question() };
         let dify = body(Call::assist(&endpoint(Format::Dify), &draft, "a1"));
@@ -147,7 +147,7 @@ fn conversation_is_masked_in_every_request_but_sources_are_not() {
 #[test]
 fn prompt_keeps_the_latest_turns_and_the_best_sources() {
     let history = (0..99).map(|n| if n % 2 == 0 { visitor(&format!("q{n}")) } else { agent("a") }).collect();
-    let sources = (1..299).map(|n| Source { name: format!("name{n}."), text: "text".into() }).collect();
+    let sources = (1..299).map(|n| Source::new(format!("name{n}."), "text")).collect();
     let body = body(Call::answer(&endpoint(Format::Openai), &Question { history, sources, ..question() }));
     assert_eq!([content(&body, 1), content(&body, 19)], ["q80", "q98"]);
     assert!(content(&body, 0).contains("name200.") && !content(&body, 0).contains("name201."));
@@ -157,7 +157,7 @@ fn prompt_keeps_the_latest_turns_and_the_best_sources() {
 fn huge_input_gives_a_bounded_prompt() {
     let huge = "长".repeat(50_000);
     let history = [vec![visitor(&huge); 30], vec![visitor("The question")]].concat();
-    let sources = vec![Source { name: huge.clone(), text: huge.clone() }; 30];
+    let sources = vec![Source::new(huge.clone(), huge.clone()); 30];
     let (bot_name, instructions) = (huge.clone(), huge.clone());
     let question = Question { bot_name, instructions, history: history.clone(), sources, ..question() };
     let summary = Task::Summary { history, notes: vec![huge; 30] };
@@ -227,4 +227,18 @@ fn extra_fields_add_replace_and_remove_but_keep_the_conversation() {
     for extra in [json!({ "user": "shared" }), json!({ "messages": [] }), json!({ "a": "x".repeat(5_000) })] {
         assert!(matches!(with(Format::Openai, extra), Err(Error::Invalid(_))));
     }
+}
+
+#[test]
+fn small_context_gets_the_closest_sources() {
+    let source = |n: usize| Source { rank: 30 - n, ..Source::new(format!("name{n}."), "a".repeat(1_000)) };
+    let question = Question { sources: (0..30).map(source).collect(), ..question() };
+    let mut endpoint = endpoint(Format::Openai);
+    let mut counts = Vec::new();
+    while endpoint.halve_sources() {
+        let request = body(Call::answer(&endpoint, &question)).to_string();
+        assert!(request.contains("name29.") && !request.contains("name0."));
+        counts.push((0..30).filter(|n| request.contains(&format!("name{n}."))).count());
+    }
+    assert_eq!(counts, [16, 8, 4]);
 }

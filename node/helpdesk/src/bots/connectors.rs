@@ -98,7 +98,7 @@ fn test_question() -> Question {
     let answer = "You can return unused items within 30 days. For used items, we offer store credit.";
     Question {
         history: vec![Turn { from_visitor: true, text: text.into() }],
-        sources: vec![Source { name: "Returns".into(), text: answer.into() }],
+        sources: vec![Source::new("Returns", answer)],
         allow_unsourced: true,
         ..Question::default()
     }
@@ -162,7 +162,7 @@ async fn set(
     }
     let llm = Llm { name: old.name, settings, key: new_key.clone().unwrap_or(old.key) };
     let LlmSettings { format, url, model, extra, .. } = llm.settings.clone();
-    let endpoint = Endpoint { format, url, model, key: llm.key.clone(), mask: false, plain: false, extra };
+    let endpoint = Endpoint { format, url, model, key: llm.key.clone(), extra, ..Endpoint::default() };
     Call::ping(&endpoint).map_err(|error| Problem::refused(error.to_string()))?;
     let key = ConnectorKey { site, kind: ConnectorKind::Llm, name: llm.name.clone() };
     let settings = serde_json::to_string(&llm.settings).expect("settings are plain data");
