@@ -9,24 +9,12 @@ use node_base::util::secrets;
 use node_services::app::App;
 use node_services::audit;
 use node_services::auth::login_limit::Account;
+use proto::client::http::Login;
 use proto::client::{ErrorCode, ErrorInfo};
 use std::time::{Duration, Instant};
 
 /// The path of the login.
 pub const PATH: &str = "/v1/agents/login";
-
-#[derive(serde::Deserialize)]
-pub struct Login {
-    site: String,
-    name: String,
-    password: String,
-}
-
-impl Login {
-    fn log_refusal(&self, address: &str, reason: &str) {
-        tracing::warn!(site = excerpt(&self.site), name = excerpt(&self.name), %address, "login refused: {reason}");
-    }
-}
 
 /// `POST /v1/agents/login`
 pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> HttpResponse {
@@ -39,7 +27,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         Ok(attempt) => attempt,
         Err(wait) => {
             let address = audit::address_text(client);
-            login.log_refusal(&address, "too many failed attempts");
+            log_refusal(&login, &address, "too many failed attempts");
             return refuse_with(ErrorInfo::retry(ErrorCode::RateLimited, "too many failed logins", wait));
         }
     };
@@ -63,7 +51,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         let password = login.password.clone();
         let checked = permit.run(move || secrets::verify_password(&password, stored.as_deref())).await;
         let (Some(Ok(true)), Some((agent, generation, _))) = (checked, found) else {
-            login.log_refusal(&address, "incorrect username or password");
+            log_refusal(&login, &address, "incorrect username or password");
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
         };
         Ok((agent, generation))
@@ -101,4 +89,8 @@ fn with_error_code(denied: Denied) -> Denied {
         _ => ErrorCode::Unauthorized,
     };
     Denied::Error(ErrorInfo::new(code, problem.detail))
+}
+
+fn log_refusal(login: &Login, address: &str, reason: &str) {
+    tracing::warn!(site = excerpt(&login.site), name = excerpt(&login.name), %address, "login refused: {reason}");
 }

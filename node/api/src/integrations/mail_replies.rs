@@ -39,7 +39,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) fn routes() -> Vec<Route<Access>> {
     vec![
         Route::post(
-            mail_replies::PATH,
+            PATH,
             Access::new(AgentRole::Supervisor, Scope::ReceiveMail),
             "mail receive",
             "Receive a visitor's email reply (send the raw email as the body)",

@@ -1,7 +1,7 @@
 //! The routes that receive the batches of `everdesk import`, and show its progress.
 
 use crate::members::password_links::addresses::AddressBook;
-use actix_web::web::{self, Bytes, Data, Json, ReqData};
+use actix_web::web::{Bytes, Data, Json, ReqData};
 use chat::limits::FEED_ENTRIES_RETAINED;
 use futures_util::future::{try_join, try_join_all};
 use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Rejected};
