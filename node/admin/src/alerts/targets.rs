@@ -4,7 +4,7 @@
 use super::delivery::{self, NO_SITE};
 use super::{Alert, Topic};
 use actix_web::HttpResponse;
-use actix_web::web::{self, Data, Json, Path};
+use actix_web::web::{Data, Json, Path};
 use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
 use node_base::telemetry::warnings::Warning;

@@ -2,7 +2,7 @@
 //! Invariant: a schedule is stored only after every node that is not dead has proved that it shares the location.
 
 use actix_web::HttpResponse;
-use actix_web::web::{self, Data, Json};
+use actix_web::web::{Data, Json};
 use cluster::meta::{BackupResult, BackupsRow, check_backup_plan};
 use cluster::shard::now_ms;
 use futures_util::future::join_all;

@@ -1,7 +1,7 @@
 //! The admin routes for encryption at rest.
 //! Invariant: no node changes to a master key before every node has loaded it.
 
-use actix_web::web::{self, Data, Json};
+use actix_web::web::{Data, Json};
 use cluster::shard::now_ms;
 use node_backup::encryption::requests::Request;
 use node_backup::encryption::source::COMMAND_TIMEOUT;

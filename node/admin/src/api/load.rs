@@ -1,6 +1,6 @@
 //! Reports each node's load and diagnostics, for `GET /admin/v1/load`.
 
-use actix_web::web::{self, Data, Json};
+use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;
 use node_base::peer_request::PeerRequest;
 use node_base::shedding;

@@ -25,7 +25,7 @@ pub const TYPES: &[&str] = &["application/octet-stream", "text/plain"];
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/profiles/cpu", Role::Operator, "profiles cpu", "Capture a CPU profile of this node", cpu)
-            .sends(profile::TYPES),
+            .sends(TYPES),
         Route::get(
             "/admin/v1/profiles/heap",
             Role::Operator,

@@ -1,7 +1,7 @@
 //! The routes that promote a restored cluster, and show the queued deliveries that a promotion would send.
 //! Invariant: a count is never reported as complete while a shard is missing from it.
 
-use actix_web::web::{self, Data, Json};
+use actix_web::web::{Data, Json};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};

@@ -2,6 +2,7 @@
 
 use super::*;
 use node_services::http::route::{assert_routes_documented, assert_unique_schema_names, role_name};
+use proto::log::command::Role::{Monitor, Viewer};
 use std::collections::BTreeSet;
 
 #[test]
