@@ -9,8 +9,13 @@ const tokenInUrl = () => new URLSearchParams(location.hash.slice(1)).get('token'
 const isRevisit = () => history.state?.token === tokenInUrl()
 const markVisited = (token: string) => history.replaceState({ token }, '')
 
-/** Anyone can craft a link, so it cannot set facts such as the visitor's email address. */
 export function openChatLink() {
+  const link = readLink()
+  return { ...link, options: { ...link.options, ...selectUser(tokenInUrl()) } }
+}
+
+/** Anyone can craft a link, so it cannot set facts such as the visitor's email address. */
+export function readLink() {
   const { origin, pathname, search } = location
   const query = new URLSearchParams(search)
   const options: StartOptions = {
@@ -19,7 +24,6 @@ export function openChatLink() {
     team: query.get('team') ?? undefined,
     fingerprint: query.get('fingerprint') ?? undefined,
     proactive: false,
-    ...selectUser(tokenInUrl()),
   }
   const page = { url: origin + pathname + search, title: '', referrer: document.referrer }
   return { options, page, text: query.get('text') }

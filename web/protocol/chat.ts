@@ -5,7 +5,7 @@ import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
 import { Observable } from './observable.ts'
-import type { Online } from './online.ts'
+import type { Online, OnlineOptions } from './online.ts'
 import { Outbox, randomId } from './outbox.ts'
 import { reuseUnchanged } from './reuse.ts'
 import type { Agent, Article, ChatState, Facts, Identity, SuggestionEntry, Translations } from './state.ts'
@@ -46,6 +46,11 @@ export interface ChatOptions {
    * if the link is known to be invalid.
    */
   linkToken?: string
+  /**
+   * Gets a login whenever the chat has none, as in an app. The chat then creates no visitor itself. All logins with a
+   * user must be for the same one.
+   */
+  logIn?: OnlineOptions['logIn']
   /** Overrides for the transport and the store. */
   connect?: Connect
   store?: Store
@@ -222,8 +227,9 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       draft: this.#draft,
       greeting: this.#greeting,
     }
-    // Views show that they are loading, and so take no message, until the link is accepted or refused.
-    if (this.#options.linkToken !== undefined && !state.visitor && !state.refused) state.site = UNKNOWN_SITE
+    // Views show that they are loading, and so take no message, until the login is accepted or refused.
+    const { linkToken, logIn } = this.#options
+    if ((linkToken ?? logIn) !== undefined && !state.visitor && !state.refused) state.site = UNKNOWN_SITE
     return this.#hasSite ? state : { ...state, refused: 'no_site' }
   }
 

@@ -9,7 +9,8 @@ import { Observable } from './observable.ts'
 /** How often an open panel checks whether an agent is online. */
 const REFRESH_MS = 30_000
 
-export type StartOptions = Omit<BootOptions, 'site'> & Pick<ChatOptions, 'linkToken' | 'store'>
+export type StartOptions = Omit<BootOptions, 'site'> & Pick<ChatOptions, 'linkToken' | 'logIn' | 'store'>
+export type StartChat = typeof startChat
 
 /** The state that the host page controls. */
 export interface HostState {
@@ -52,16 +53,7 @@ export interface HostActions {
  * its options. The chat is then started and connected to the page's commands and events.
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
-  if (parent === window) {
-    const { openChatLink, reloadOnUserChange } = await import('./chat-link.ts')
-    const { options, page, text } = openChatLink()
-    const started = startChat(options, null)
-    reloadOnUserChange(started.chat)
-    started.chat.visit(page)
-    void started.chat.enroll()
-    if (text) started.host.handleCommand(['prefill', text])
-    return started
-  }
+  if (parent === window) return (await import('./own-page.ts')).openOwnPage(startChat, siteFromUrl())
   let early: EarlyStart | undefined
   const port = await new Promise<MessagePort>(resolve => {
     addEventListener('message', ({ data, source, ports: [port] }) => {
@@ -122,7 +114,7 @@ function startChat(
     backup,
     fingerprint,
     // A host page cannot set these.
-    ...(!port && { linkToken: options.linkToken, store: options.store }),
+    ...(parent === window && { linkToken: options.linkToken, logIn: options.logIn, store: options.store }),
   })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
   // Transcripts and emails use the visitor's time zone.

@@ -54,6 +54,7 @@ export interface OnlineOptions {
   connect?: Connect
   backup?: AccountBackup
   linkToken?: string
+  logIn?: (api: VisitorApi) => Promise<Account>
 }
 
 export interface OnlineEvents {
@@ -148,7 +149,8 @@ export class Online {
     this.#ready = this.#resume()
     this.#events.onChange()
     await this.#ready
-    if (this.#options.linkToken || this.#options.outbox.unsent.length) this.activate()
+    const { linkToken, logIn, outbox } = this.#options
+    if (linkToken || logIn || outbox.unsent.length) this.activate()
   }
 
   async #resume(): Promise<void> {
@@ -273,6 +275,7 @@ export class Online {
   }
 
   async #createVisitor(): Promise<Account> {
+    if (this.#options.logIn) return this.#options.logIn(this.api)
     const token = this.#options.linkToken
     if (token) return { ...(await this.api.createOrIdentify({ token })), user: userOf({ token }) }
     const account = await this.api.createOrIdentify(this.#identity)
@@ -370,8 +373,9 @@ export class Online {
 
   /** The connection's token is no longer valid, because the visitor has logged out or was erased. */
   async #handleUnauthorized(): Promise<void> {
-    const { outbox } = this.#options
+    const { outbox, logIn } = this.#options
     const isCurrentAccount = outbox.sender.who?.token === this.account?.token
+    if (logIn && this.account?.user) return this.#renewLogin(isCurrentAccount ? null : this.account)
     outbox.dropSender()
     if (!isCurrentAccount) return this.#connection.open()
     if (this.#options.linkToken) {
@@ -380,7 +384,15 @@ export class Online {
     }
     this.profile.replaceVisitor()
     await this.#clearAccount()
-    if (outbox.unsent.length) await this.ensureVisitor()
+    if (logIn || outbox.unsent.length) await this.ensureVisitor()
+  }
+
+  /** Sends the unsent messages under the user's `newer` login, or else gets a new one. */
+  async #renewLogin(newer: Account | null): Promise<void> {
+    this.#options.outbox.releaseSenders()
+    if (newer) return this.#setAccount(newer)
+    await this.#clearAccount()
+    await this.ensureVisitor()
   }
 
   async logout(): Promise<void> {
@@ -579,7 +591,7 @@ export class Online {
  * Returns the site's user ID without verifying it. That is safe, because the ID is stored only with a token, which the
  * node issues after verifying the identity.
  */
-function userOf(identity: Identity): string | undefined {
+export function userOf(identity: Identity): string | undefined {
   if ('hmac' in identity) return identity.hmac.user
   try {
     const [, claims = ''] = identity.token.split('.')

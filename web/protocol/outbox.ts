@@ -186,6 +186,14 @@ export class Outbox {
     void this.#save(lane.unsent)
   }
 
+  /**
+   * Lets all entries wait for the next `identify`, which must be for the same session. They keep their numbers, so a
+   * node still recognizes those that it has accepted.
+   */
+  releaseSenders(): void {
+    for (const lane of this.#lanes) this.#claim(lane, null)
+  }
+
   /** Deletes all entries, whether or not they were sent. */
   clear(): void {
     for (const entry of [...this.unsent, ...this.failed]) void this.#deleteStored(entry)
