@@ -312,6 +312,10 @@ sm-tls-test: build-tests ## connect to a node with OpenSSL over both suites of R
 protobuf-test: build-tests ## chat with a node from a Python client that protoc generates (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/protobuf-python.sh
 
+.PHONY: client-install-test
+client-install-test: build-tests ## build a new project with the last commit's Rust client as a Git dependency, and chat over HTTPS (downloads crates; needs OpenSSL 3)
+	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' python3 -B scripts/client_install_test.py
+
 .PHONY: decrypt-test
 decrypt-test: build-tests ## decrypt a node's files, archive and backup with a Python script that follows docs/internals/encrypted-files.md (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/decrypt-test.sh

@@ -8,16 +8,18 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use proto::client::{
-    Ack, ClientFrame, Encoded, ErrorCode, Event, EventKind, Format, Hello, InboxWatch, Party, Ping, Reply, Send, Verb,
-    Visit, Watch, Welcome,
+    Ack, ClientFrame, Encoded, ErrorCode, ErrorInfo, Event, EventKind, Format, Hello, InboxWatch, Party, Ping, Reply,
+    Send, Verb, Visit, Watch, Welcome,
 };
 use tokio::sync::{mpsc, oneshot};
 
+use super::address::Address;
 use super::clamp_retry_after;
 use super::command::Command;
+use super::connector::Connector;
 use super::cursors::{Cursors, SeqCheck, Violation};
 use super::handle::{ClientError, Config, Item, Stats};
-use super::link::Link;
+use super::link::{Link, OpenError};
 use super::outbox::{AckReply, Acked, Outbox, borrowed, validation_error};
 use super::own_event;
 use super::requests::{PendingRequests, RequestReply};
@@ -31,6 +33,8 @@ const MISSED_PINGS_MAX: u32 = 3;
 /// Why a connection was closed.
 enum Disconnect {
     Broken(String),
+    /// The node's certificate was rejected.
+    Untrusted(String),
     /// The node is draining its connections. The value is the delay before reconnecting.
     Drained(Duration),
     /// All handles were dropped, or the token is invalid.
@@ -104,12 +108,16 @@ impl Driver {
         }
     }
 
-    pub async fn run(mut self) {
+    pub async fn run(mut self, connector: Connector) {
+        let addresses = match Address::parse_all(&self.config.nodes) {
+            Ok(addresses) => addresses,
+            Err(error) => return self.emit(Item::Stopped(error)).await,
+        };
         let mut backoff = BACKOFF_MIN;
-        for node in 0.. {
-            let Some(addr) = self.config.nodes.get(node % self.config.nodes.len().max(1)).cloned() else { return };
+        let mut untrusted_in_a_row = 0;
+        for address in addresses.iter().cycle() {
             let sockets_before = self.sockets;
-            let disconnect = match self.connect(&addr).await {
+            let disconnect = match self.connect(&connector, address).await {
                 Ok(mut link) => self.serve(&mut link).await,
                 Err(disconnect) => disconnect,
             };
@@ -121,10 +129,15 @@ impl Driver {
             self.out.clear();
             self.waiting_since = None;
             self.awaits_pong = false;
+            untrusted_in_a_row =
+                if matches!(disconnect, Disconnect::Untrusted(_)) { untrusted_in_a_row + 1 } else { 0 };
             let (reason, pause) = match disconnect {
                 Disconnect::Finished => return,
+                Disconnect::Untrusted(reason) if untrusted_in_a_row == addresses.len() => {
+                    return self.emit(Item::Stopped(ErrorInfo::new(ErrorCode::BadRequest, reason))).await;
+                }
                 Disconnect::Drained(pause) => ("the node is draining".to_owned(), jittered(pause)),
-                Disconnect::Broken(reason) => (reason, jittered(backoff)),
+                Disconnect::Broken(reason) | Disconnect::Untrusted(reason) => (reason, jittered(backoff)),
             };
             self.emit(Item::Disconnected { reason }).await;
             tokio::time::sleep(pause).await;
@@ -132,9 +145,12 @@ impl Driver {
         }
     }
 
-    async fn connect(&mut self, addr: &str) -> Result<Link, Disconnect> {
-        let mut link =
-            Link::open(addr, self.config.via, self.config.answer_within).await.map_err(Disconnect::Broken)?;
+    async fn connect(&mut self, connector: &Connector, address: &Address) -> Result<Link, Disconnect> {
+        let mut link = match Link::open(connector, address, self.config.via, self.config.answer_within).await {
+            Ok(link) => link,
+            Err(OpenError::Temporary(reason)) => return Err(Disconnect::Broken(reason)),
+            Err(OpenError::Certificate(reason)) => return Err(Disconnect::Untrusted(reason)),
+        };
         self.format = link.format();
         let resume = self.cursors.resume_list();
         let hello = Hello {
@@ -153,7 +169,7 @@ impl Driver {
         self.emit_raw(&bytes).await;
         let frame = self.format.parse_reply(&bytes).map_err(Disconnect::Broken)?;
         match frame.body {
-            Reply::Welcome(welcome) => self.on_welcome(welcome, &resume, addr).await,
+            Reply::Welcome(welcome) => self.on_welcome(welcome, &resume, &address.original).await,
             Reply::Error(error) if error.code == ErrorCode::Unauthorized => {
                 self.emit(Item::Stopped(error.into_owned())).await;
                 return Err(Disconnect::Finished);

@@ -34,7 +34,7 @@ pub fn feed_frames(frames: &str) {
         }
         match driver.on_frame(frame.as_bytes()).now_or_never().expect("the item channel is not full") {
             Some(Disconnect::Drained(pause)) => drop(Instant::now() + jittered(pause)),
-            Some(Disconnect::Broken(_)) => {
+            Some(Disconnect::Broken(_) | Disconnect::Untrusted(_)) => {
                 driver.outbox.on_disconnect();
                 driver.requests.on_disconnect(Instant::now());
             }

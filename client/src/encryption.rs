@@ -1,7 +1,8 @@
 //! End-to-end encryption: the keys and sessions, and the HTTP calls that exchange keys.
 //! Invariant: no private key is sent unencrypted.
 
-use crate::http::{HttpError, call};
+use crate::connector::Connector;
+use crate::http::HttpError;
 use proto::model::end_to_end::{Approval, NewSiteKey};
 use serde_json::{Value, json};
 use ureq::http::Request;
@@ -12,19 +13,32 @@ pub use end_to_end::*;
 /// # Errors
 /// `Refused` if the site has encryption turned off, or `NoAnswer`.
 pub async fn site_key(node: &str, site: &str) -> Result<PublishedKey, HttpError> {
-    call(Request::get(format!("http://{node}/v1/sites/{site}/end-to-end")), String::new()).await
+    Connector::default().site_key(node, site).await
+}
+
+impl Connector {
+    /// Like [`site_key`], with this connector's root certificates.
+    pub async fn site_key(&self, node: &str, site: &str) -> Result<PublishedKey, HttpError> {
+        self.call(node, &format!("/v1/sites/{site}/end-to-end"), Request::builder().method("GET"), String::new()).await
+    }
+
+    /// Like [`KeyringApi::new`], with this connector's root certificates.
+    pub fn keyring_api(&self, node: &str, token: &str) -> KeyringApi {
+        KeyringApi { connector: self.clone(), node: node.to_owned(), authorization: format!("Bearer {token}") }
+    }
 }
 
 /// Reads and changes a site's keyring as an agent. Every call returns the resulting keyring, and is safe to repeat.
 pub struct KeyringApi {
-    url: String,
+    connector: Connector,
+    node: String,
     authorization: String,
 }
 
 impl KeyringApi {
-    /// `node` is `host:port`, and `token` comes from [`crate::http::login`].
+    /// `node` has the form of [`crate::Config::nodes`], and `token` comes from [`crate::http::login`].
     pub fn new(node: &str, token: &str) -> KeyringApi {
-        KeyringApi { url: format!("http://{node}/v1/end-to-end"), authorization: format!("Bearer {token}") }
+        Connector::default().keyring_api(node, token)
     }
 
     pub async fn get(&self) -> Result<Keyring, HttpError> {
@@ -57,11 +71,8 @@ impl KeyringApi {
     }
 
     async fn call(&self, method: &str, path: &str, body: Option<Value>) -> Result<Keyring, HttpError> {
-        let request = Request::builder().method(method).uri(format!("{}{path}", self.url));
-        call(
-            request.header("authorization", &self.authorization),
-            body.map(|body| body.to_string()).unwrap_or_default(),
-        )
-        .await
+        let request = Request::builder().method(method).header("authorization", &self.authorization);
+        let body = body.map(|body| body.to_string()).unwrap_or_default();
+        self.connector.call(&self.node, &format!("/v1/end-to-end{path}"), request, body).await
     }
 }

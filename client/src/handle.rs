@@ -16,6 +16,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
 use super::command::Command;
+use super::connector::Connector;
 use super::cursors::Violation;
 use super::driver::Driver;
 use super::requests::Response;
@@ -41,7 +42,8 @@ pub enum Via {
 /// The connection settings and the identity of a client.
 #[derive(Clone)]
 pub struct Config {
-    /// `host:port` of the nodes. The first is tried first; after a failure the next one is used.
+    /// The nodes, as URLs such as `https://chat.example`, or as `host:port` for plain HTTP. If one uses HTTPS, all must.
+    /// The first is tried first; after a failure the next one is used.
     pub nodes: Vec<String>,
     /// The transport. Use HTTP in networks that block WebSockets.
     pub via: Via,
@@ -123,7 +125,8 @@ pub enum Item {
     ProtocolViolation(Violation),
     /// A received frame, unchanged, or as JSON if it came as Protobuf. Only with `Config::raw`.
     Raw(String),
-    /// The token is invalid, and the client has stopped.
+    /// The client has stopped. The code is `Unauthorized` if the token is invalid, and `BadRequest` if `Config::nodes`
+    /// is invalid or no node has a valid certificate.
     Stopped(ErrorInfo<'static>),
 }
 
@@ -184,17 +187,24 @@ pub struct ChatClient {
     _tasks: Arc<JoinSet<()>>,
 }
 
+impl Connector {
+    /// Like [`ChatClient::start`], with this connector's root certificates.
+    pub fn start(&self, config: Config) -> (ChatClient, mpsc::Receiver<Item>) {
+        let (commands, commands_in) = mpsc::channel(COMMANDS_LEN_MAX);
+        let (items, items_out) = mpsc::channel(config.items_len_max.max(1));
+        let stats = Arc::new(Stats::default());
+        let mut tasks = JoinSet::new();
+        tasks.spawn(Driver::new(config, commands_in, items, stats.clone()).run(self.clone()));
+        (ChatClient { commands, stats, _tasks: Arc::new(tasks) }, items_out)
+    }
+}
+
 impl ChatClient {
     /// Starts the client in the current tokio runtime. It connects by itself and runs until the last handle is dropped.
     /// Keep reading the items: when `items_len_max` are unread, the client stops reading from the node.
     /// After the receiver is dropped, items are discarded.
     pub fn start(config: Config) -> (ChatClient, mpsc::Receiver<Item>) {
-        let (commands, commands_in) = mpsc::channel(COMMANDS_LEN_MAX);
-        let (items, items_out) = mpsc::channel(config.items_len_max.max(1));
-        let stats = Arc::new(Stats::default());
-        let mut tasks = JoinSet::new();
-        tasks.spawn(Driver::new(config, commands_in, items, stats.clone()).run());
-        (ChatClient { commands, stats, _tasks: Arc::new(tasks) }, items_out)
+        Connector::default().start(config)
     }
 
     /// Queues a message. The messages of a session are sent in the order of these calls.

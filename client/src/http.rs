@@ -8,12 +8,16 @@ use proto::client::{ErrorCode, ErrorInfo};
 use serde::de::DeserializeOwned;
 use ureq::http::request::{Builder, Request};
 
+use super::address::Address;
+use super::connector::{Connector, certificate_error};
+
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
 pub enum HttpError {
     /// The node refuses the request: wrong name, wrong password, unknown site.
+    /// An invalid URL or certificate also gives this error, with the code `BadRequest`, because a retry cannot help.
     #[error("{}: {}", .0.code, .0.message)]
     Refused(ErrorInfo<'static>),
     /// Try again, or use another node.
@@ -21,43 +25,66 @@ pub enum HttpError {
     NoAnswer(String),
 }
 
-/// Creates an anonymous visitor of a site.
+/// Creates an anonymous visitor of a site. `node` has the form of [`crate::Config::nodes`].
 /// # Errors
 /// `Refused`, or `NoAnswer` after 10 s at most.
 pub async fn create_visitor(node: &str, site: &str) -> Result<VisitorCreated, HttpError> {
-    let url = format!("http://{node}/v1/sites/{site}/visitors");
-    post(url, "{}".to_owned()).await
+    Connector::default().create_visitor(node, site).await
 }
 
-/// Logs an agent in.
+/// Logs an agent in. `node` has the form of [`crate::Config::nodes`].
 /// # Errors
 /// `Refused`, or `NoAnswer` after 10 s at most.
 pub async fn login(node: &str, site: &str, name: &str, password: &str) -> Result<LoggedIn, HttpError> {
-    let login = Login { site: site.to_owned(), name: name.to_owned(), password: password.to_owned() };
-    let body = serde_json::to_string(&login).map_err(|error| HttpError::NoAnswer(error.to_string()))?;
-    post(format!("http://{node}/v1/agents/login"), body).await
+    Connector::default().login(node, site, name, password).await
 }
 
-async fn post<T: DeserializeOwned + Send + 'static>(url: String, body: String) -> Result<T, HttpError> {
-    call(Request::post(url), body).await
+impl Connector {
+    /// Like [`create_visitor`], with this connector's root certificates.
+    pub async fn create_visitor(&self, node: &str, site: &str) -> Result<VisitorCreated, HttpError> {
+        self.call(node, &format!("/v1/sites/{site}/visitors"), Request::builder().method("POST"), "{}".to_owned()).await
+    }
+
+    /// Like [`login`], with this connector's root certificates.
+    pub async fn login(&self, node: &str, site: &str, name: &str, password: &str) -> Result<LoggedIn, HttpError> {
+        let login = Login { site: site.to_owned(), name: name.to_owned(), password: password.to_owned() };
+        let body = serde_json::to_string(&login).map_err(|error| HttpError::NoAnswer(error.to_string()))?;
+        self.call(node, "/v1/agents/login", Request::builder().method("POST"), body).await
+    }
+
+    /// Sends a request with a JSON body, which may be empty.
+    pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(
+        &self,
+        node: &str,
+        path: &str,
+        request: Builder,
+        body: String,
+    ) -> Result<T, HttpError> {
+        let address = Address::parse(node).map_err(HttpError::Refused)?;
+        let request = request.uri(format!("{}{path}", address.base_url));
+        let connector = self.clone();
+        let result = tokio::task::spawn_blocking(move || call_blocking(&connector, &address, request, &body)).await;
+        result.map_err(|error| HttpError::NoAnswer(error.to_string()))?
+    }
 }
 
-/// Sends a request with a JSON body, which may be empty.
-pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(request: Builder, body: String) -> Result<T, HttpError> {
-    let result = tokio::task::spawn_blocking(move || call_blocking(request, &body)).await;
-    result.map_err(|error| HttpError::NoAnswer(error.to_string()))?
-}
-
-fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T, HttpError> {
-    let no_answer = |error: ureq::Error| HttpError::NoAnswer(error.to_string());
+fn call_blocking<T: DeserializeOwned>(
+    connector: &Connector,
+    address: &Address,
+    request: Builder,
+    body: &str,
+) -> Result<T, HttpError> {
+    let failed = |error: ureq::Error| request_error(address, &error);
     let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
+    // `https_only` stops a redirect from HTTPS to plain HTTP.
+    let config = config.tls_config(connector.ureq_config()).https_only(address.is_https());
     let agent = ureq::Agent::new_with_config(config.middleware(crate::proxy::middleware).build());
     let response = match body {
         "" => request.body(()).map(|request| agent.run(request)),
         json => request.header("content-type", "application/json").body(json).map(|request| agent.run(request)),
     };
-    let mut response = response.map_err(|error| no_answer(error.into()))?.map_err(no_answer)?;
-    let text = response.body_mut().read_to_string().map_err(no_answer)?;
+    let mut response = response.map_err(|error| failed(error.into()))?.map_err(failed)?;
+    let text = response.body_mut().read_to_string().map_err(failed)?;
     if response.status().is_success() {
         return serde_json::from_str(&text).map_err(|error| HttpError::NoAnswer(error.to_string()));
     }
@@ -66,6 +93,15 @@ fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T,
         Err(_) => Err(parse_problem(response.status().as_u16(), &text)
             .unwrap_or_else(|| HttpError::NoAnswer(format!("status {}", response.status())))),
     }
+}
+
+fn request_error(address: &Address, error: &ureq::Error) -> HttpError {
+    if let ureq::Error::Io(cause) = error
+        && let Some(message) = certificate_error(address, cause)
+    {
+        return HttpError::Refused(ErrorInfo::new(ErrorCode::BadRequest, message));
+    }
+    HttpError::NoAnswer(error.to_string())
 }
 
 /// Parses an error response of the site API, which has no error code.

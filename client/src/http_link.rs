@@ -1,6 +1,7 @@
-//! Exchanges a client's frames with one node over plain HTTP, with Server-Sent Events or long-polling.
+//! Exchanges a client's frames with one node over HTTP requests, with Server-Sent Events or long-polling.
 //! Invariant: requests with frames are numbered and sent one after the other, so that none overtakes another.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use proto::client::Encoded;
@@ -12,7 +13,10 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use super::address::Address;
+use super::connector::Connector;
 use super::handle::Via;
+use super::link::OpenError;
 
 /// The maximum number of unread frames. At the limit, nothing more is read from the node.
 const FRAMES_MAX: usize = 256;
@@ -58,22 +62,23 @@ fn stay_on_origin(attempt: Attempt<'_>) -> Action {
 }
 
 impl HttpLink {
-    /// # Errors
-    /// The reason as text for the log.
-    pub async fn open(addr: &str, via: Via) -> Result<HttpLink, String> {
-        // An error means that another part of the program has already installed a crypto provider.
-        let _ = rustls::crypto::ring::default_provider().install_default();
+    pub async fn open(connector: &Connector, node: &Address, via: Via) -> Result<HttpLink, OpenError> {
+        let base_url = &node.base_url;
+        let open_error = |error: reqwest::Error| OpenError::new(node, error.without_url());
+        // A plain address needs the roots too, because it may redirect to HTTPS.
+        let tls = Arc::unwrap_or_clone(connector.rustls_config().await.map_err(|error| error.to_string())?);
         // A node that sends nothing for this long has failed, even if the connection still seems to be open.
         let client = Client::builder().no_proxy().read_timeout(PING_INTERVAL * (MISSED_PINGS_MAX + 1));
-        let client = client.redirect(Policy::custom(stay_on_origin)).build().map_err(text)?;
+        let client =
+            client.tls_backend_preconfigured(tls).redirect(Policy::custom(stay_on_origin)).build().map_err(text)?;
         let (frames_in, frames) = mpsc::channel(FRAMES_MAX);
         let mut reader = JoinSet::new();
         let address = if via == Via::Sse {
-            let response = checked(client.get(format!("http://{addr}/v1/sse")).send().await.map_err(text)?)?;
+            let response = checked(client.get(format!("{base_url}/v1/sse")).send().await.map_err(open_error)?)?;
             let mut events = Events { response, bytes: Vec::new() };
             let (kind, data) = events.next().await?;
             let opened = serde_json::from_str::<Opened>(&data).ok().filter(|_| kind == "connection");
-            let name = opened.ok_or("the node returned no connection id")?.connection;
+            let name = opened.ok_or_else(|| "the node returned no connection id".to_owned())?.connection;
             reader.spawn(async move {
                 loop {
                     let frame = match events.next().await {
@@ -87,12 +92,12 @@ impl HttpLink {
                     }
                 }
             });
-            format!("http://{addr}/v1/sse/{name}")
+            format!("{base_url}/v1/sse/{name}")
         } else {
-            let response = checked(client.post(format!("http://{addr}/v1/poll")).send().await.map_err(text)?)?;
+            let response = checked(client.post(format!("{base_url}/v1/poll")).send().await.map_err(open_error)?)?;
             let body = response.text().await.map_err(text)?;
             let opened: Opened = serde_json::from_str(&body).map_err(|error| error.to_string())?;
-            let address = format!("http://{addr}/v1/poll/{}", opened.connection);
+            let address = format!("{base_url}/v1/poll/{}", opened.connection);
             reader.spawn(poll(client.clone(), address.clone(), frames_in));
             address
         };
@@ -213,8 +218,10 @@ mod tests {
             }
         };
         let requests = async {
+            let node = Address::parse(&address.to_string()).unwrap();
             for via in [Via::Sse, Via::Poll] {
-                assert_eq!(HttpLink::open(&address.to_string(), via).await.err().as_deref(), Some("status 307"));
+                let error = HttpLink::open(&Connector::default(), &node, via).await.err();
+                assert_eq!(error, Some(OpenError::Temporary("status 307".to_owned())));
             }
             assert!(crate::http::login(&address.to_string(), "demo", "ann", "password").await.is_err());
         };

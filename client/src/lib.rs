@@ -3,7 +3,9 @@
 //! Invariant: every event of a session is delivered once, in seq order.
 //! If a node breaks this order, the client reports it.
 
+mod address;
 mod command;
+mod connector;
 mod cursors;
 mod driver;
 pub mod encryption;
@@ -17,8 +19,11 @@ mod proxy;
 mod requests;
 mod socket;
 
+pub use connector::{Connector, InvalidCa};
 pub use cursors::Violation;
 pub use handle::{ChatClient, ClientError, Config, Item, PendingAck, ResumePoint, Stats, Via};
+/// The types of events, requests and IDs, so that a program needs only this one dependency.
+pub use proto;
 
 /// The longest wait that a node can request from a client.
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_secs(3600);
@@ -33,12 +38,16 @@ pub use driver::fuzzing;
 
 #[cfg(test)]
 mod driver_tests;
+#[cfg(test)]
+mod tls_tests;
 
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_readme_shows_the_example() {
-        let (_, bot) = include_str!("../examples/bot.rs").split_once("\n\n").unwrap();
-        assert!(include_str!("../README.md").contains(bot));
+    fn the_readme_shows_the_examples() {
+        for example in [include_str!("../examples/bot.rs"), include_str!("../examples/visitor.rs")] {
+            let (_, code) = example.split_once("\n\n").unwrap();
+            assert!(include_str!("../README.md").contains(code), "{code}");
+        }
     }
 }

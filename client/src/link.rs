@@ -1,4 +1,4 @@
-//! Exchanges frames with one node, over a WebSocket or plain HTTP.
+//! Exchanges frames with one node, over a WebSocket or HTTP requests.
 //! Invariant: a WebSocket sends frames only after the subprotocol was agreed.
 
 use std::time::Duration;
@@ -13,6 +13,8 @@ use tokio_tungstenite::tungstenite::http::HeaderValue;
 use tokio_tungstenite::tungstenite::protocol::Message;
 use tokio_tungstenite::tungstenite::{Bytes, Error};
 
+use super::address::Address;
+use super::connector::{Connector, certificate_error};
 use super::handle::Via;
 use super::http_link::HttpLink;
 use super::socket::{self, Socket};
@@ -27,22 +29,43 @@ pub(super) enum Link {
     Http(Box<HttpLink>),
 }
 
+/// Why a link could not be opened, as text for the application.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum OpenError {
+    /// Try again, or use another node.
+    Temporary(String),
+    /// Use another node, because this one's certificate was rejected.
+    Certificate(String),
+}
+
+impl OpenError {
+    pub fn new(address: &Address, error: impl std::error::Error + 'static) -> OpenError {
+        certificate_error(address, &error).map_or_else(|| error.to_string().into(), OpenError::Certificate)
+    }
+}
+
+impl From<String> for OpenError {
+    fn from(reason: String) -> OpenError {
+        OpenError::Temporary(reason)
+    }
+}
+
 impl Link {
-    /// Connects to the node at `addr`, using the transport `via`.
-    /// # Errors
-    /// Returns the reason for the failure as text. The caller tries the next node in any case.
-    pub async fn open(addr: &str, via: Via, within: Duration) -> Result<Link, String> {
+    /// Connects to the node at `address`, using the transport `via`.
+    pub async fn open(connector: &Connector, address: &Address, via: Via, within: Duration) -> Result<Link, OpenError> {
         let connecting = async {
             match via {
                 Via::Ws | Via::Protobuf => {
-                    WebSocket::open(addr, via).await.map(|socket| Link::WebSocket(Box::new(socket)))
+                    WebSocket::open(connector, address, via).await.map(|socket| Link::WebSocket(Box::new(socket)))
                 }
-                Via::Sse | Via::Poll => HttpLink::open(addr, via).await.map(|link| Link::Http(Box::new(link))),
+                Via::Sse | Via::Poll => {
+                    HttpLink::open(connector, address, via).await.map(|link| Link::Http(Box::new(link)))
+                }
             }
         };
         tokio::time::timeout(within, connecting)
             .await
-            .unwrap_or_else(|_| Err("the connection attempt timed out".to_owned()))
+            .unwrap_or_else(|_| Err("the connection attempt timed out".to_owned().into()))
     }
 
     /// The format that the node agreed to.
@@ -81,14 +104,14 @@ pub(super) struct WebSocket {
 }
 
 impl WebSocket {
-    async fn open(addr: &str, via: Via) -> Result<WebSocket, String> {
-        let stream = socket::connect(addr).await.map_err(|error| error.to_string())?;
+    async fn open(connector: &Connector, address: &Address, via: Via) -> Result<WebSocket, OpenError> {
+        let stream = socket::connect(connector, address).await.map_err(|error| OpenError::new(address, error))?;
         let (query, offer) = match via {
             Via::Protobuf => ("?compress=zstd", format!("{SUBPROTOCOL_PROTOBUF}, {SUBPROTOCOL}")),
             _ => ("", SUBPROTOCOL.to_owned()),
         };
         let offer = HeaderValue::from_str(&offer).expect("subprotocol names are ASCII");
-        let url = format!("ws://{addr}/v1/ws{query}");
+        let url = address.websocket_url() + query;
         let mut request = url.into_client_request().map_err(|error| error.to_string())?;
         request.headers_mut().insert("sec-websocket-protocol", offer);
         // The default of 128 KiB adds up in a program with thousands of clients.

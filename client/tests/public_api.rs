@@ -4,7 +4,7 @@
 //! new field or variant breaks programs that construct or match the type.
 //!
 //! These types have private fields, so only their functions are listed: `ChatClient`, `PendingAck`, `KeyringApi`,
-//! `SigningKey`, `DeviceKey`, `SiteSecrets`, `VisitorSession` and `AgentSession`.
+//! `SigningKey`, `DeviceKey`, `SiteSecrets`, `VisitorSession`, `AgentSession`, `Connector` and `InvalidCa`.
 //! No exposed type is `#[non_exhaustive]`.
 
 use everdesk_client::encryption::{
@@ -12,7 +12,9 @@ use everdesk_client::encryption::{
     VisitorSession, encrypt_file, site_key,
 };
 use everdesk_client::http::{HttpError, create_visitor, login};
-use everdesk_client::{ChatClient, ClientError, Config, Item, PendingAck, ResumePoint, Stats, Via, Violation};
+use everdesk_client::{
+    ChatClient, ClientError, Config, Connector, InvalidCa, Item, PendingAck, ResumePoint, Stats, Via, Violation,
+};
 use proto::client::http::{LoggedIn, VisitorCreated};
 use proto::client::{
     About, Ack, Act, Attachment, Bot, CloseCode, Content, CursorState, ErrorCode, ErrorInfo, Event, EventKind,
@@ -286,6 +288,13 @@ fn client_functions_are_unchanged() {
         ChatClient::stats(&ChatClient) -> &Stats;
         create_visitor(&str, &str).await -> Result<VisitorCreated, HttpError>;
         login(&str, &str, &str, &str).await -> Result<LoggedIn, HttpError>;
+        Connector::default() -> Connector;
+        Connector::with_ca(&[u8]) -> Result<Connector, InvalidCa>;
+        Connector::start(&Connector, Config) -> (ChatClient, mpsc::Receiver<Item>);
+        Connector::create_visitor(&Connector, &str, &str).await -> Result<VisitorCreated, HttpError>;
+        Connector::login(&Connector, &str, &str, &str, &str).await -> Result<LoggedIn, HttpError>;
+        Connector::site_key(&Connector, &str, &str).await -> Result<PublishedKey, HttpError>;
+        Connector::keyring_api(&Connector, &str, &str) -> KeyringApi;
     }
 }
 
@@ -355,7 +364,8 @@ fn protocol_methods_are_unchanged() {
 #[test]
 fn every_public_type_and_function_is_listed() {
     let read = |path: &str| std::fs::read_to_string(path).unwrap();
-    let mut sources = ["src/lib.rs", "src/handle.rs", "../crypto/end-to-end/src/lib.rs"].map(read).concat();
+    let mut sources =
+        ["src/lib.rs", "src/handle.rs", "src/connector.rs", "../crypto/end-to-end/src/lib.rs"].map(read).concat();
     let modules = sources.lines().filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'));
     sources += &modules.map(|module| read(&format!("src/{module}.rs"))).collect::<String>();
 
