@@ -180,13 +180,13 @@ verify: setup ## check formatting, lints, licenses and project rules without cha
 	@# `--all-targets` leaves out these two, even if they are named.
 	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --test lab --test upgrade -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
-	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/build.mjs --check
+	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/pack-widget.mjs --check && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check
 	@scripts/source-times.sh save
 
 .PHONY: web
 web: setup ## build the web pages into web/dist, which is committed and compiled into the binary
-	@cd web && npm run --silent build
+	@cd web && node scripts/pack-widget.mjs && npm run --silent build
 
 .PHONY: wasm
 wasm: setup ## rebuild the committed WebAssembly modules: the example plug-ins and the widget's matcher (needs Rust's wasm32 target)

@@ -20,6 +20,7 @@ const TYPES = {
   '.webp': 'image/webp',
   '.woff2': 'font/woff2',
   '.wasm': 'application/wasm',
+  '.tgz': 'application/gzip',
 }
 
 const filesIn = directory =>
@@ -53,6 +54,10 @@ async function buildInto(outDir) {
   // Installed apps keep the URLs of the manifest and its icons, so their names have no hash.
   for (const path of ['console/manifest.json', 'console/icons']) {
     cpSync(join(WEB, path), join(outDir, path), { recursive: true })
+  }
+  // Nodes serve every version of the widget's package, so that `npm ci` keeps working after an upgrade.
+  for (const name of Object.keys(JSON.parse(readFileSync(join(WEB, 'npm/releases/integrity.json'), 'utf8')))) {
+    cpSync(join(WEB, 'npm/releases', name), join(outDir, 'widget', name))
   }
   const rows = filesIn(outDir).map(file => row(outDir, file))
   writeFileSync(join(outDir, TABLE), rows.join(''))

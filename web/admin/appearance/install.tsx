@@ -12,7 +12,7 @@ import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-
 import { useWords } from '../words.ts'
 import './appearance.css'
 import type { AppearanceSettings } from './settings.ts'
-import { chatLink, SNIPPETS } from './snippets.ts'
+import { chatLink, npmInstallCommand, SNIPPETS } from './snippets.ts'
 
 const POLL_MS = 2000
 const PATH = 'appearance'
@@ -25,20 +25,24 @@ export function Install() {
   const resource = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
   const snippet = SNIPPETS[kind](node, site.account.site, useFingerprint())
-  const body = encodeURIComponent(`${t('install.description')}\n\n${snippet}`)
+  const command = kind === 'npm' ? npmInstallCommand(node) : ''
+  const description = t(kind === 'npm' ? 'install.npm_description' : 'install.description')
+  const body = encodeURIComponent([description, command, snippet].filter(Boolean).join('\n\n'))
   return (
     <>
       <SectionTitle text={t('install.title')} />
-      <p class="description">{t('install.description')}</p>
+      <p class="description">{description}</p>
       <SegmentedControl
         label={t('install.method')}
         value={kind}
         options={[
           ['html', 'HTML'],
           ['tag', t('install.script_tag')],
+          ['npm', 'npm'],
         ]}
         onPick={setKind}
       />
+      {command && <Code text={command} label="npm install" />}
       <Code text={snippet} label={t('install.title')} />
       <p class="save-row">
         <a class="btn small" href={`mailto:?subject=${encodeURIComponent(t('install.email_subject'))}&body=${body}`}>

@@ -198,6 +198,8 @@ export const adminEn = {
   'install.send_to_developer': 'Send to a developer',
   'install.email_subject': 'Please add the chat widget to our website',
   'install.method': 'Installation method',
+  'install.npm_description':
+    'Install the package from this server, and add the code to your app. With npm 12 or later, first add allow-remote=root to your .npmrc file.',
   'install.script_tag': 'Script tag',
   'install.not_detected': 'Widget not detected yet',
   'install.not_detected_hint': "Open a page where you added the code, and we'll detect it automatically.",

@@ -192,6 +192,8 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'install.send_to_developer': '发送给开发人员',
   'install.email_subject': '请在网站上安装在线客服代码',
   'install.method': '安装方式',
+  'install.npm_description':
+    '从本服务器安装软件包，再将代码加入应用。使用 npm 12 及以上版本时，请先在 .npmrc 文件中添加 allow-remote=root',
   'install.script_tag': 'Script 标签',
   'install.not_detected': '尚未检测到聊天窗口',
   'install.not_detected_hint': '打开已添加代码的网页，系统会自动检测',
