@@ -180,6 +180,20 @@ fn coded_welcome() -> welcome::Welcome {
 }
 
 #[test]
+fn only_a_repeated_event_has_the_key_of_an_earlier_welcome() {
+    let account = fixture("wechat").account;
+    let key = coded_welcome().key(&account);
+    assert_eq!(coded_welcome().key(&account), key);
+    for other in [
+        welcome::Welcome { user: "u2".into(), ..coded_welcome() },
+        welcome::Welcome { at_ms: 1_000, ..coded_welcome() },
+        welcome::Welcome { text: "请留言".into(), ..coded_welcome() },
+    ] {
+        assert_ne!(other.key(&account), key);
+    }
+}
+
+#[test]
 fn a_blocked_user_gets_no_welcome() {
     let fixture = fixture("wecom");
     fixture.host.state().blocked_until_ms = Some(u64::MAX);

@@ -3,7 +3,7 @@
 //! cover its variables. That text begins with the name and one line for each variable, and its format never changes.
 
 use crate::outbound::{Piece, Step, TEMPLATE_DEVICE};
-use crate::wire::text;
+use crate::wire::{one_line, text};
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::SessionId;
 use proto::log::command::{Command, Event, EventBody, Party};
@@ -14,6 +14,9 @@ use std::collections::BTreeMap;
 
 /// The longest value of a variable, in characters. It is WhatsApp's limit for a whole body.
 pub const VALUE_CHARS_MAX: usize = 1_024;
+/// WhatsApp's limit for the name of a document.
+const FILE_NAME_BYTES_MAX: usize = 240;
+const DOCUMENT_EXTENSIONS: [&str; 8] = ["pdf", "doc", "docx", "xls", "xlsx", "ppt", "pptx", "txt"];
 /// The device name of the messages that are filled templates.
 const DEVICE: &str = "channel-filled-template";
 
@@ -146,7 +149,11 @@ fn request_content(stored: &str) -> Option<Value> {
                 components.push(json!({ "type": part, "sub_type": "url", "index": index, "parameters": [parameter] }));
             }
             ("media", _) => {
-                components.push(json!({ "type": "header", "parameters": [{ "type": key, key: { "link": value } }] }));
+                let mut media = json!({ "link": value });
+                if key == "document" {
+                    media["filename"] = file_name(value, name).into();
+                }
+                components.push(json!({ "type": "header", "parameters": [{ "type": key, key: media }] }));
             }
             (_, Some(last)) => last["parameters"].as_array_mut()?.push(parameter),
             (_, None) => components.push(json!({ "type": part, "parameters": [parameter] })),
@@ -159,6 +166,17 @@ fn request_content(stored: &str) -> Option<Value> {
     Some(content)
 }
 
+/// The name under which a customer sees a document, which is "Untitled" otherwise. If the URL does not end with a
+/// document's name, it is named after the template.
+fn file_name(link: &str, template: &str) -> String {
+    let path = link.split(['?', '#']).next().unwrap_or_default();
+    let last = chat::percent::text(path.split('/').skip(3).last().unwrap_or_default());
+    let is_known = |extension: &str| DOCUMENT_EXTENSIONS.iter().any(|known| known.eq_ignore_ascii_case(extension));
+    let own = last.rsplit_once('.').filter(|(stem, extension)| !stem.is_empty() && is_known(extension));
+    let (stem, extension) = own.unwrap_or((template, "pdf"));
+    format!("{}.{extension}", one_line(stem, FILE_NAME_BYTES_MAX - extension.len() - 1))
+}
+
 /// Replaces each `{{name}}`. A replacement is not searched again.
 fn replace_variables(mut rest: &str, mut replace: impl FnMut(&str) -> String) -> String {
     let mut result = String::new();
@@ -169,4 +187,23 @@ fn replace_variables(mut rest: &str, mut replace: impl FnMut(&str) -> String) ->
         rest = after;
     }
     result + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn document_is_named_after_its_url_or_else_its_template() {
+        for (link, filename) in [
+            ("https://shop.example/a/Rechnung%20M%C3%A4rz.PDF?key=a/b.txt#page=2", "Rechnung März.PDF"),
+            ("https://shop.example/download.php?id=7", "invoice.pdf"),
+            ("https://shop.pdf", "invoice.pdf"),
+        ] {
+            let content = request_content(&format!("[Template: invoice (de)]\nmedia.document: {link}\n\nText"));
+            let parameter = json!({ "type": "document", "document": { "link": link, "filename": filename } });
+            assert_eq!(content.unwrap()["components"][0]["parameters"][0], parameter);
+        }
+        assert_eq!(file_name(&format!("https://shop.example/{}.pdf", "a".repeat(300)), "").len(), FILE_NAME_BYTES_MAX);
+    }
 }

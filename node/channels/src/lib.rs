@@ -17,7 +17,7 @@ pub mod refusals;
 mod site;
 pub mod status;
 mod transfers;
-mod welcome;
+pub mod welcome;
 
 pub use callback::{configure, open_routes};
 pub use receive::register_metrics;

@@ -53,7 +53,10 @@ async fn check_wechat(inbox: &Inbox) -> anyhow::Result<()> {
             "FromUserName": "1", "CreateTime": now_s()?, "MsgType": "event", "Event": event,
             "EventKey": created["button"][0]["key"],
         });
-        mock.sign(&body.to_string(), now_s()?)?.deliver(&inbox.nodes, 0).await?;
+        // WeChat repeats an event whose response is late.
+        for node in 0..2 {
+            mock.sign(&body.to_string(), now_s()?)?.deliver(&inbox.nodes, node).await?;
+        }
         mock.shows(shown).await?;
     }
     mock.state().pages.insert("/cgi-bin/message/custom/send", (200, json!({ "errcode": 48_001 })));
