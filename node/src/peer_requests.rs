@@ -32,6 +32,7 @@ use node_base::telemetry::warnings;
 use node_bots::article_images::{self, ArticleImageRequest};
 use node_bots::desk_changes::{self, ChangedSitesRequest};
 use node_channels::mailer::presence::PresenceRequest;
+use node_channels::welcome::ClaimWelcomeRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
 use node_helpdesk::customers::{CustomersRequest, warm_up_searches};
 use node_helpdesk::routing::dry_run::DryRunRequest;
@@ -56,7 +57,7 @@ use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetail
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{self, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest};
 use node_sockets::reads::tickets::{self, TicketsRequest};
-use node_sockets::site::desk::{self, DeskRequest};
+use node_sockets::site::desk::{self, DeskRequest, TicketOwnersRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
 use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
 use node_sockets::sla::departures::{self, PresentSessionsRequest};
@@ -137,6 +138,8 @@ handlers! {
         Ok(())
     },
     DeskRequest => |request| desk::inspect(node, request.site, request.only_seat).await,
+    TicketOwnersRequest => |request| desk::ticket_owners(node, request.site).await,
+    ClaimWelcomeRequest => |request| Ok(request.claim()),
     ListDigestRequest => |request| lists::digest(node, request).await,
     RuleDigestsRequest => |_| read(node, automation::local_digests).await,
     RulePreviewRequest => |request| read(node, move |node| preview::local(node, request)).await,

@@ -216,6 +216,8 @@ features! {
     BotNumbers = 6,
     /// A node remembers confirmed logins for a second. An older node would end a login without notifying it.
     ConfirmedLogins = 6,
+    /// A later run of an import connects email conversations to a mailbox.
+    ImportReconnect = 6,
     /// Routing and bots see the customer's attributes, and never a page fact in their place.
     KnownCustomer = 6,
     /// Leaders move to the zone in the setting `leader_zone`. Older nodes would take their shards back.

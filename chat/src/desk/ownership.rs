@@ -142,6 +142,11 @@ impl Seat {
         has_connected && !self.attendance.is_out_of_office
     }
 
+    /// Whether a reopened ticket returns to the agent.
+    fn takes_back(&self, rules: &OwnershipRules, now_ms: u64) -> bool {
+        self.can_own() && !self.is_on_leave(rules, now_ms) && self.open < OPEN_MAX_PER_AGENT
+    }
+
     fn is_on_leave(&self, rules: &OwnershipRules, now_ms: u64) -> bool {
         let Attendance { is_out_of_office, missed_days, day_ends_ms } = self.attendance;
         let whole_days = missed_days.saturating_sub(u32::from(now_ms < day_ends_ms));
@@ -175,9 +180,7 @@ impl Desk {
     /// The owner to whom a ticket returns, even if they are offline or full.
     pub(super) fn returning_owner(&self, routing: &RoutingRequest, now_ms: u64) -> Option<AgentId> {
         let agent = routing.preferred_agent.filter(|_| self.keeps_owners(routing.channel))?;
-        let seat = self.seats.get(&agent)?;
-        (seat.can_own() && !seat.is_on_leave(&self.ownership, now_ms) && seat.open < OPEN_MAX_PER_AGENT)
-            .then_some(agent)
+        self.seats.get(&agent)?.takes_back(&self.ownership, now_ms).then_some(agent)
     }
 
     /// Starts to track a conversation if it is a ticket. It counts until its session reports otherwise.
@@ -221,6 +224,16 @@ impl Desk {
 }
 
 impl Shard {
+    /// The agents to whom a reopened ticket would return. `None` while ticket ownership is off.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn ticket_owners(&self, rows: &dyn Rows, site: SiteId) -> Result<Option<Vec<AgentId>>, ApplyError> {
+        self.read_desk(rows, site, |desk| {
+            let seats = desk.seats.iter().filter(|(_, seat)| seat.takes_back(&desk.ownership, self.work.clock_ms));
+            Ok(desk.ownership.is_on.then(|| seats.map(|(agent, _)| *agent).collect()))
+        })
+    }
+
     /// Applies `Command::Ownership`.
     pub(crate) fn change_ownership(
         &mut self,

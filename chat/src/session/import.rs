@@ -195,8 +195,10 @@ impl Shard {
         let may_write = stored.is_none() || self.is_importing(rows, id)?;
         if stored.is_some() && new.is_empty() {
             let is_ended = !may_write || head == 0 || self.has_import_cid(rows, id, &ended_cid(head))?;
-            if is_ended || part.end.is_none() {
-                return Ok(None);
+            let Some(end) = &part.end else { return Ok(None) };
+            if is_ended {
+                let reopen = end.reopen && may_write;
+                return part.mailbox.map_or(Ok(()), |mailbox| self.reconnect(rows, id, mailbox, reopen)).map(|()| None);
             }
         }
         let times = [last_ms].into_iter().chain(new.iter().map(|message| message.at_ms)).chain([self.work.clock_ms]);
@@ -216,6 +218,30 @@ impl Shard {
             checked.push((message, files));
         }
         self.write_part(rows, id, site, part, checked).map(|()| None)
+    }
+
+    /// Makes a thread of an email conversation that an earlier run imported without a mailbox.
+    fn reconnect(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        mailbox: ImportMailbox,
+        reopen: bool,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
+        if !guard.lacks_thread(work) || !guard.is_imported() || guard.open.is_some() || guard.merged_into.is_some() {
+            return Ok(());
+        }
+        work.journal.note_bytes(Note::About, u64::from(guard.site.0), &encode_bare(&(id, &mailbox, reopen)));
+        let session = guard.change();
+        session.link_imported(id, mailbox);
+        session.follow_stored(rows, work)?;
+        if reopen {
+            session.resume(id, work, 1);
+            session.set_imported_turn(rows, work)?;
+        }
+        Ok(())
     }
 
     fn write_part(
@@ -244,7 +270,11 @@ impl Shard {
             session.about = part.about;
         }
         if let Some(mailbox) = part.mailbox.filter(|_| session.about.channel == Channel::EMAIL) {
+            let is_late = before > 0 && session.lacks_thread(work);
             session.link_imported(id, mailbox);
+            if is_late {
+                session.follow_stored(rows, work)?;
+            }
         }
         for (message, attachments) in messages {
             let ImportMessage { cid, at_ms, from, is_note, text, headers, .. } = message;
@@ -297,6 +327,21 @@ impl Session {
         self.set_attribute(Whose::Visitor, name.clone(), Some(value.clone()));
         let (now_ms, act) = (work.clock_ms, Act::Attribute { whose: Whose::Visitor, name, value: Some(value) });
         self.append_quietly(id, work, now_ms, act_of(Party::System, act));
+    }
+
+    fn lacks_thread(&self, work: &Work) -> bool {
+        work.has(Feature::ImportReconnect) && self.about.channel == Channel::EMAIL && self.link.thread().is_none()
+    }
+
+    /// Adds the people of the emails that were stored before the session became a thread.
+    fn follow_stored(&mut self, rows: &dyn Rows, work: &Work) -> Result<(), ApplyError> {
+        let events = self.events_after(rows, self.id, 0)?;
+        for (message, next) in events.iter().zip(events.iter().skip(1)) {
+            if let (EventBody::Message { .. }, EventBody::Headers(email)) = (&message.body, &next.body) {
+                self.follow_imported(work, email.from, &email.headers, email.of == 1);
+            }
+        }
+        Ok(())
     }
 
     fn link_imported(&mut self, id: SessionId, mailbox: ImportMailbox) {

@@ -15,6 +15,7 @@ use proto::model::desk::{About, Channel};
 use proto::model::directory::DirectoryChange;
 use proto::model::experiment::{Assignment, Opening};
 use proto::model::import::{ImportChange, ImportEnd, ImportLink, ImportMailbox, ImportMessage, ImportPart};
+use proto::model::ownership::{OwnershipChange, OwnershipRules};
 use proto::model::thread::{EmailAddress, EmailHeaders, Verification};
 use proto::model::ticket::Priority;
 
@@ -173,6 +174,47 @@ fn imported_thread_has_the_participants_of_a_live_one() {
         world.shard.with_session(&world.rows, session(1), |one| one.link.thread().unwrap().participants.clone());
     let expected = ["mia@home.example", "mia@work.example", "first@a.org", "verified@a.org", "ours@a.org"];
     assert_eq!(found.unwrap().unwrap(), expected);
+}
+
+#[test]
+fn second_run_connects_a_conversation_to_its_mailbox_from_version_6() {
+    let mut thread = email_thread();
+    let cc = vec![EmailAddress { address: "noa@a.org".into(), name: String::new() }];
+    thread.messages[0].headers = Some(EmailHeaders { cc, ..EmailHeaders::default() });
+    for (version, reopen) in [(5, false), (6, false), (6, true)] {
+        let mut world = world();
+        world.apply(Command::SetShardVersion { version });
+        world.apply(import(ImportPart { mailbox: None, ..thread.clone() }));
+        thread.end.as_mut().unwrap().reopen = reopen;
+        for _ in 0..2 {
+            assert_eq!(world.reply(import(thread.clone())), Reply::Done);
+            world.checkpoint_and_evict();
+        }
+        let read = |one: &crate::session::Session| {
+            (one.link.thread().map(|thread| thread.participants.join(" ")), one.open.is_some())
+        };
+        let participants = (version == 6).then(|| "mia@home.example mia@work.example noa@a.org".to_owned());
+        assert_eq!(world.shard.with_session(&world.rows, session(1), read).unwrap(), Some((participants, reopen)));
+        assert_eq!(indexed(&world), [10, 10, 20, 20], "nothing is stored twice");
+    }
+}
+
+#[test]
+fn agent_keeps_imported_tickets_only_after_being_online() {
+    let mut world = world();
+    world.apply(Command::SetShardVersion { version: 6 });
+    let owners = |world: &World| world.shard.ticket_owners(&world.rows, SITE).unwrap();
+    assert_eq!(owners(&world), None);
+    let rules = OwnershipRules { is_on: true, ..OwnershipRules::default() };
+    world.apply(Command::Ownership { site: SITE, change: OwnershipChange::Rules(rules) });
+    world.apply(login(4));
+    world.deliver_all();
+    assert_eq!(owners(&world), Some(Vec::new()));
+    for is_online in [true, false] {
+        world.apply(presence(4, is_online));
+        world.deliver_all();
+        assert_eq!(owners(&world), Some(vec![AgentId(4)]));
+    }
 }
 
 #[test]

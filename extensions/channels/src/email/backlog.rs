@@ -9,8 +9,8 @@ use super::incoming::Incoming;
 use super::intake::sender_of;
 use super::mailbox::Mailbox;
 use super::placement::{
-    email_pin, mailbox_of, message_pin, open_thread, participant_id, pin_of, put_pin, read_pins, sent_pin, session_in,
-    thread_visitor,
+    email_pin, import_pin, mailbox_of, message_pin, open_thread, participant_id, pin_of, put_pin, read_pins, sent_pin,
+    session_in, thread_visitor,
 };
 use super::probe::outside_subject_of;
 use crate::admission::{unless_final, visitor_of};
@@ -96,17 +96,18 @@ pub async fn unanswered_threads(
         questions.extend(open_questions(emails, thread).into_iter().map(|(author, id)| (number, author, id)));
     }
     let mut wanted = BTreeSet::new();
-    for page in questions.chunks(DIRECTORY_PAGE_MAX / 2) {
+    for page in questions.chunks(DIRECTORY_PAGE_MAX / 3) {
         let mut hashes = Vec::new();
         for (_, author, id) in page {
             hashes.extend([email_pin(account, author, id), pin_of(account, "content", &format!("{author}\n{id}"))]);
+            hashes.push(import_pin(author, id));
         }
         let pinned = read_pins(host, account, hashes).await?;
-        for ((number, _, id), pins) in page.iter().zip(pinned.chunks(2)) {
+        for ((number, _, id), pins) in page.iter().zip(pinned.chunks(3)) {
             let is_missing = match *pins {
-                [None, _] => true,
+                [None, _, None] => true,
                 // Intake may have stopped after it pinned the email. A history import pins no content.
-                [Some(session), Some(_)] => {
+                [Some(session), Some(_), _] => {
                     let state = host.find_message(session, &message_cid(id, 0)).await?;
                     state.earlier.is_none() && !state.is_erased && !state.is_thread_erased
                 }

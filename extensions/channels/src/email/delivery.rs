@@ -92,7 +92,7 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
     let mut candidate = Candidate {
         sender,
         key: short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()),
-        thread_pin: None,
+        thread_pins: Vec::new(),
         id: reply.id.clone(),
         subject: String::new(),
         raw: reply.raw.clone(),

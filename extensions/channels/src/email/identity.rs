@@ -28,8 +28,9 @@ pub(super) struct Candidate {
     pub sender: Visitor,
     /// The hash of the Message-ID, its sender and its recipient.
     pub key: u128,
-    /// The pin of the thread that has an email with this Message-ID. A restore may rebuild it without `key`.
-    pub thread_pin: Option<u128>,
+    /// The pins under which a thread may have an email with this Message-ID. The first that exists counts. A restore
+    /// may rebuild it without `key`.
+    pub thread_pins: Vec<u128>,
     pub id: String,
     /// Without `Re:`. Empty for a reply address, whose subjects are not stored.
     pub subject: String,
@@ -92,12 +93,12 @@ pub(super) async fn identify(
         [Some(_), ..] | [_, Some(_), ..] => Some(Verdict::Different),
         _ => None,
     };
-    let hashes: Vec<u128> = keys.into_iter().chain(email.thread_pin).collect();
+    let hashes: Vec<u128> = keys.into_iter().chain(email.thread_pins.iter().copied()).collect();
     let pins = if has_pins { read_site_pins(host, site, hashes).await? } else { Vec::new() };
     if let Some(verdict) = pinned(&pins) {
         return Ok(identity(verdict));
     }
-    let session = pins.get(2).copied().flatten().unwrap_or(email.sender.session);
+    let session = pins.iter().skip(keys.len()).find_map(|pin| *pin).unwrap_or(email.sender.session);
     let mut state = host.find_message(session, &cid).await?;
     let (imported, subject) = if seq_in(&state).is_none() && session != email.sender.session {
         Box::pin(find_imported(host, Visitor { session, ..email.sender }, &state, &email.id)).await?.unzip()

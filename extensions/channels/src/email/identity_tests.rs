@@ -268,7 +268,7 @@ fn email_whose_hash_a_restore_lost_is_compared_with_its_thread() {
         let candidate = Candidate {
             sender: visitor_of(&desk.account, MIA),
             key: 7,
-            thread_pin: Some(pin_of(&desk.account, "email", &format!("{MIA}\n{id}"))),
+            thread_pins: vec![pin_of(&desk.account, "email", &format!("{MIA}\n{id}"))],
             id,
             subject: thread.subject,
             raw,

@@ -1,7 +1,7 @@
 //! Tests emails that have the Message-ID of an imported one, against a real shard.
 
 use super::*;
-use crate::email::placement::{email_pin, message_pin};
+use crate::email::placement::{email_pin, import_pin, message_pin};
 use host::File;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::model::desk::{About, Channel};
@@ -19,7 +19,7 @@ fn imported(threading: &str, count: u32) -> (Desk, SessionId) {
     import_thread(threading, count, true)
 }
 
-/// Without `has_mailbox`, only the pins are stored, as when just a later run of the import names the mailbox.
+/// Without `has_mailbox`, the session is no thread, and the pins belong to no mailbox.
 fn import_thread(threading: &str, count: u32, has_mailbox: bool) -> (Desk, SessionId) {
     let desk = Desk { account: mailbox(threading), ..Desk::new() };
     let (host, account) = (&desk.host, &desk.account);
@@ -36,7 +36,10 @@ fn import_thread(threading: &str, count: u32, has_mailbox: bool) -> (Desk, Sessi
     let (mut messages, mut pins) = (Vec::new(), Vec::new());
     for id in 1..=count {
         let (subject, message_id) = (format!("Re: Topic {id}"), format!("{id}@example.org"));
-        pins.extend([email_pin(account, MIA, &message_id), message_pin(account, &message_id)]);
+        match has_mailbox {
+            true => pins.extend([email_pin(account, MIA, &message_id), message_pin(account, &message_id)]),
+            false => pins.push(import_pin(MIA, &message_id)),
+        }
         messages.push(ImportMessage {
             cid: format!("{id}-0"),
             at_ms: 500,

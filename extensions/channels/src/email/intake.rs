@@ -16,7 +16,7 @@ use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
 use super::mailbox::Mailbox;
-use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, may_be_erased, open_thread, pin_of, relink};
+use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, may_be_erased, open_thread, pin_of, relink};
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
 use crate::admission::{MAYBE_ERASED_TEXT, leave_out, remember_left_out, visitor_of};
@@ -63,7 +63,7 @@ pub async fn accept(
     let mut candidate = Candidate {
         sender: visitor_of(account, author),
         key: pin("content"),
-        thread_pin: Some(pin("email")),
+        thread_pins: vec![pin("email"), import_pin(author, &email.id)],
         id: email.id.clone(),
         subject: email.thread.subject.clone(),
         raw: email.raw.clone(),

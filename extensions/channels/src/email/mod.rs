@@ -59,6 +59,6 @@ pub use intake::{Arrival, accept};
 pub use mailbox::{MailServer, Mailbox};
 pub use new_customer::change_customer;
 pub use outgoing::Batch;
-pub use placement::{email_pin, erased_thread_ids, mark_as_side, message_pin, start_thread};
+pub use placement::{email_pin, erased_thread_ids, import_pin, mark_as_side, message_pin, start_thread};
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;

@@ -329,6 +329,12 @@ pub fn email_pin(account: &Account, author: &str, message_id: &str) -> u128 {
     pin_of(account, "email", &format!("{author}\n{message_id}"))
 }
 
+/// The pin of an author's email that was imported without a mailbox. Every mailbox of the site looks it up. It is
+/// stored, so it must never change.
+pub fn import_pin(author: &str, message_id: &str) -> u128 {
+    short_hash(format!("imported\n{author}\n{message_id}").as_bytes())
+}
+
 /// The pin by which replies to the email with this Message-ID find its thread.
 pub fn message_pin(account: &Account, message_id: &str) -> u128 {
     pin_of(account, "id", message_id)

@@ -246,6 +246,25 @@ impl PeerRequest for DeskRequest {
     type Response = DeskView;
 }
 
+/// Requests the agents to whom a reopened ticket would return. The response is `None` while ticket ownership is off.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TicketOwnersRequest {
+    pub site: SiteId,
+}
+
+impl PeerRequest for TicketOwnersRequest {
+    const NAME: &str = "ticket_owners";
+    type Response = Option<Vec<AgentId>>;
+}
+
+/// Answers the request.
+/// # Errors
+/// This node does not lead the desk's shard.
+pub async fn ticket_owners(node: &ClusterNode, site: SiteId) -> Result<Option<Vec<AgentId>>, Problem> {
+    let shard = local_shard(node, Target::Desk(site), "site")?;
+    read_as_leader(&shard, "site", |state, rows| state.ticket_owners(rows, site)).await
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
