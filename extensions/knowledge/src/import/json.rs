@@ -7,6 +7,7 @@ use super::text::{self, is_question, quote};
 use super::{ImportError, Result, html};
 use crate::Entry;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
 type Object = Map<String, Value>;
@@ -31,7 +32,7 @@ pub fn read(text: &str, out: &mut Collector) -> Result {
     while let Some(value) = stream.next() {
         let value = match value {
             Ok(value) => value,
-            Err(_) if !is_first && text[start..].trim_start().starts_with('{') => {
+            Err(_) if is_json_lines(&text[start..], is_first) => {
                 // In JSON Lines, one bad line does not affect the others.
                 return read_lines(&text[start..], line, out);
             }
@@ -72,6 +73,16 @@ pub fn read_structured_data(text: &str, place: &str, out: &mut Collector) -> Res
         }
     }
     Ok(())
+}
+
+/// Whether a text that starts with an invalid value is JSON Lines. Unless it follows a valid value and looks like an
+/// object, most of the later lines must be whole objects.
+fn is_json_lines(rest: &str, is_first: bool) -> bool {
+    let is_record = |line: &str| line.starts_with('{') && serde_json::from_str::<IgnoredAny>(line).is_ok();
+    let starts_with_object = rest.trim_start().starts_with('{');
+    let later = || rest.lines().filter(|line| !line.trim().is_empty()).skip(1);
+    let has_records = || later().filter(|line| is_record(line)).count() * 2 > later().count();
+    if is_first { starts_with_object && has_records() } else { starts_with_object || has_records() }
 }
 
 fn read_lines(text: &str, first_line: usize, out: &mut Collector) -> Result {
@@ -175,7 +186,10 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
         draft.entry.questions.push(draft.title.clone());
     }
     for cell in questions.iter().chain(&similar) {
-        super::check_length(cell, "a question")?;
+        if let Err(error) = super::check_length(cell, "a question") {
+            out.warn(place, format_args!("skipped a phrasing, because {error}"));
+            continue;
+        }
         draft.entry.questions.extend(text::phrasings(&html::to_question(cell, out)?).map(String::from));
     }
     out.count(0, draft.entry.questions.len().saturating_sub(questions.len() + similar.len()), 0)?;

@@ -153,8 +153,12 @@ impl Table {
             out.count(0, 0, row.cells.iter().map(|cell| cell.1.len()).sum())?;
             let mut draft = Draft { place: self.place(row), ..Draft::default() };
             let (mut similar, mut has_extra_fields) = (Vec::new(), false);
+            if let Err(error) = row.cells.iter().try_for_each(|(_, cell)| check_length(cell, "a cell")) {
+                out.warn(&draft.place, format_args!("skipped, because {error}"));
+                previous = None;
+                continue;
+            }
             for (column, cell) in &row.cells {
-                check_length(cell, format_args!("a cell in {}", draft.place))?;
                 let mut plain = || if self.is_markdown { Ok(to_plain(cell)) } else { html::to_question(cell, out) };
                 match role_at(layout, header, *column) {
                     Some(Role::Title) => draft.title = plain()?,

@@ -49,6 +49,9 @@ fn skipped_values_are_reported_with_their_location() {
     check("", JSON, &["Open? [Open?; Hours?] Yes", "A [a] b"], &["\"data\", \"faqs\", item 2: skipped"]);
     let lines = "{\"q\": \"a\", \"a\": \"1\"}\n{\"x\": 1}\n{\"q\": \"b\",\n{\"q\": \"c\", \"a\": \"2\"}";
     check("", lines, &["a [a] 1", "c [c] 2"], &["line 2: skipped", "line 3: skipped"]);
+    check("", "{\"q\": \"b\",\n{\"q\": \"c\", \"a\": \"2\"}", &["c [c] 2"], &["line 1: skipped"]);
+    let stray = "{\"q\": \"a\", \"a\": \"1\"}\nERROR\n{\"q\": \"c\", \"a\": \"2\"}";
+    check("", stray, &["a [a] 1", "c [c] 2"], &["line 2: skipped"]);
     check("", r#"{"Open?": "Yes", "Open?": "No"}"#, &["Open? [Open?] No"], &["repeated keys"]);
     check_refused("a.json", "[\n{\"q\": \"a\",}]", "line 2");
     check_refused("", r#"[{"name": "A", "answer": "b", "actions": [{"label": ""}]}]"#, "a label must be");

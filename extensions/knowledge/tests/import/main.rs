@@ -71,9 +71,9 @@ fn files_beyond_a_limit_are_refused() {
 }
 
 #[test]
-fn overlong_cells_lines_and_tags_are_named_in_the_refusal() {
+fn overlong_cells_lines_and_tags_are_named() {
     let long = "a".repeat((1 << 20) + 1);
-    check_refused("a.csv", format!("Q,A\nWhy?,b\nHow?,{long}"), "a cell in line 3 is longer than 1 MiB");
+    check("a.csv", format!("Q,A\nWhy?,b\nHow?,{long}"), &["Why? [Why?] b"], &["line 3: skipped, because a cell is"]);
     check_refused("a.md", format!("# Why?\n{long}"), "line 2 is longer than 1 MiB");
     check_refused("a.html", format!("<html><a {long}>"), "an HTML tag is longer than 1 MiB");
     check_refused("a.html", format!("<html>\n<p>{long}"), "the paragraph in line 2");
