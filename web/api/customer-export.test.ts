@@ -16,6 +16,16 @@ it('combines the events and the email headers of all pages', async () => {
   })
 })
 
+it('lists each session once if the pages list different ones', async () => {
+  const [a, b, c] = ['a', 'b', 'c'].map(session => ({ session }))
+  const pages = [
+    { earlier: [a, b], events: [], next: '1-5' },
+    { earlier: [b, c], events: [], next: null },
+  ]
+  const get = async <T>() => pages.shift() as T
+  expect(JSON.parse(await fetchCustomerExport({ get }, 's1', { hasNotes: true })).earlier).toEqual([a, b, c])
+})
+
 it('can leave out private notes and their edits', async () => {
   const kept = [
     { session: 's2', seq: 1, kind: 'message' },
@@ -26,6 +36,6 @@ it('can leave out private notes and their edits', async () => {
     { session: 's1', seq: 2, kind: 'edit', of: 1 },
     { session: 's1', seq: 3, kind: 'encrypted', encrypted: { note: true } },
   ]
-  const get = async <T>() => ({ events: [...notes, ...kept], next: null }) as T
+  const get = async <T>() => ({ earlier: [], events: [...notes, ...kept], next: null }) as T
   expect(JSON.parse(await fetchCustomerExport({ get }, 's1', { hasNotes: false })).events).toEqual(kept)
 })

@@ -12,13 +12,21 @@ export async function fetchCustomerExport(
 ): Promise<string> {
   const events: ExportedEvent[] = []
   const emails: object[] = []
+  // The pages of a very large customer each list only some of the sessions.
+  const sessions = new Map<string, object>()
   for (let after = ''; ; ) {
     const page: SiteSchema<'Export'> = await api.get(`customers/${session}/export${after && `?after=${after}`}`)
     for (const event of page.events) events.push(event)
     for (const email of page.emails ?? []) emails.push(email)
+    for (const other of page.earlier) sessions.set(other.session, other)
     if (!page.next)
       return JSON.stringify(
-        { session: page.session, earlier: page.earlier, events: hasNotes ? events : withoutNotes(events), emails },
+        {
+          session: page.session,
+          earlier: [...sessions.values()],
+          events: hasNotes ? events : withoutNotes(events),
+          emails,
+        },
         null,
         2,
       )

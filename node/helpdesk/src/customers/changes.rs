@@ -331,6 +331,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     if !(1..=IMPORT_MAX).contains(&customers.len()) {
         return Err(Problem::refused("send 1 to 500 customers per request"));
     }
+    app.cluster.require(Feature::CustomerChanges).map_err(Problem::conflict)?;
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let (mut rows, mut result) = (customers.into_iter(), Imported::default());
@@ -345,7 +346,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
                     sessions.push(session);
                     unreported.extend(is_unreported.then_some((session, values)));
                 }
-                Err(problem) if matches!(problem.status, 404 | 422) => {
+                Err(problem) if matches!(problem.status, 400 | 404 | 409 | 422) => {
                     result.rejected.push(RejectedCustomer { index, detail: problem.detail });
                 }
                 Err(problem) => return Err(problem),

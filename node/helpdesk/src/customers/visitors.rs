@@ -1,7 +1,7 @@
 //! The routes that block, log out, export and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
-use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_views};
+use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_sessions};
 use super::directory::scan::wait_for_links;
 use super::directory::{if_exists, links, panel};
 use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
@@ -12,6 +12,7 @@ use channels::email::erased_thread_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::shard::now_ms;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_channels::email::filtered::email_state;
 use node_services::app::App;
@@ -37,6 +38,7 @@ use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use utoipa::ToSchema;
 
 /// Maximum number of visitors in one request.
@@ -47,6 +49,11 @@ const CLOSE_TRIES: usize = 5;
 const BLOCK_S_MAX: u64 = 315_360_000;
 /// Maximum number of events per page of an export.
 const EXPORT_EVENTS_MAX: usize = 10_000;
+/// Up to this many other sessions are listed on every page of an export.
+const EXPORT_LISTED_MAX: usize = 10_000;
+/// How many of them a page covers if there are more.
+const EXPORT_PAGE_SESSIONS_MAX: usize = 1_000;
+const EXPORT_READS_IN_FLIGHT: usize = 32;
 /// The warning of an erasure that ran before the directory was known to have all sessions.
 const REVIEW_WARNING: &str = "review list may be incomplete, because customers were still being linked or a shard was \
     unavailable: in a few minutes, search the customers for each erased address and number";
@@ -200,7 +207,8 @@ pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Ve
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Export {
     pub session: Conversation,
-    /// The other sessions: merged ones, oldest first, and email threads and linked sessions.
+    /// The other sessions: merged ones, oldest first, and email threads and linked sessions. If there are more than
+    /// 10,000, each page lists up to 1,000 that include those of its events: combine the pages by `session`.
     pub earlier: Vec<Conversation>,
     /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
     /// See `event` in docs/PROTOCOL.md.
@@ -218,7 +226,7 @@ pub struct Export {
 #[serde(deny_unknown_fields)]
 pub struct ExportQuery {
     /// The pagination cursor: the `next` value of the previous page.
-    #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})(-[0-9a-f]{32})?$", nullable = false)]
+    #[param(pattern = "^(0|[1-9][0-9]{0,8})-(0|[1-9][0-9]{0,18})(-[0-9a-f]{32})?$", nullable = false)]
     after: Option<String>,
 }
 
@@ -242,45 +250,64 @@ async fn export(
     query: actix_web::web::Query<ExportQuery>,
 ) -> Answer<Export> {
     let view = view_of(&app, site, &path.visitor).await?;
-    export_sessions(&app, site, visitor_views(&app, view).await?, &query).await
+    let sessions = visitor_sessions(&app, &view).await?;
+    export_sessions(&app, view, sessions, &query).await
 }
 
-/// Returns a page of the sessions' events. The last session is the main one.
+/// The positions of the other sessions that a page lists, if it starts at `first`.
+fn listed_range(others: usize, first: usize) -> Range<usize> {
+    if others <= EXPORT_LISTED_MAX {
+        return 0..others;
+    }
+    first.min(others)..first.saturating_add(EXPORT_PAGE_SESSIONS_MAX).min(others)
+}
+
+/// Returns a page of the events of `sessions`. Those of `main` come last.
 pub(super) async fn export_sessions(
     app: &Data<App>,
-    site: SiteId,
-    mut views: Vec<SessionView>,
+    main: SessionView,
+    mut sessions: Vec<SessionId>,
     query: &ExportQuery,
 ) -> Answer<Export> {
+    let site = main.site;
+    sessions.retain(|session| *session != main.session);
+    let others = sessions.len();
+    sessions.push(main.session);
     let (mut number, mut after) = match &query.after {
-        Some(text) => parse_cursor(text, views.iter().map(|view| view.shown.session))?,
+        Some(text) => parse_cursor(text, sessions.iter().copied())?,
         None => (0, 0),
     };
+    let listed = listed_range(others, number);
+    let read = |session| async move { if_exists(read_session(app, session).await.map(|view| view.shown)) };
+    let reads = stream::iter(sessions[listed.clone()].to_vec()).map(read).buffered(EXPORT_READS_IN_FLIGHT);
+    let earlier: Vec<Option<Conversation>> = reads.try_collect().await?;
+    let end = if listed.end == others { sessions.len() } else { listed.end };
     let mut events: Vec<client::Event<'static>> = Vec::new();
     let mut emails = Vec::new();
-    while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
-        && events.len() < EXPORT_EVENTS_MAX
-    {
-        let (session, visitor) = (*session, *visitor);
+    while number < end && events.len() < EXPORT_EVENTS_MAX {
+        let shown = earlier.get(number - listed.start).map_or(Some(&main.shown), Option::as_ref);
+        let Some(&Conversation { session, visitor, head, .. }) = shown else {
+            (number, after) = (number + 1, 0);
+            continue;
+        };
         let call =
             ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
         let ShardReply::History { events: found, .. } = call_session(app, session, call).await? else {
             return Err(node_sockets::calls::meta::unexpected());
         };
         match found.last() {
-            Some(last) if last.seq < *head => after = last.seq,
+            Some(last) if last.seq < head => after = last.seq,
             _ => (number, after) = (number + 1, 0),
         }
         emails.extend(Box::pin(emails_among(app, site, session, &found, false)).await?);
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
-    let next = views.get(number).map(|view| match app.cluster.has(Feature::Threads) {
-        true => format!("{number}-{after}-{}", view.shown.session),
+    let next = sessions.get(number).map(|session| match app.cluster.has(Feature::Threads) {
+        true => format!("{number}-{after}-{session}"),
         false => format!("{number}-{after}"),
     });
-    let session = views.pop().ok_or_else(node_sockets::calls::meta::unexpected)?.shown;
-    let earlier = views.into_iter().map(|view| view.shown).collect();
-    Ok(Json(Export { session, earlier, events, emails, next }))
+    let earlier = earlier.into_iter().flatten().collect();
+    Ok(Json(Export { session: main.shown, earlier, events, emails, next }))
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
@@ -460,6 +487,13 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn export_lists_all_sessions_on_each_page_only_up_to_the_limit() {
+        assert_eq!(listed_range(10_000, 9_000), 0..10_000);
+        let pages = [0, 9_500, 10_001, usize::MAX].map(|first| listed_range(10_001, first));
+        assert_eq!(pages, [0..1_000, 9_500..10_001, 10_001..10_001, 10_001..10_001]);
+    }
 
     #[test]
     fn export_continues_in_the_same_session_when_threads_come_and_go() {

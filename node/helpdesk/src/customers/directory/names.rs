@@ -1,7 +1,7 @@
 //! Shows a customer's conversations under the customer's name in lists.
 //! Invariant: it only updates copies, so a request can be repeated.
 
-use super::person::{SESSIONS_MAX, list_sessions, members_of};
+use super::person::{list_sessions, members_of};
 use super::{READS_IN_FLIGHT, tree};
 use crate::customers::details::Detail;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -16,6 +16,9 @@ use proto::version::Feature;
 pub async fn refresh_if_named(app: &App, site: SiteId, session: SessionId, values: &[Detail]) -> Result<(), Problem> {
     if values.iter().any(|(name, _)| name == "name") { Box::pin(refresh(app, site, session)).await } else { Ok(()) }
 }
+
+/// How many sessions of one customer get a new name at once.
+const SESSIONS_MAX: usize = 10_000;
 
 /// Copies the name of the session's customer to all their sessions.
 pub async fn refresh(app: &App, site: SiteId, session: SessionId) -> Result<(), Problem> {

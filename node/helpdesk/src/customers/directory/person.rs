@@ -4,7 +4,7 @@
 //! desk's leader.
 
 use super::scan::wait_for_links;
-use super::{READS_IN_FLIGHT, change, if_exists, names, sessions, tree, view};
+use super::{change, if_exists, names, sessions, tree, view};
 use crate::conversations::tickets;
 use crate::customers::visitors::{
     Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
@@ -14,7 +14,6 @@ use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
 use channels::email::erased_address_id;
 use chat::limits::DIRECTORY_PAGE_MAX;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -33,9 +32,6 @@ use serde::Serialize;
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
-/// Maximum number of sessions in a customer's timeline or export. An erasure and its preview have no limit.
-pub(super) const SESSIONS_MAX: usize = 10_000;
-
 pub fn routes() -> Vec<Route<Access>> {
     vec![
         Route::get(
@@ -44,8 +40,7 @@ pub fn routes() -> Vec<Route<Access>> {
             "customers export",
             "Export a customer's data",
             export,
-        )
-        .also(&[422]),
+        ),
         Route::get(
             "/v1/customers/{session}/erasure",
             Access::new(AgentRole::Admin, Scope::ReadConversations),
@@ -91,13 +86,9 @@ async fn threads(
     sessions(app, site, DirectoryQuery::Threads { parent, after }).await
 }
 
-/// The sessions in a timeline or export.
+/// All sessions of these members.
 pub(super) async fn sessions_of(app: &App, site: SiteId, members: &[SessionId]) -> Result<Vec<SessionId>, Problem> {
-    let all = list_sessions(app, site, members, SESSIONS_MAX).await?;
-    match all.len() > SESSIONS_MAX {
-        true => Err(Problem::refused("the customer has more than 10000 sessions: read them one by one")),
-        false => Ok(all),
-    }
+    list_sessions(app, site, members, usize::MAX).await
 }
 
 /// The sessions of these members: the threads and merged sessions of each, then the member. The first member is last.
@@ -145,18 +136,9 @@ async fn visitor_members(app: &App, view: &SessionView) -> Result<Vec<SessionId>
     Ok(members)
 }
 
-/// The views of the members' sessions, with `last` at the end.
-async fn views_of(app: &App, members: &[SessionId], last: SessionView) -> Result<Vec<SessionView>, Problem> {
-    let mut others = sessions_of(app, last.site, members).await?;
-    others.retain(|session| *session != last.session);
-    let reads = stream::iter(others).map(|session| async move { if_exists(read_session(app, session).await) });
-    let found: Vec<_> = reads.buffered(READS_IN_FLIGHT).try_collect().await?;
-    Ok(found.into_iter().flatten().chain([last]).collect())
-}
-
 /// The sessions in a visitor's export.
-pub async fn visitor_views(app: &App, view: SessionView) -> Result<Vec<SessionView>, Problem> {
-    views_of(app, &visitor_members(app, &view).await?, view).await
+pub async fn visitor_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
+    sessions_of(app, view.site, &visitor_members(app, view).await?).await
 }
 
 /// Erases the sessions in a visitor's export. The visitor's own is last, so that a retry still finds the others.
@@ -194,14 +176,14 @@ async fn export(
 ) -> Answer<Export> {
     wait_for_links(&app).await?;
     let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
-    let views = views_of(&app, &members_of(&tree), read_session(&app, root.session).await?).await?;
-    export_sessions(&app, site, views, &query).await
+    let sessions = sessions_of(&app, site, &members_of(&tree)).await?;
+    export_sessions(&app, read_session(&app, root.session).await?, sessions, &query).await
 }
 
 async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
     wait_for_links(&app).await?;
     let (_, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
-    let listed = list_sessions(&app, site, &members_of(&tree), usize::MAX).await?;
+    let listed = sessions_of(&app, site, &members_of(&tree)).await?;
     let found = view::read_all(&app, site, listed).await?;
     let all = || found.iter().map(|(one, _)| one);
     let threads: Vec<SessionId> =

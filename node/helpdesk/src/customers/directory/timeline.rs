@@ -26,15 +26,15 @@ use utoipa::{IntoParams, ToSchema};
 
 const LIMIT_DEFAULT: usize = 50;
 const LIMIT_MAX: usize = 200;
-/// How many listings a node keeps the order of. Each has at most 10,000 positions of 32 bytes.
+/// How many listings a node keeps the order of, and how many positions of 32 bytes beside the newest listing's.
 const ORDERS_MAX: usize = 64;
+const POSITIONS_MAX: usize = 640_000;
+/// How many sessions are in memory at once while a listing is sorted.
+const SESSIONS_PER_READ: usize = 1_000;
 
 pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
-    vec![
-        Route::get("/v1/customers/{session}/timeline", read, "customers timeline", "List a customer's sessions", list)
-            .also(&[422]),
-    ]
+    vec![Route::get("/v1/customers/{session}/timeline", read, "customers timeline", "List a customer's sessions", list)]
 }
 
 static ORDERS: Orders = Orders::new();
@@ -124,8 +124,12 @@ fn parse_cursor(text: &str) -> Option<(Position, u64)> {
 
 /// Reads all sessions of these members, and returns those with conversations.
 async fn positions(app: &App, site: SiteId, members: &[SessionId]) -> Result<Vec<Position>, Problem> {
-    let found = view::read_all(app, site, sessions_of(app, site, members).await?).await?;
-    Ok(found.iter().filter(|(one, _)| one.conversations > 0).map(|(one, _)| (one.at_ms, one.session)).collect())
+    let mut all = Vec::new();
+    for sessions in sessions_of(app, site, members).await?.chunks(SESSIONS_PER_READ) {
+        let found = view::read_all(app, site, sessions.to_vec()).await?;
+        all.extend(found.iter().filter(|(one, _)| one.conversations > 0).map(|(one, _)| (one.at_ms, one.session)));
+    }
+    Ok(all)
 }
 
 /// A session with the time of its last activity.
@@ -168,7 +172,7 @@ impl Orders {
         let last = (rest.len() > limit).then(|| rest[limit - 1]);
         if last.is_some() {
             let mut orders = self.0.lock();
-            if orders.len() >= ORDERS_MAX {
+            while orders.len() >= ORDERS_MAX || orders.iter().map(|(_, one)| one.len()).sum::<usize>() > POSITIONS_MAX {
                 orders.pop_front();
             }
             orders.push_back((listing, order));
