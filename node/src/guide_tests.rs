@@ -95,7 +95,7 @@ fn find_field_error(document: &Value, schema: &Value, fields: &Map<String, Value
 
 #[test]
 fn every_json_example_of_the_guides_fits_its_route() {
-    let document = serde_json::to_value(node_api::document()).unwrap();
+    let document = node_api::document();
     let (mut checked, mut wrong) = (0, Vec::new());
     for name in GUIDES {
         for (line, route, json) in examples(&guide(name)) {

@@ -105,7 +105,7 @@ impl<S: Services> Turn<'_, S> {
 }
 
 fn ends_conversation(entry: &Entry) -> bool {
-    entry.actions.iter().any(|action| matches!(action, knowledge::Action::Close(_) | knowledge::Action::Handoff { .. }))
+    entry.actions.iter().any(|action| matches!(action, knowledge::Action::Close(_) | knowledge::Action::Handoff(_)))
 }
 
 fn clauses(text: &str) -> Vec<String> {

@@ -95,9 +95,9 @@ impl<S: Services> Turn<'_, S> {
                 Action::Label(label) => answer.acts.push(Act::Label { label, on: true }),
                 Action::Note(text) => answer.acts.push(Act::Note { text, mentions: Vec::new() }),
                 Action::Close(reason) => answer.close = Some(reason),
-                Action::Handoff { team } => {
+                Action::Handoff(handoff) => {
                     answer.record.handoff = Some(HandoffReason::Entry);
-                    answer.team = team.and_then(|team| team.parse().ok());
+                    answer.team = handoff.team.and_then(|team| team.parse().ok());
                 }
             }
         }

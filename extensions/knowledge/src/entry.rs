@@ -147,7 +147,12 @@ impl Origin {
 
     /// Removes the titles and headings, which need `Feature::Websites`.
     pub fn remove_context(&mut self) {
-        (self.title, self.headings, self.repeated, self.other_titles) = Default::default();
+        self.remove_titles();
+        self.repeated = false;
+    }
+
+    fn remove_titles(&mut self) {
+        (self.title, self.headings, self.other_titles) = Default::default();
     }
 }
 
@@ -161,14 +166,19 @@ pub enum Action {
     /// Adds this text as a private note.
     Note(String),
     /// Hands the conversation off to agents.
-    Handoff {
-        /// The team that gets the conversation. Default: the bot's team.
-        #[serde(default)]
-        #[schema(example = "t3")]
-        team: Option<String>,
-    },
+    Handoff(EntryHandoff),
     /// Closes the conversation, with this reason.
     Close(String),
+}
+
+/// Where an entry hands the conversation off to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EntryHandoff {
+    /// The team that gets the conversation. Default: the bot's team.
+    #[serde(default)]
+    #[schema(example = "t3")]
+    pub team: Option<String>,
 }
 
 impl Default for Entry {
@@ -236,6 +246,10 @@ impl Entry {
 
     /// Removes the title and headings if the entry is too large with them, and then a file's origin too.
     pub(crate) fn fit_source(&mut self) {
+        if json_bytes(self) > ENTRY_BYTES_MAX {
+            // `repeated` stays if it fits, because it shows that other pages have the text.
+            self.source.iter_mut().for_each(Origin::remove_titles);
+        }
         if json_bytes(self) > ENTRY_BYTES_MAX {
             self.source.iter_mut().for_each(Origin::remove_context);
         }
@@ -321,7 +335,9 @@ impl Action {
                 Err(format!("a label must be 1 to {LABEL_BYTES_MAX} bytes long, without control characters"))
             }
             Self::Note(note) if note.trim().is_empty() => Err("a note must not be empty".into()),
-            Self::Handoff { team: Some(team) } if !is_team_id(team) => Err("team must be a team ID, such as t3".into()),
+            Self::Handoff(EntryHandoff { team: Some(team) }) if !is_team_id(team) => {
+                Err("team must be a team ID, such as t3".into())
+            }
             Self::Close(reason) if reason.len() > REASON_BYTES_MAX || reason.contains(char::is_control) => {
                 Err(format!(
                     "a reason for closing must be at most {REASON_BYTES_MAX} bytes long, without control characters"
@@ -382,7 +398,7 @@ mod tests {
         assert_eq!(entry, Entry { answer: "Yes".into(), ..Entry::default() });
         let actions = json!([{"label": "a"}, {"note": "b"}, {"handoff": {"team": null}}, {"close": "c"}]);
         assert_eq!(json!(from_value::<Vec<Action>>(actions.clone()).unwrap()), actions);
-        assert_eq!(from_value::<Action>(json!({"handoff": {}})).unwrap(), Action::Handoff { team: None });
+        assert_eq!(from_value::<Action>(json!({"handoff": {}})).unwrap(), Action::Handoff(EntryHandoff { team: None }));
         assert!(from_value::<Action>(json!({"handoff": {"agent": "a1"}})).is_err());
         assert!(from_value::<Entry>(json!({"answer": "Yes", "question": "Open?"})).is_err());
         assert!(from_value::<Entry>(json!({})).is_err());

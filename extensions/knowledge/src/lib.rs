@@ -16,7 +16,7 @@ mod value_type;
 
 pub use detect::Pattern;
 pub use entry::{
-    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, Origin, PAGE_BYTES_MAX,
+    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, EntryHandoff, NAME_BYTES_MAX, Origin, PAGE_BYTES_MAX,
     QUESTION_BYTES_MAX, QUESTIONS_MAX, Visibility, check_category, check_name,
 };
 pub use flow::{Button, Prompt};

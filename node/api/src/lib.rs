@@ -2,8 +2,9 @@
 //! The routes for conversations, customers, routing, content, bots and reports are in `node/helpdesk`.
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
-// The route table and its access check.
+// The route table, its access check and its OpenAPI document.
 mod guard;
+mod openapi;
 mod routes;
 
 // The routes that need no agent's token or API key.
@@ -36,41 +37,21 @@ pub use node_helpdesk::customers::visitors::erase_all_sessions as erase_visitor;
 pub use node_helpdesk::reports::median_response_ms;
 pub use node_helpdesk::routing::dry_run::{DryRunBody, local_dry_run};
 pub use node_helpdesk::routing::seat::{OwnSeat, local_seat};
+pub use openapi::document;
 pub use routes::table;
 pub use settings::logo::LOGO_OWNER;
 
-use crate::gateway::open_routes;
 use actix_web::HttpResponse;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, ServiceConfig};
 use node_services::auth::access::Access;
 use node_services::http::extractors::limits;
-use node_services::http::openapi::build_document;
 use node_services::http::registry::{register, register_public};
-use node_services::http::route::{Open, Route};
+use node_services::http::route::Route;
 use std::sync::LazyLock;
-use utoipa::openapi::OpenApi;
-
-/// The OpenAPI document of a site's API, including the visitor routes and the public routes.
-pub fn document() -> OpenApi {
-    let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
-        credential determines the site. See docs/REST.md.";
-    let mut document = build_document("Everdesk API", about, &table(), |route| route.access.description());
-    let routes = open_routes();
-    let mut open =
-        build_document("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
-    for route in routes.iter().filter(|route| route.access == Open::Anyone) {
-        let item = open.paths.paths.get_mut(route.path);
-        let operations = item.map(|item| [&mut item.get, &mut item.post]).into_iter().flatten().flatten();
-        // An empty list means that no token is needed.
-        operations.for_each(|operation| operation.security = Some(Vec::new()));
-    }
-    document.merge(open);
-    document
-}
 
 /// Built on first use.
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect("the document is plain data"));
+static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_string());
 
 /// The paths that consoles request most. The router tries all paths in order, and each one with a parameter costs a
 /// regular expression match, so these come first, in this order. They must not take requests from another route.
@@ -126,6 +107,7 @@ fn register_guarded(config: &mut ServiceConfig, routes: &'static [Route<Access>]
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::gateway::open_routes;
     use actix_web::dev::ResourceDef;
 
     #[test]

@@ -23,6 +23,7 @@ pub fn table() -> Vec<Route<Access>> {
         settings::appearance::routes(),
         settings::logo::routes(),
         settings::embedding_pages::routes(),
+        settings::wechat_files::routes(),
         settings::storage_quota::routes(),
         settings::audit::routes(),
         settings::imports::routes(),
@@ -129,7 +130,7 @@ mod tests {
 
     #[test]
     fn openapi_lists_every_route_and_status() {
-        let document = serde_json::to_value(super::super::document()).unwrap();
+        let document = super::super::document();
         for route in table() {
             let operation = &document["paths"][route.path][route.method.name().to_lowercase()];
             let mut statuses: BTreeSet<u16> = route.refusals();
@@ -141,7 +142,7 @@ mod tests {
 
     #[test]
     fn openapi_all_of_parts_allow_additional_properties() {
-        let document = serde_json::to_value(super::super::document()).unwrap();
+        let document = super::super::document();
         let schemas = document["components"]["schemas"].as_object().unwrap();
         let all = schemas.values().filter_map(|schema| schema["allOf"].as_array());
         let parts: Vec<&serde_json::Value> = all.flatten().collect();

@@ -34,7 +34,7 @@ pub use models::{ModelStatus, Search, model_chunks};
 pub use opening::Opening;
 pub use questions::{turns, user_of};
 pub use site::Site;
-pub use webhook::QUESTION_KIND;
+pub use webhook::{QUESTION_KIND, QuestionPayload};
 
 use bots::Response;
 use cluster::node::ClusterNode;

@@ -7,10 +7,50 @@ use bots::Message;
 use chat::SessionView;
 use cluster::shard::now_ms;
 use node_services::webhooks::sign;
-use proto::ids::SessionId;
-use serde_json::json;
+use proto::ids::{BotId, SessionId, VisitorId};
+use proto::model::identity::SignedIdentity;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 pub const QUESTION_KIND: &str = "question";
+
+/// A visitor's question that is posted to a custom bot.
+#[derive(Serialize, ToSchema)]
+pub struct QuestionPayload<'a> {
+    /// The same as the `webhook-id` header.
+    id: &'a str,
+    /// Always `question`.
+    #[serde(rename = "type")]
+    kind: &'a str,
+    /// In milliseconds since 1970.
+    timestamp: u64,
+    site: &'a str,
+    #[schema(value_type = String)]
+    visitor: VisitorId,
+    /// Null unless the visitor has signed in.
+    identity: Option<&'a SignedIdentity>,
+    question: WebhookQuestion<'a>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct WebhookQuestion<'a> {
+    #[schema(value_type = String)]
+    session: SessionId,
+    /// The `seq` of the visitor's last message. Send it with the answer.
+    question_seq: u64,
+    /// The visitor's unanswered messages, one per line.
+    text: String,
+    bot: QuestionBot<'a>,
+    /// When the conversation is handed off without an answer, in milliseconds since 1970.
+    deadline: u64,
+}
+
+#[derive(Serialize, ToSchema)]
+struct QuestionBot<'a> {
+    #[schema(value_type = String)]
+    id: BotId,
+    name: &'a str,
+}
 
 impl Bots {
     /// Returns whether a webhook accepted the question.
@@ -26,18 +66,24 @@ impl Bots {
         let (id, at_ms) = (format!("{}-question", node.outgoing_ids().question(session, bot.asked_seq)), now_ms());
         drop(node);
         let text = messages.iter().map(|message| message.text.as_str()).collect::<Vec<_>>().join("\n");
-        let question = json!({
-            "session": session,
-            "question_seq": bot.asked_seq,
-            "text": text,
-            "bot": { "id": bot.bot, "name": bot.name },
-            "deadline": bot.due_ms,
-        });
-        let body = json!({
-            "id": id, "type": QUESTION_KIND, "timestamp": at_ms, "site": site, "visitor": view.visitor,
-            "identity": view.identity, "question": question,
-        });
-        let (body, site) = (body.to_string(), &site);
+        let question = WebhookQuestion {
+            session,
+            question_seq: bot.asked_seq,
+            text,
+            bot: QuestionBot { id: bot.bot, name: &bot.name },
+            deadline: bot.due_ms,
+        };
+        let site = site.as_str();
+        let payload = QuestionPayload {
+            id: &id,
+            kind: QUESTION_KIND,
+            timestamp: at_ms,
+            site,
+            visitor: view.visitor,
+            identity: view.identity.as_ref(),
+            question,
+        };
+        let body = serde_json::to_string(&payload).expect("a payload is plain data");
         let sends = receivers.into_iter().flatten().map(|(url, secrets)| {
             let request = http::Request::post(url)
                 .extension(host::NoSecret)

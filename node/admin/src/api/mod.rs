@@ -37,6 +37,7 @@ pub mod verdict;
 pub(crate) use guard::OperatorGuard;
 pub use routes::table;
 
+use node_services::http::portable_openapi::portable;
 use actix_web::ResponseError;
 use actix_web::web::{self, Json, ServiceConfig};
 use node_base::http::problem::Problem;
@@ -65,7 +66,7 @@ pub fn configure(config: &mut ServiceConfig) {
     let (json, payload, query, path) = limits();
     config.app_data(json).app_data(payload).app_data(query).app_data(path);
     static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
-    static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(document);
+    static DOCUMENT: LazyLock<serde_json::Value> = LazyLock::new(|| portable(&document()));
     register::<OperatorGuard, _>(config, &TABLE, |resource| resource);
     // Metrics are also served here, for any token, so that they need not be public on the client listener.
     register_authenticated::<OperatorGuard>(config, "/metrics", web::get().to(node_services::health::render_metrics));

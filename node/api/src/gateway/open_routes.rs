@@ -165,6 +165,7 @@ fn site_key_route() -> Route<Open> {
 mod tests {
     use super::*;
     use node_services::http::openapi::build_document;
+    use node_services::http::portable_openapi::portable;
     use node_services::http::route::{assert_routes_documented, assert_unique_schema_names};
     use std::collections::BTreeSet;
 
@@ -179,8 +180,8 @@ mod tests {
     fn openapi_includes_open_routes_without_name_conflicts() {
         let table = open_routes();
         assert_unique_schema_names(&table);
-        let document = serde_json::to_value(crate::document()).unwrap();
-        let alone = serde_json::to_value(build_document("", "", &table, |_| String::new())).unwrap();
+        let document = crate::document();
+        let alone = portable(&build_document("", "", &table, |_| String::new()));
         for (name, schema) in alone["components"]["schemas"].as_object().unwrap() {
             assert_eq!(&document["components"]["schemas"][name], schema, "{name}: rename the schema with `as`");
         }
@@ -195,7 +196,7 @@ mod tests {
 
     #[test]
     fn openapi_lists_all_scopes_and_event_kinds() {
-        let document = serde_json::to_value(crate::document()).unwrap();
+        let document = crate::document();
         let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
         let kinds = [&proto::client::EVENT_KINDS[..], &[node_bots::QUESTION_KIND]].concat();
         for (schema, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {

@@ -15,7 +15,7 @@ use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
-use node_services::http::extractors::Answer;
+use node_services::http::extractors::{Answer, Fields};
 use node_services::http::json_errors;
 use node_services::http::route::Route;
 use node_services::resources::write_many;
@@ -196,15 +196,14 @@ async fn set(
     Tenant(site): Tenant,
     caller: ReqData<Caller>,
     path: Path<NamePath>,
-    Named(mut body): Named<Value>,
+    Named(Fields(mut fields, _)): Named<Fields<Entry>>,
 ) -> Answer<SavedEntry> {
     let base = current_base(&app, &bots, site).await?;
     let name = stored_name(&base, &path.name);
-    if let (Some(stored), Some(fields)) = (name.as_ref().ok().and_then(|it| base.entries.get(it)), body.as_object_mut())
-    {
-        stored.keep_new_fields(fields);
+    if let Some(stored) = name.as_ref().ok().and_then(|it| base.entries.get(it)) {
+        stored.keep_new_fields(&mut fields);
     }
-    let entry: Entry = json_errors::from_value(&body)?;
+    let entry: Entry = json_errors::from_value(&Value::Object(fields))?;
     entry.validate().map_err(Problem::refused)?;
     let name = name?;
     actions::check_call(&caller.who, &base, &name, &entry)?;

@@ -10,6 +10,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::credentials::Permit;
+use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::stream_limits::StreamPermit;
@@ -96,8 +97,7 @@ pub struct EventView {
     pub id: String,
     #[schema(value_type = String)]
     pub visitor: VisitorId,
-    /// The event, in the format that agents receive. See `event` in docs/PROTOCOL.md.
-    #[schema(value_type = Object)]
+    #[schema(value_type = SessionEvent)]
     pub event: client::Event<'static>,
 }
 

@@ -12,6 +12,7 @@ use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::unexpected;
@@ -49,7 +50,7 @@ pub struct ExportedSession {
     conversation: Conversation,
     /// The first page of the events, in the format that agents receive. If the last one is not at `conversation.head`,
     /// continue with `GET /v1/conversations/{session}/events`.
-    #[schema(value_type = Vec<Object>)]
+    #[schema(value_type = Vec<SessionEvent>)]
     events: Vec<client::Event<'static>>,
     /// The headers of the emails among `events`.
     emails: Vec<EmailHeadersView>,

@@ -9,6 +9,7 @@ use node_base::http::paging::{id_of, limit};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
+use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::session_list::{SessionsRequest, find_sessions};
@@ -134,8 +135,8 @@ pub struct HistoryQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct HistoryView {
-    /// The events, oldest first and without gaps, in the format that agents receive. See `event` in docs/PROTOCOL.md.
-    #[schema(value_type = Vec<Object>)]
+    /// The events, oldest first and without gaps.
+    #[schema(value_type = Vec<SessionEvent>)]
     pub events: Vec<client::Event<'static>>,
     /// The sequence number of the latest event.
     pub head: u64,

@@ -47,8 +47,22 @@ pub fn routes() -> Vec<Route<Access>> {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct BlockedView {
     pub name: String,
-    #[serde(flatten)]
-    pub blocked: Blocked,
+    /// The blocked network. An entry has either this or `word`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub network: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub word: Option<String>,
+}
+
+impl BlockedView {
+    fn new(name: String, blocked: Blocked) -> BlockedView {
+        match blocked {
+            Blocked::Network(network) => BlockedView { name, network: Some(network.to_string()), word: None },
+            Blocked::Word(word) => BlockedView { name, network: None, word: Some(word) },
+        }
+    }
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -64,7 +78,7 @@ pub struct BlocklistPath {
 
 async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView> {
     let all: Vec<(String, Blocked)> = resources::all(&app, site, ItemKind::Blocked).await?;
-    let blocked = all.into_iter().map(|(name, blocked)| BlockedView { name, blocked }).collect();
+    let blocked = all.into_iter().map(|(name, blocked)| BlockedView::new(name, blocked)).collect();
     Ok(Json(BlocklistView { blocked }))
 }
 
@@ -79,7 +93,7 @@ async fn set(
         return Err(Problem::refused(fault));
     }
     let name = resources::put(&app, site, ItemKind::Blocked, name, Some(&blocked)).await?;
-    Ok(Json(BlockedView { name, blocked }))
+    Ok(Json(BlockedView::new(name, blocked)))
 }
 
 /// Succeeds even if there is no such entry.

@@ -19,6 +19,7 @@ use node_services::app::App;
 use node_services::audit::new_action_id;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::restore_record::record_for_restore;
+use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
 use node_services::http::route::Route;
@@ -210,9 +211,8 @@ pub struct Export {
     /// The other sessions: merged ones, oldest first, and email threads and linked sessions. If there are more than
     /// 10,000, each page lists up to 1,000 that include those of its events: combine the pages by `session`.
     pub earlier: Vec<Conversation>,
-    /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
-    /// See `event` in docs/PROTOCOL.md.
-    #[schema(value_type = Vec<Object>)]
+    /// All events, oldest first: those of `earlier`, then those of `session`.
+    #[schema(value_type = Vec<SessionEvent>)]
     pub events: Vec<client::Event<'static>>,
     /// The headers of the emails among `events`. Omitted if there are none.
     #[serde(skip_serializing_if = "Vec::is_empty")]

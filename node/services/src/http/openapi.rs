@@ -10,7 +10,9 @@ use utoipa::openapi::KnownFormat::Binary;
 use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{HttpMethod, OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItemBuilder};
 use utoipa::openapi::request_body::RequestBodyBuilder;
-use utoipa::openapi::schema::{AdditionalProperties, ArrayBuilder, ObjectBuilder, SchemaFormat, SchemaType, Type};
+use utoipa::openapi::schema::{
+    AdditionalProperties, ArrayBuilder, Object, ObjectBuilder, SchemaFormat, SchemaType, Type,
+};
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{
     Components, ComponentsBuilder, Content, InfoBuilder, OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required,
@@ -100,10 +102,9 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
         operation = operation.parameter(key_parameter());
     }
     if route.has_file {
-        let file = || ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
-        let form = ObjectBuilder::new().property("file", file().format(Some(SchemaFormat::KnownFormat(Binary))));
+        let form = ObjectBuilder::new().property("file", body_schema("application/octet-stream")).required("file");
         let body = RequestBodyBuilder::new()
-            .content("application/octet-stream", Content::new(Some(file().build())))
+            .content("application/octet-stream", Content::new(Some(body_schema("application/octet-stream"))))
             .content("multipart/form-data", Content::new(Some(form.build())));
         operation = operation.request_body(Some(body.build()));
     }
@@ -118,8 +119,7 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
         Success::Json(shape) => success = success.content("application/json", Content::new(Some(reference(shape)))),
         Success::Other(types) => {
             for kind in *types {
-                let text = ObjectBuilder::new().schema_type(SchemaType::new(Type::String)).build();
-                success = success.content(*kind, Content::new(Some(text)));
+                success = success.content(*kind, Content::new(Some(body_schema(kind))));
             }
         }
         Success::Nothing => {}
@@ -135,6 +135,13 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
         operation = operation.response(status.to_string(), refusal.build());
     }
     operation
+}
+
+/// The schema of a body that has no type of its own.
+fn body_schema(content_type: &str) -> Object {
+    let is_text = content_type.starts_with("text/") || content_type == "application/json";
+    let format = (!is_text).then_some(SchemaFormat::KnownFormat(Binary));
+    ObjectBuilder::new().schema_type(SchemaType::new(Type::String)).format(format).build()
 }
 
 fn reference(shape: &Shape) -> Ref {

@@ -28,8 +28,15 @@ const HASH_CHARS: usize = 64;
 pub enum Given {
     /// A JSON Web Token signed with HS256, with the claims `sub`, `aud`, `exp` and `jti`.
     Token(String),
-    /// A user identifier and its hex-encoded HMAC-SHA256.
-    Hmac { user: String, hash: String },
+    Hmac(HmacProof),
+}
+
+/// A user identifier and its hex-encoded HMAC-SHA256.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HmacProof {
+    user: String,
+    hash: String,
 }
 
 /// A visitor whose identity was verified.
@@ -87,7 +94,7 @@ pub fn verify(
     }
     match given {
         Given::Token(token) => verify_token(keys, site, token, now_ms),
-        Given::Hmac { user, hash } => verify_hmac(keys, user, hash, now_ms),
+        Given::Hmac(HmacProof { user, hash }) => verify_hmac(keys, user, hash, now_ms),
     }
 }
 
@@ -314,7 +321,7 @@ mod tests {
         let as_shown = token(encode_key(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
         assert_eq!(check(as_shown).unwrap().signed_by, secret);
         let hash = hex::encode(sign(encode_key(&secret).as_bytes(), "u17"));
-        let given = Given::Hmac { user: "u17".into(), hash };
+        let given = Given::Hmac(HmacProof { user: "u17".into(), hash });
         assert_eq!(verify(&keys(), "shop", &given, NOW_MS).unwrap().signed_by, secret);
     }
 
@@ -407,7 +414,7 @@ mod tests {
     #[test]
     fn only_the_correct_hmac_verifies_a_user() {
         let hash = hex::encode(sign(&[2; 32], "u17"));
-        let given = |user: &str, hash: &str| Given::Hmac { user: user.to_owned(), hash: hash.to_owned() };
+        let given = |user: &str, hash: &str| Given::Hmac(HmacProof { user: user.to_owned(), hash: hash.to_owned() });
         let check = |given: Given| verify(&keys(), "shop", &given, NOW_MS);
         let first = check(given("u17", &hash)).unwrap();
         assert_eq!(first.identity.get("user"), Some("u17"));
