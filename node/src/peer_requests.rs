@@ -50,7 +50,9 @@ use node_sockets::calls::session_list::{self, SessionsRequest};
 use node_sockets::calls::sessions::{SessionRequest, SessionView};
 use node_sockets::notices::{self, AgentActivityRequest, NoticeRecipientsRequest};
 use node_sockets::reads::customer_activity::{self, KeeperRequest, LastActivityRequest};
-use node_sockets::reads::customers::{self, CustomerRequest, DirectoryScanRequest, MatchesRequest};
+use node_sockets::reads::customers::{
+    self, CustomerRequest, DirectoryScanRequest, MatchesRequest, SessionPrefixRequest,
+};
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
 use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
@@ -164,6 +166,7 @@ handlers! {
     LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
     KeeperRequest => |request| customer_activity::keeper(node, request.session).await,
     MatchesRequest => |request| read(node, move |node| customers::local_matches(node, &request)).await,
+    SessionPrefixRequest => |request| read(node, move |node| customers::local_with_prefix(node, &request)).await,
     SessionDetailsRequest => |request| known_customer::local_details(node, request).await,
     RouteFactsRequest => |request| read(node, move |node| known_customer::local_route_facts(node, request.site)).await,
     DirectoryScanRequest => |_| read(node, customers::local_scans).await,

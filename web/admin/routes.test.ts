@@ -9,8 +9,7 @@ import { sections } from './sections.ts'
 const PAGES: Record<string, readonly string[]> = {
   appearance: ['GET /v1/appearance', 'PUT /v1/appearance', 'PUT /v1/appearance/logo'],
   install: ['GET /v1/appearance/pages'],
-  // The page builds the link itself.
-  link: [],
+  link: ['GET /v1/wechat-files', 'PUT /v1/wechat-files'],
   channels: [
     ...['GET /v1/channel-accounts', 'PUT /v1/channel-accounts/{name}', 'DELETE /v1/channel-accounts/{name}'],
     ...['POST /v1/channel-accounts/{name}/test', 'POST /v1/channel-accounts/{name}/authorize'],
@@ -66,6 +65,7 @@ const PAGES: Record<string, readonly string[]> = {
     ...['GET /v1/webhooks', 'GET /v1/webhooks/{name}', 'PUT /v1/webhooks/{name}', 'DELETE /v1/webhooks/{name}'],
     ...['POST /v1/webhooks/{name}/secret', 'GET /v1/webhooks/{name}/dead', 'POST /v1/webhooks/{name}/replay'],
     ...['DELETE /v1/webhooks/{name}/dead/{letter}', 'GET /v1/webhooks/{name}/deliveries'],
+    'POST /v1/webhooks/{name}/test',
   ],
   plugins: [
     ...['GET /v1/plugins', 'GET /v1/plugins/{name}', 'PUT /v1/plugins/{name}', 'DELETE /v1/plugins/{name}'],
@@ -115,6 +115,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'the import command sends its batches': ['POST /v1/imports'],
   'the export command reads in bulk': ['GET /v1/export/sessions'],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
+  'other systems create tickets': ['POST /v1/tickets'],
   'other systems read the event stream': ['GET /v1/events'],
   'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
   'the page exports and erases the whole customer': [

@@ -264,7 +264,11 @@ fn may_join(user: Option<SessionId>, tree: &Tree) -> bool {
         && !tree.members.iter().any(is_other_user)
 }
 
-async fn trees(source: &impl CustomerSource, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<Tree>, Error> {
+pub(crate) async fn trees(
+    source: &impl CustomerSource,
+    site: SiteId,
+    sessions: Vec<SessionId>,
+) -> Result<Vec<Tree>, Error> {
     let query = DirectoryQuery::Trees(sessions);
     Ok(match source.call_shard(Target::Desk(site), ShardCall::Directory { site, query }).await? {
         ShardReply::Directory(DirectoryAnswer::Trees(trees)) => trees,

@@ -14,7 +14,7 @@ use crate::recall::recall;
 use crate::review::{add_file_note, is_for_review, leave_out_for_review};
 use crate::successor::{self, Delivered};
 use crate::wire::one_line;
-use crate::{Account, Client, Failure, LeftOut, Reason, Reference, window};
+use crate::{Account, Client, Failure, LeftOut, Reason, Reference, user_link, window};
 use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
 use host::{Error, Host};
@@ -212,6 +212,7 @@ async fn store_message(
             open(host, account, &from).await?;
         }
         if written.is_some() && state.earlier.is_none() {
+            Box::pin(user_link::link(host, account, &from.user)).await?;
             customer::if_available(host, Box::pin(customer::route_message(host, visitor, &state))).await;
         }
         let earlier = state.earlier.as_ref().map(|(device, _)| device.as_str());

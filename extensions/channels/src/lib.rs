@@ -27,6 +27,7 @@ pub mod rating;
 mod recall;
 mod review;
 mod successor;
+mod user_link;
 /// Approved messages with variables.
 pub mod templates;
 pub mod window;

@@ -144,6 +144,14 @@ function Steps(props: MailboxStepsProps) {
             />
           ))}
         </div>
+        {platform === 'api' && (
+          <Switch
+            label={t('channel_account.link_users')}
+            hint={t('channel_account.link_users_hint')}
+            isOn={fields.link_users === 'on'}
+            onSwitch={isOn => change({ fields: { ...fields, link_users: isOn ? 'on' : '' } })}
+          />
+        )}
       </li>
       <li>
         <h3>{t('channel_account.connect')}</h3>

@@ -51,6 +51,18 @@ it('hides the attributes that are recorded at sign-in', () => {
   expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan'])
 })
 
+it("hides an integration's attribute changes, but not those of agents, bots and rules", () => {
+  const change = { kind: 'attribute', from: { kind: 'system' }, value: 'x' } as const
+  const events = eventsOf(
+    { ...change, whose: 'visitor', name: 'last_order' },
+    { ...change, whose: 'conversation', name: 'cart' },
+    { ...change, name: 'plan', from: fern },
+    { ...change, name: 'order', bot: { id: 'b1', name: 'Bot' } },
+    { ...change, name: '$rule' },
+  )
+  expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan', 'order', '$rule'])
+})
+
 it('adds trimmed lines to their email, or shows them as a note if the email is not loaded', () => {
   const note = {
     kind: 'note',

@@ -184,7 +184,15 @@ export function buildTimeline(input: TimelineInput): TimelineItem[] {
   }
   const waiting = [...input.failed, ...input.unsent].sort((a, b) => a.at - b.at)
   for (const entry of waiting) addUnsent(items, messages, entry, input)
-  return items
+  // They are removed last, because a handoff card lists the conversation's attributes.
+  return items.filter(item => !isIntegrationUpdate(item))
+}
+
+/** The visitor panel shows the current value. Names with `$` are ticket fields, and email cards handle the subject. */
+function isIntegrationUpdate(item: TimelineItem): boolean {
+  if (item.kind !== 'activity' || item.activity !== 'attribute') return false
+  const { name = '', by, from, bot } = item.event
+  return (by ?? from)?.kind === 'system' && !bot && !name.startsWith('$') && name !== 'subject'
 }
 
 /** The server empties the note about what was left out of a recalled email, but sends no event for that note. */

@@ -7,6 +7,7 @@ import { attributeTitle } from '../attribute-title.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
+import { attributeHref } from './attribute-href.ts'
 import { type FormField, inLanguage, useFormFields } from './form-fields.ts'
 import type { Customer } from './use-customer.ts'
 import { useVisitorWords, type VisitorKey } from './words.ts'
@@ -72,12 +73,20 @@ export function Details({ view: own, online, conversation, linked, only, childre
       ) : rows.length > 0 || children ? (
         <dl class="detail-list">
           {children}
-          {rows.map(([name, value]) => (
+          {rows.map(([name, value, href]) => (
             <div key={`${name} ${value}`}>
               <dt dir="auto" title={name}>
                 {name}
               </dt>
-              <dd dir="auto">{value}</dd>
+              <dd dir="auto">
+                {href ? (
+                  <a href={href} target="_blank" rel="noopener noreferrer">
+                    {value}
+                  </a>
+                ) : (
+                  value
+                )}
+              </dd>
             </div>
           ))}
         </dl>
@@ -88,6 +97,8 @@ export function Details({ view: own, online, conversation, linked, only, childre
   )
 }
 
+type Row = readonly [title: string, value: string, href?: string | null]
+
 const titleOf = ({ title, name }: AttributeView) => sanitizeName(title || name)
 
 function rowsOf(
@@ -97,7 +108,7 @@ function rowsOf(
   fields: readonly FormField[],
   only: Whose | undefined,
   t: ReturnType<typeof useVisitorWords>,
-): (readonly [string, string])[] {
+): Row[] {
   const fact = (name: string) => view.facts.find(each => each.name === name)?.value
   const region = online?.country ?? fact('country')
   const place = [online?.city, region && displayName('region', region, t)].filter(Boolean).join(', ')
@@ -112,7 +123,7 @@ function rowsOf(
         const known = attributes.find(each => each.whose === whose && each.name === name)
         const shown =
           known?.type === 'boolean' ? t(value === 'true' ? 'visitor.yes' : 'visitor.no') : sanitizeName(value)
-        return [known ? titleOf(known) : attributeTitle(name, [], t), shown] as const
+        return [known ? titleOf(known) : attributeTitle(name, [], t), shown, attributeHref(value)] as const
       }),
   )
   if (only === 'conversation') return attributeRows.filter(([, value]) => value)

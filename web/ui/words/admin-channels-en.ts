@@ -16,6 +16,9 @@ export const adminChannelsEn = {
   'channel_account.received': 'Last message: {time}',
   'channel_account.signed_out': 'This mailbox is signed out. Open it and sign in again. Emails wait until then.',
   'channel_account.error': 'Last error ({time}):',
+  'channel_account.link_users': 'Link users to customers',
+  'channel_account.link_users_hint':
+    'Turn this on if the app sends the same user IDs as your website and your imports.',
   'channel_account.credentials': 'Enter the credentials',
   'channel_account.connect': 'Connect the platform',
   'channel_account.check': 'Check the credentials',

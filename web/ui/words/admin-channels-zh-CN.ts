@@ -15,6 +15,8 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.received': '最近收到消息：{time}',
   'channel_account.signed_out': '此邮箱未登录。请打开它并重新登录，邮件会在登录后继续收发。',
   'channel_account.error': '最近的错误（{time}）：',
+  'channel_account.link_users': '将用户关联到客户',
+  'channel_account.link_users_hint': '如果应用发送的用户 ID 与网站和导入数据中的相同，请开启。',
   'channel_account.credentials': '填写凭据',
   'channel_account.connect': '配置平台',
   'channel_account.check': '检查凭据',

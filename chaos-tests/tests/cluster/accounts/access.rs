@@ -134,6 +134,9 @@ impl Resources {
             "conversations resend" => json!({ "seq": 1 }),
             "whatsapp open" => json!({ "phone": "+15550100199" }),
             "conversations fill-template" => json!({ "name": "shipped", "language": "en" }),
+            "tickets create" => {
+                json!({ "customer": { "email": "somebody@else.example" }, "subject": "Hi", "text": "Hi" })
+            }
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),
             "channels authorize" => json!({ "code": "a", "redirect_uri": self.receiver.url(), "code_verifier": "b" }),
@@ -155,10 +158,16 @@ fn content_body(words: &str) -> Option<Value> {
         "macros set" => json!({ "actions": [{ "note": "by somebody else" }] }),
         "triggers set" => json!({ "text": "by somebody else" }),
         "appearance set" => json!({ "name": "by somebody else" }),
+        "wechat-files set" => json!({ "files": [{ "name": unused_wechat_name(), "content": "bySomebodyElse0123" }] }),
         "canned set" => json!({ "text": "by somebody else" }),
         "automations set" | "automations preview" => json!({ "trigger": "rated", "actions": [{ "note": "other" }] }),
         _ => return None,
     })
+}
+
+/// Two sites cannot have files with the same name.
+fn unused_wechat_name() -> String {
+    format!("{:010}.txt", NAME_COUNTER.fetch_add(1, Ordering::Relaxed))
 }
 
 fn experiment(control: &str) -> Value {
@@ -204,6 +213,7 @@ async fn site_snapshot(addr: &str, owner: &str, resources: &Resources) -> anyhow
         "/v1/blocklist".to_owned(),
         "/v1/views".to_owned(),
         "/v1/appearance".to_owned(),
+        "/v1/wechat-files".to_owned(),
         "/v1/bots".to_owned(),
         "/v1/plugins".to_owned(),
         "/v1/experiments".to_owned(),
@@ -380,6 +390,8 @@ impl Callers {
                 (true, false) if path_contains("{device}") || path_contains("{image}") => response.status == 404,
                 // The encryption keys in the sample body are empty.
                 (true, false) if route.words.starts_with("end-to-end add") => response.status == 400,
+                // The site has no mailbox.
+                (true, false) if route.words == "tickets create" => response.status == 422,
                 // The body is not an email.
                 (true, false) if route.words == "mail receive" => response.status == 400,
                 // The file is empty.

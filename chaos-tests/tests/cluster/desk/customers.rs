@@ -70,6 +70,30 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
 }
 
 #[tokio::test]
+async fn upsert_clears_values_and_search_finds_a_visitors_label() -> anyhow::Result<()> {
+    let desk = Desk::start(&[]).await?;
+    desk.call_ok(&desk.owner, "PUT", "/v1/attributes/visitor/plan", Some(json!({ "type": "text" }))).await?;
+    let upsert = async |body: Value| desk.call_ok(&desk.owner, "POST", "/v1/customers", Some(body)).await;
+    upsert(json!({ "email": "mia@home.example", "attributes": { "plan": "trial" } })).await?;
+    upsert(json!({ "user": "17", "email": "mia@home.example", "phone": "12345", "attributes": { "plan": "pro" } }))
+        .await?;
+    let kept = upsert(json!({ "user": "17", "phone": null, "attributes": { "plan": null } })).await?;
+    ensure!(kept["phone"] == "12345" && kept["attributes"]["plan"] == "pro", "{kept}");
+    let cleared = upsert(json!({ "user": "17", "clear": ["plan", "phone"] })).await?;
+    ensure!(cleared["phone"].is_null() && cleared["attributes"] == json!({}), "{cleared}");
+    for name in ["user", "name", "unknown"] {
+        let body = json!({ "user": "17", "name": "Mia", "clear": [name] });
+        ensure!(desk.call(&desk.owner, "POST", "/v1/customers", Some(body)).await?.status == 422, "{name}");
+    }
+
+    let session = desk.start_chat("hello").await?.0.to_string();
+    let path = format!("/v1/customers?q=Visitor%20{}", session[..4].to_uppercase());
+    let found = desk.call_ok(&desk.ann_token, "GET", &path, None).await?;
+    ensure!(found["customers"][0]["session"] == session, "{found}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn edited_and_deleted_note_stays_hidden_from_the_visitor() -> anyhow::Result<()> {
     let desk = Desk::start(&[]).await?;
     // The visitor is on the agent's node, which passes events between its sockets without the leader.

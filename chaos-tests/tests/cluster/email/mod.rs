@@ -15,6 +15,7 @@ mod replies;
 /// Limits on inbound email, and how email over a limit is handled.
 mod reply_limits;
 mod site_isolation;
+mod submitted_tickets;
 mod threads;
 mod ticket_moves;
 mod tickets;

@@ -46,6 +46,7 @@ pub(crate) mod shard_host;
 mod signature;
 mod smime;
 mod thread;
+mod ticket;
 mod tnef;
 mod wrapped_credentials;
 
@@ -62,3 +63,4 @@ pub use outgoing::Batch;
 pub use placement::{email_pin, erased_thread_ids, import_pin, mark_as_side, message_pin, start_thread};
 pub use reply::{Received, Reply, Wrapping, extract_raw_email, fuzz, read};
 pub use reply_text::SentText;
+pub use ticket::{Submission, TicketIntake};

@@ -31,6 +31,8 @@ mod move_tests;
 mod restore_tests;
 #[path = "send_tests.rs"]
 mod send_tests;
+#[path = "ticket_tests.rs"]
+mod ticket_tests;
 
 const MIA: &str = "mia@example.org";
 const NOA: &str = "noa@example.org";

@@ -19,7 +19,7 @@ const SECRET_RULE: &str = "secret must be whsec_ followed by the Base64 of 24 to
 
 static SPEC: Spec = Spec {
     name: "api",
-    fields: &[Field::setting("url"), Field::secret("secret")],
+    fields: &[Field::setting("url"), Field::secret("secret"), Field::setting("link_users").optional()],
     body_bytes_max: 1 << 20,
     has_buttons: |text, _| !text.trim().is_empty(),
     ..Spec::DEFAULT
@@ -34,6 +34,9 @@ impl Platform for Api {
 
     fn validate(&self, account: &Account) -> Result<(), String> {
         parse_url("url", account.get("url"))?;
+        if !["", "on", "off"].contains(&account.get("link_users")) {
+            return Err("link_users must be on or off".into());
+        }
         key(account).map(drop).ok_or_else(|| SECRET_RULE.into())
     }
 

@@ -434,6 +434,9 @@ fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     if Provider::of(account).is_some() && !app.cluster.has(Feature::MailboxOauth) {
         return Err(Problem::refused("oauth is available after the upgrade is finalized"));
     }
+    if account.get("link_users") == "on" && !app.cluster.has(Feature::KnownCustomer) {
+        return Err(Problem::refused("link_users is available after the upgrade is finalized"));
+    }
     match account.settings.rating_text.len() {
         1.. if !app.cluster.has(Feature::ChannelRatings) => {
             return Err(Problem::refused("rating_text is available after the upgrade is finalized"));

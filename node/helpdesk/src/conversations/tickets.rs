@@ -10,12 +10,15 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::query::QueryTime;
 use node_services::http::redaction::conversation_for;
 use node_services::http::route::Route;
 use node_sockets::calls::conversation_actions::closed_by;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
 use node_sockets::calls::shards::call_session;
+use node_sockets::reads::inbox::Place;
 use node_sockets::reads::tickets::{PartialTickets, TicketPriority, TicketView, TicketsRequest};
+use node_sockets::site::desk::ChannelName;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
 use proto::model::ticket::TicketChange;
@@ -27,7 +30,8 @@ use utoipa::{IntoParams, ToSchema};
 pub fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Viewer, Scope::ReadConversations);
     let mut routes = vec![
-        Route::get("/v1/tickets", read, "tickets list", "Get tickets by session or by number", list),
+        Route::get("/v1/tickets", read, "tickets list", "List tickets, or get them by session or number", list)
+            .also(&[404]),
         Route::put(
             "/v1/conversations/{session}/ticket",
             Access::new(AgentRole::Agent, Scope::WriteConversations),
@@ -37,6 +41,7 @@ pub fn routes() -> Vec<Route<Access>> {
         )
         .unaudited(),
     ];
+    routes.extend(super::ticket_creation::routes());
     routes.extend(super::ticket_moves::routes());
     routes
 }
@@ -50,12 +55,48 @@ pub struct TicketsQuery {
     /// Returns the conversation with this number instead.
     #[param(nullable = false)]
     number: Option<u64>,
+    /// Filter by a comma-separated list of states. Default: all states.
+    #[param(pattern = "^(open|waiting|snoozed|bot|closed)(,(open|waiting|snoozed|bot|closed))*$", nullable = false)]
+    pub(super) state: Option<String>,
+    #[param(inline, nullable = false)]
+    pub(super) channel: Option<ChannelName>,
+    /// Filter by customer: the ID of any of their sessions.
+    #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
+    pub(super) customer: Option<String>,
+    /// Filter by the customer's user ID on your site.
+    #[param(max_length = 256, nullable = false)]
+    pub(super) user: Option<String>,
+    /// Return only tickets that last changed at or after this time: milliseconds since 1970, or a timestamp like
+    /// `2026-12-17T08:00:00Z`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    pub(super) from: Option<QueryTime>,
+    /// Return only tickets that last changed before this time. Accepts the same formats as `from`.
+    #[param(value_type = Option<u64>, nullable = false)]
+    pub(super) to: Option<QueryTime>,
+    /// The pagination cursor: the `next` value of the previous page.
+    #[param(max_length = 128, nullable = false)]
+    pub(super) after: Option<String>,
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    pub(super) limit: Option<usize>,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+impl TicketsQuery {
+    fn has_list_parameter(&self) -> bool {
+        [&self.state, &self.customer, &self.user, &self.after].iter().any(|text| text.is_some())
+            || self.channel.is_some()
+            || self.from.or(self.to).is_some()
+            || self.limit.is_some()
+    }
+}
+
+#[derive(Debug, Default, Serialize, ToSchema)]
 pub struct Tickets {
-    /// In the order requested. Unknown sessions and those without a conversation are omitted.
+    /// Last changed first, or in the order of `sessions`. Unknown sessions and those without a conversation are omitted.
     pub tickets: Vec<TicketView>,
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
+    #[schema(value_type = Option<String>)]
+    pub next: Option<Place>,
     /// Whether some tickets or numbers may be missing, because a shard has no leader or its leader runs an older
     /// release.
     pub partial: bool,
@@ -63,6 +104,10 @@ pub struct Tickets {
 
 async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<TicketsQuery>) -> Answer<Tickets> {
     let found = match (query.sessions.as_deref(), query.number) {
+        (None, None) => Box::pin(super::ticket_list::page(&app, site, &query)).await?,
+        _ if query.has_list_parameter() => {
+            return Err(Problem::bad_request("sessions and number cannot be combined with filters or paging"));
+        }
         (Some(sessions), None) => by_sessions(&app, site, session_ids(sessions)?).await?,
         (None, Some(number)) => by_number(&app, site, number).await?,
         _ => return Err(Problem::bad_request("specify either sessions or number")),
@@ -82,7 +127,7 @@ pub(crate) async fn by_sessions(app: &App, site: SiteId, sessions: Vec<SessionId
         Some(TicketView { number: number.map(|(.., number)| *number), customer, ..ticket.clone() })
     };
     let tickets = request.sessions.iter().filter_map(ticket_of).collect();
-    Ok(Tickets { tickets, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
+    Ok(Tickets { tickets, next: None, partial: is_partial(app, found.iter().flat_map(|part| &part.shards)) })
 }
 
 async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Problem> {
@@ -90,7 +135,7 @@ async fn by_number(app: &App, site: SiteId, number: u64) -> Result<Tickets, Prob
     let found: Vec<PartialTickets> = ask_leaders(app, &request).await?;
     let Some((session, conversation, _)) = found.iter().find_map(|part| part.numbers.first().copied()) else {
         let partial = is_partial(app, found.iter().flat_map(|part| &part.shards));
-        return Ok(Tickets { tickets: Vec::new(), partial });
+        return Ok(Tickets { partial, ..Tickets::default() });
     };
     let mut result = by_sessions(app, site, vec![session]).await?;
     // A restore may have lost the conversation.

@@ -2,7 +2,7 @@
 //! Invariant: every request is idempotent.
 
 use super::details::{Detail, checked_detail, visitor_of};
-use super::directory::{contacts, links, lookup, names, view};
+use super::directory::{contacts, if_exists, links, lookup, names, view};
 use super::find;
 use crate::customers::attributes::Definitions;
 use actix_web::http::StatusCode;
@@ -18,7 +18,7 @@ use node_services::http::redaction::{customer_for, is_placeholder};
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id, read_session};
 use node_sockets::calls::shards::{call_shard, done};
-use node_sockets::reads::customers::Customer;
+use node_sockets::reads::customers::{Customer, DETAILS};
 use node_sockets::site::storage_quota;
 use proto::ids::SessionId;
 use proto::log::command::{AgentRole, Command, Target};
@@ -80,7 +80,7 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
 }
 
 /// A customer to add or update. `session` or `user` identifies them, or else a known `email` or `phone`. Empty values
-/// are ignored.
+/// are ignored: use `clear` to remove one.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCustomer {
@@ -99,6 +99,29 @@ pub struct NewCustomer {
     #[serde(default)]
     #[schema(value_type = Object)]
     attributes: BTreeMap<String, Value>,
+    /// The values to remove: `name`, `email`, `phone`, or the names of attributes.
+    #[schema(max_items = 35)]
+    clear: Option<Vec<String>>,
+}
+
+/// Returns a removal for each name.
+fn checked_removals(names: &[String], values: &[Detail], definitions: &Definitions) -> Result<Vec<Detail>, Problem> {
+    if names.len() > ATTRIBUTES_MAX + DETAILS.len() {
+        return Err(Problem::refused("clear: must have at most 35 entries"));
+    }
+    let removal = |name: &String| {
+        let removal = match DETAILS.contains(&name.as_str()) {
+            true => (name.clone(), None),
+            false => definitions
+                .checked(Whose::Visitor, name, &Value::Null)
+                .map_err(|problem| Problem::refused(format!("clear: {}", problem.detail)))?,
+        };
+        if values.iter().any(|(set, _)| *set == removal.0) {
+            return Err(Problem::refused(format!("clear: {name} cannot be both set and cleared")));
+        }
+        Ok(removal)
+    };
+    names.iter().map(removal).collect()
 }
 
 fn checked<const N: usize>(
@@ -239,11 +262,41 @@ struct Upserted {
 
 /// Adds or updates one customer.
 async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer) -> Result<Upserted, Problem> {
-    let NewCustomer { session, user, name, email, phone, attributes } = new;
+    let NewCustomer { session, user, name, email, phone, attributes, clear } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
     let mut values =
         checked(caller, details.map(|(name, text)| (name, text.map(Value::String))), attributes, definitions)?;
     values.retain(|(_, value)| value.is_some());
+    let removals = checked_removals(&clear.unwrap_or_default(), &values, definitions)?;
+    values.extend(removals.iter().cloned());
+    let upserted = Box::pin(upsert_values(app, caller, session, values)).await?;
+    Box::pin(clear_linked(app, caller, upserted.session, removals)).await?;
+    Ok(upserted)
+}
+
+/// Removes attributes from the customer's other sessions too, which would otherwise supply their values. Addresses and
+/// numbers stay there, because they link those sessions.
+async fn clear_linked(app: &App, caller: &Caller, session: SessionId, mut values: Vec<Detail>) -> Result<(), Problem> {
+    values.retain(|(name, _)| !DETAILS.contains(&name.as_str()) && chat::further_identifier(name).is_none());
+    if values.is_empty() {
+        return Ok(());
+    }
+    for member in view::root(app, caller.site, session).await?.1.members {
+        if member.identifiers.merged_into.is_none() {
+            let change = CustomerChange::Set { by: caller.party(), create: None, values: values.clone() };
+            if_exists(store(app, caller, member.session, change).await)?;
+        }
+    }
+    Ok(())
+}
+
+/// Finds or creates the customer that `session` or the values identify, and stores the values.
+async fn upsert_values(
+    app: &App,
+    caller: &Caller,
+    session: Option<String>,
+    mut values: Vec<Detail>,
+) -> Result<Upserted, Problem> {
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
         let session = parse_session_id(session.trim())?;
         // The session ID identifies the customer, so `user` only restores the user ID from which it is derived.
@@ -290,6 +343,21 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
         names::refresh_if_named(app, caller.site, session, &values).await?;
     }
     Ok(Upserted { session, values, is_unreported: true })
+}
+
+/// Adds or updates the customer who has this user ID.
+pub(crate) async fn upsert_user(
+    app: &App,
+    caller: &Caller,
+    user: String,
+    name: Option<String>,
+    email: Option<String>,
+) -> Result<(), Problem> {
+    let details = [("user", Some(user)), ("name", name), ("email", email)];
+    let values = details.into_iter().filter(|(_, text)| text.is_some()).map(|(name, text)| (name.to_owned(), text));
+    let Upserted { session, values, .. } = upsert_values(app, caller, None, values.collect()).await?;
+    lookup::wait_for_reports(app, caller.site, vec![(session, values)]).await;
+    Ok(())
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {

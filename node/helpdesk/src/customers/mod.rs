@@ -56,6 +56,9 @@ pub struct CustomersQuery {
     /// Each word must appear in the customer's contact details, attributes or form fields. Partial words match.
     #[param(max_length = 128, nullable = false)]
     q: Option<String>,
+    /// Returns only the customer who has exactly this user ID on your site.
+    #[param(max_length = 256, nullable = false)]
+    user: Option<String>,
     /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 128, nullable = false)]
     after: Option<String>,
@@ -84,7 +87,14 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<CustomersQuery>
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    // The first page has the customers with exactly this address or number. The search for partial matches follows.
+    if let Some(user) = &query.user {
+        if query.q.is_some() || query.after.is_some() {
+            return Err(Problem::bad_request("user cannot be combined with q or after"));
+        }
+        let customers = Vec::from_iter(Box::pin(directory::lookup::by_user(&app, site, user)).await?);
+        return Ok(Json(Customers { customers, next: None, partial: false }));
+    }
+    // The first page has the customers with exactly this address, number or label. Partial matches follow.
     let exact = directory::lookup::exact(&app, site, query.q.as_deref().unwrap_or_default()).await;
     let exact = exact.ok().filter(|exact| exact.len() <= request.limit).unwrap_or_default();
     if request.after.is_none() && !exact.is_empty() {

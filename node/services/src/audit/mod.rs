@@ -129,6 +129,7 @@ pub async fn run_middleware<A, B: MessageBody + 'static>(
     next: Next<B>,
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
     if route.body.is_some()
+        && !route.has_large_body
         && let Err(error) = clean_json(&mut request).await
     {
         return Ok(request.into_response(Problem::from(error).error_response()));

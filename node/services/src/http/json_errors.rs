@@ -33,8 +33,14 @@ pub fn refusal(error: &JsonPayloadError, request: &HttpRequest) -> Problem {
 /// # Errors
 /// 400 with the path of the wrong field.
 pub fn from_value<T: DeserializeOwned>(value: &Value) -> Result<T, Problem> {
-    let json = value.to_string();
-    serde_json::from_str(&json).map_err(|error| describe(&error, json.as_bytes()))
+    from_slice(value.to_string().as_bytes())
+}
+
+/// Like `serde_json::from_slice`.
+/// # Errors
+/// 400 with the path of the wrong field.
+pub fn from_slice<T: DeserializeOwned>(json: &[u8]) -> Result<T, Problem> {
+    serde_json::from_slice(json).map_err(|error| describe(&error, json))
 }
 
 fn describe(error: &serde_json::Error, json: &[u8]) -> Problem {

@@ -104,6 +104,8 @@ pub struct Route<A = Role> {
     pub has_password: bool,
     /// The body is a file.
     pub has_file: bool,
+    /// The handler reads its JSON body under a limit of its own, so no middleware may read it.
+    pub has_large_body: bool,
     /// All refusals of a route that no guard protects. `None`: they follow from the rest of the description.
     refuses: Option<&'static [u16]>,
 }
@@ -134,6 +136,7 @@ impl<A> Route<A> {
             audit: None,
             has_password: false,
             has_file: false,
+            has_large_body: false,
             refuses: None,
         }
     }
@@ -205,6 +208,12 @@ impl<A> Route<A> {
         self.has_password = shape.has_password();
         self.body = Some(shape);
         self
+    }
+
+    /// Like `takes`, for a body above the usual limit. The route must be `unaudited`, and detect retries itself.
+    pub fn takes_large<T: ToSchema>(mut self) -> Route<A> {
+        self.has_large_body = true;
+        self.takes::<T>().once()
     }
 
     /// Describes the JSON body of a handler that returns an `HttpResponse`.

@@ -16,6 +16,8 @@ use utoipa::ToSchema;
 
 /// The visitor attributes that every site has.
 pub const DETAILS: [&str; 3] = ["name", "email", "phone"];
+/// How many sessions per shard a search by prefix reads. IDs are hashes, so this is enough for eight million.
+const PREFIX_SCAN_MAX: usize = 256;
 
 /// A visitor with their contact details. A detail that agents or the site have set takes precedence over one that the
 /// visitor entered.
@@ -119,6 +121,36 @@ pub fn local_matches(node: &ClusterNode, request: &MatchesRequest) -> Result<Vec
                 found.push(session);
             }
         }
+    }
+    Ok(found)
+}
+
+/// Asks for the site's sessions whose IDs start with these four hexadecimal digits.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionPrefixRequest {
+    pub site: SiteId,
+    pub prefix: u16,
+}
+
+impl PeerRequest for SessionPrefixRequest {
+    const NAME: &str = "sessions_by_prefix";
+    type Response = Vec<SessionId>;
+}
+
+/// The sessions with the prefix that had a conversation, in the shards that this node leads.
+/// # Errors
+/// Rows cannot be read.
+pub fn local_with_prefix(node: &ClusterNode, request: &SessionPrefixRequest) -> Result<Vec<SessionId>, Problem> {
+    let shift = u128::BITS - u16::BITS;
+    let prefix = u128::from(request.prefix);
+    let after = (prefix << shift).checked_sub(1).map(SessionId);
+    let is_wanted = |one: &chat::SessionSummary| {
+        one.site == request.site && one.session.0 >> shift == prefix && one.head > one.erased
+    };
+    let mut found = Vec::new();
+    for shard in node.router.led() {
+        let page = peek(&shard, |state, rows| state.find_sessions(rows, after, PREFIX_SCAN_MAX, is_wanted))?;
+        found.extend(page.sessions.iter().map(|one| one.session));
     }
     Ok(found)
 }

@@ -2,6 +2,7 @@
 //! site's desk stores ticket numbers and customers.
 
 use super::inbox::peek;
+use crate::calls::sessions::SessionState;
 use chat::{ListDetails, NumberKey};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
@@ -65,6 +66,18 @@ pub struct TicketView {
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "a17")]
     pub resolved_by: Option<AgentId>,
+    /// Present only in a list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub state: Option<SessionState>,
+    /// When it last changed, in milliseconds since 1970. Present only in a list.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub at_ms: Option<u64>,
+    /// The agent who has it, or had it last. Present only in a list, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, nullable = false, example = "a17")]
+    pub agent: Option<AgentId>,
 }
 
 /// `owed`: the customer waits for an answer. `review`: a third party wrote, or a delivery failed. `theirs`: neither.
@@ -126,6 +139,9 @@ impl TicketView {
             visitor_left: ticket.has_left,
             mailbox: None,
             resolved_by: None,
+            state: None,
+            at_ms: None,
+            agent: None,
         }
     }
 }

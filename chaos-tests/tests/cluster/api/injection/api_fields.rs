@@ -26,6 +26,7 @@ struct Site {
     owner: String,
     /// A key with every scope, which may write in any conversation.
     key: String,
+    write_only_key: String,
     /// An agent who is online.
     ann: AgentId,
     ann_token: String,
@@ -53,6 +54,7 @@ impl Site {
         let (_, console) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;
         let names: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
         let key = create_key(&addr, &owner, "all", &names).await?;
+        let write_only_key = create_key(&addr, &owner, "writer", &["conversations:write"]).await?;
         let mut client = CheckedClient::new(&addr);
         for (path, body) in [
             (format!("/v1/seats/{ann}"), json!({ "capacity": 10_000 })),
@@ -70,6 +72,7 @@ impl Site {
             cluster,
             owner,
             key,
+            write_only_key,
             ann,
             ann_token,
             _console: console,
@@ -92,6 +95,7 @@ impl Site {
             _ if matches!(field.operation.as_str(), "conversations_assist" | "conversations_take_over") => {
                 &self.ann_token
             }
+            _ if field.operation == "tickets_create" => &self.write_only_key,
             _ if field.operation == "conversations_invite" || !field.path.starts_with("/v1/conversations") => {
                 &self.owner
             }
@@ -363,7 +367,11 @@ async fn every_bot_text_is_stored_unchanged_or_refused() -> anyhow::Result<()> {
         ("/v1/webhooks/custom", json!({ "url": site.listener.url(), "kinds": ["question"] })),
         ("/v1/bots/custom", json!({ "webhook": true, "answer_s": 300 })),
         ("/v1/channel-accounts/app", channels::api_account(&site.llm.url())),
-        ("/v1/channel-accounts/support", json!({ "platform": "email", "fields": { "address": "help@shop.example" } })),
+        (
+            "/v1/channel-accounts/support",
+            json!({ "platform": "email",
+                "fields": { "address": "help@shop.example", "smtp_server": site.llm.address.to_string() } }),
+        ),
     ] {
         call_ok(&site.cluster, &site.owner, "PUT", path, Some(body)).await?;
     }

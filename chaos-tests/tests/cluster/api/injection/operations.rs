@@ -51,7 +51,9 @@ pub const OPEN: [&str; 37] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 25] = [
+const QUERIES: [&str; 27] = [
+    "customers_list query user",
+    "tickets_list query user",
     "knowledge_list query category",
     "knowledge_list query page",
     "knowledge_list query source",
@@ -81,7 +83,11 @@ const QUERIES: [&str; 25] = [
 
 /// Fields with a restricted format that the document does not state: IDs, keywords, times and email addresses. Every
 /// other text is refused.
-const CLOSED: [&str; 75] = [
+const CLOSED: [&str; 79] = [
+    "customers_add body clear[]",
+    "tickets_create body customer.email",
+    "tickets_create body mailbox",
+    "tickets_list query after",
     "conversations_change_customer body address",
     "conversations_merge body into",
     "conversations_email body attachments[]",
@@ -228,6 +234,8 @@ pub fn form(field: &Field) -> Option<Form> {
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Location::Path(part) | Location::Query(part) | Location::Body(part) if is_named(part) => Some(Form::Named),
         _ if has(&CLOSED) || is_sign_in_body(field) => Some(Form::Closed),
+        // The key cannot read conversations, so the response has none of these texts.
+        Location::Body(_) if field.operation == "tickets_create" => Some(Form::Secret),
         // The site has no encryption key, so these are always refused.
         Location::Body(part) if part.starts_with("encrypted.") || name.starts_with("end_to_end") => Some(Form::Closed),
         Location::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
@@ -268,6 +276,7 @@ pub fn needs_bots(operation: &str) -> bool {
             | "connectors"
             | "knowledge"
             | "mailboxes"
+            | "tickets"
             | "reviews"
             | "plugins"
             | "experiments"
@@ -370,7 +379,10 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "capacity": 5, "teams": ["t9"], "skills": ["shoes"], "channels": [{ "channel": "app", "capacity": 2 }] }),
         ],
         "settings_set" => vec![json!({ "identity": "optional" })],
+        "wechat_files_set" => vec![json!({ "files": [{ "name": "a1B2c3D4e5.txt", "content": "0123456789abcdef" }] })],
         "teams_set" => vec![json!({ "name": "sales" })],
+        "tickets_create" => vec![json!({ "customer": { "email": "mia@home.example", "user": "u1", "name": "Mia" },
+            "subject": "Order", "text": "Hello", "files": [{ "name": "a.txt", "content": "SGk=" }], "mailbox": "support" })],
         "triggers_set" => vec![trigger()],
         "views_set" => vec![
             json!({ "filters": { "q": "parcel", "by": "visitor", "state": "open", "agent": "a1", "team": "t9", "label": "vip",
@@ -391,7 +403,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
 fn customer_bodies(operation: &str, at: &Target) -> Vec<Value> {
     let details =
         json!({ "name": "Mia", "email": "mia@home.example", "phone": "123", "attributes": { "plan": "pro" } });
-    let new = [details.clone(), json!({ "user": "u1" }), json!({ "session": at.session })];
+    let new = [details.clone(), json!({ "user": "u1", "clear": ["plan"] }), json!({ "session": at.session })];
     match operation {
         "customers_set" => vec![details],
         "customers_add" => new.into(),

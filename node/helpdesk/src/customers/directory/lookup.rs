@@ -1,12 +1,13 @@
-//! Finds customers by an exact email address or phone number.
+//! Finds customers by an exact user ID, email address or phone number, or by the label of a nameless visitor.
 //! Invariant: an import never updates a customer because of an address that a visitor typed.
 
-use super::view::{listed, read_all};
-use super::{sessions, trees};
-use crate::customers::details::Detail;
+use super::view::{self, listed, read_all, read_unmerged};
+use super::{if_exists, sessions, trees};
+use crate::conversations::inbox::ask_leaders;
+use crate::customers::details::{Detail, derive_visitor_id};
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_sockets::reads::customers::Customer;
+use node_sockets::reads::customers::{Customer, SessionPrefixRequest};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::IdentifierKind::{self, Email, Phone};
 use proto::model::directory::{DirectoryQuery, Identifier, Source, Tree};
@@ -16,14 +17,29 @@ use std::time::Duration;
 /// How long a write waits for the directory to receive its identifiers, and the first pause between checks.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// How the label of a nameless visitor starts in the console's languages, in lower case.
+const LABEL_WORDS: [&str; 2] = ["visitor", "访客"];
 
 fn hash_of(site: SiteId, values: &[Detail], kind: IdentifierKind) -> Option<u128> {
     let name = if kind == Email { "email" } else { "phone" };
     chat::identifier_hash(site, kind, values.iter().find(|(known, _)| known == name)?.1.as_deref()?)
 }
 
-/// The customers whose address or number is the search text.
+/// The customer who has this user ID.
+pub async fn by_user(app: &App, site: SiteId, user: &str) -> Result<Option<Customer>, Problem> {
+    let session = chat::session_of(site, derive_visitor_id(site, "user", user));
+    // An erased customer leaves a session without details.
+    Ok(if_exists(view::customer(app, site, session).await)?.filter(|found| found.user.is_some() || found.identified))
+}
+
+/// The customers whose address, number or label is the search text.
 pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>, Problem> {
+    if let Some(prefix) = label_prefix(text) {
+        let sessions = ask_leaders(app, &SessionPrefixRequest { site, prefix }).await?.concat();
+        let mut found = listed(app, site, &read_unmerged(app, site, sessions).await?, None).await?;
+        found.retain(|one| one.name.is_none() && one.email.is_none());
+        return Ok(found);
+    }
     let is_number = text.chars().all(|one| one.is_ascii_digit() || "+-() ".contains(one));
     let kind = if is_number { Phone } else { Email };
     let Some(hash) = chat::identifier_hash(site, kind, text) else { return Ok(Vec::new()) };
@@ -35,6 +51,17 @@ pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>,
     };
     let found = read_all(app, site, holders).await?.into_iter().map(|(customer, _)| customer);
     listed(app, site, &found.filter(is_current).collect::<Vec<_>>(), None).await
+}
+
+/// The console labels a nameless visitor with the start of their session ID, such as `Visitor A435`. Without the word,
+/// only a mix of letters and digits is taken for a label.
+fn label_prefix(text: &str) -> Option<u16> {
+    let text = text.trim().to_lowercase();
+    let labeled = LABEL_WORDS.iter().find_map(|word| text.strip_prefix(word)).map(str::trim_start);
+    let id = labeled.unwrap_or(&text);
+    let digits = id.bytes().filter(u8::is_ascii_digit).count();
+    let is_id = id.len() == 4 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    u16::from_str_radix(id, 16).ok().filter(|_| is_id && (labeled.is_some() || (1..4).contains(&digits)))
 }
 
 /// The one user or added customer who has the address or number among these details, and the name of that detail.
@@ -98,4 +125,21 @@ pub async fn wait_for_reports(app: &App, site: SiteId, stored: Vec<(SessionId, V
 fn lacks_any(tree: &Tree, session: SessionId, hashes: &[u128]) -> bool {
     let is_complete = |list: &[Identifier]| hashes.iter().all(|hash| list.iter().any(|one| one.hash == *hash));
     tree.members.iter().any(|member| member.session == session && !is_complete(&member.identifiers.list))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_and_numbers_are_not_visitor_labels() {
+        for (text, prefix) in
+            [("Visitor A435", 0xa435), (" a435 ", 0xa435), ("访客0229", 0x229), ("visitor cafe", 0xcafe)]
+        {
+            assert_eq!(label_prefix(text), Some(prefix), "{text}");
+        }
+        for text in ["", "cafe", "2024", "+a43", "Visitor", "Visitor A4355", "Mia A435"] {
+            assert_eq!(label_prefix(text), None, "{text}");
+        }
+    }
 }

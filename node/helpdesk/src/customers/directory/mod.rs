@@ -3,7 +3,7 @@
 
 pub(super) mod contacts;
 pub mod links;
-pub(super) mod lookup;
+pub(crate) mod lookup;
 pub(super) mod names;
 pub mod panel;
 pub mod person;
@@ -74,7 +74,13 @@ async fn tree(app: &App, site: SiteId, session: SessionId) -> Result<Tree, Probl
     trees(app, site, &[session]).await?.pop().ok_or_else(unexpected)
 }
 
-async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
+/// All sessions of the customer that this session belongs to.
+pub(crate) async fn all_sessions(app: &App, site: SiteId, session: SessionId) -> Result<Vec<SessionId>, Problem> {
+    let members = person::members_of(&view::root(app, site, session).await?.1);
+    person::sessions_of(app, site, &members).await
+}
+
+pub(crate) async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
     app.cluster.require(Feature::Directory).map_err(Problem::conflict)?;
     let invalid = match change {
         DirectoryChange::Unlink { .. } => "an email thread or a merged session cannot be unlinked",
