@@ -8,6 +8,7 @@ mod open_requests;
 mod openssl;
 pub mod pebble;
 mod routes;
+mod rust_client;
 mod sm;
 
 use std::path::PathBuf;
