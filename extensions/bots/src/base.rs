@@ -54,6 +54,7 @@ fn documents(entries: &BTreeMap<String, Entry>) -> impl Iterator<Item = Document
         if let Some(origin) = &entry.source {
             document.is_section = !origin.title.is_empty() || origin.repeated;
             document.page = pages::key(&origin.page);
+            document.subject = if origin.repeated { "" } else { pages::short_title(origin) };
             document.titles = [&origin.title].into_iter().chain(&origin.headings).map(String::as_str).collect();
             document.titles.retain(|title| !title.is_empty());
             document.keywords = pages::keywords(origin, &titles);

@@ -1,5 +1,6 @@
 //! Chooses the entries and passages that an LLM gets for a question.
-//! Invariant: an LLM gets no entry for agents only, because its text is written for a visitor.
+//! Invariant: an LLM gets no entry for agents only, and neither the title nor the path of a page that has one,
+//! because its text is written for a visitor.
 
 use crate::KnowledgeBase;
 use crate::base::applies_to_bot;
@@ -63,7 +64,9 @@ impl KnowledgeBase {
         let mut lines = Vec::new();
         if let Some(origin) = &entry.source {
             let path = Some(crate::pages::path(origin)).filter(|_| !origin.repeated && !origin.title.is_empty());
-            let titles = [&origin.title].into_iter().chain(&origin.other_titles).chain(&path);
+            let is_open = !self.pages.is_internal(origin);
+            let others = origin.other_titles.iter().filter(|title| !self.pages.is_internal_title(&origin.name, title));
+            let titles = [&origin.title].into_iter().chain(&path).filter(|_| is_open).chain(others);
             let titles: Vec<&str> = titles.map(String::as_str).filter(|title| !title.is_empty()).collect();
             lines.extend((!titles.is_empty()).then(|| format!("Page: {}", titles.join("; "))));
             lines.extend((!origin.headings.is_empty()).then(|| format!("Section: {}", origin.headings.join(" > "))));

@@ -1,7 +1,8 @@
 //! The web pages that entries come from: which one a conversation is about, and the links to them.
-//! Invariant: no link leads to a page that has an entry for agents only.
+//! Invariant: no link leads to a page that may have an entry for agents only.
 
 use crate::{Dialog, KnowledgeBase};
+use knowledge::markdown::escape_url;
 use knowledge::{Entry, Origin};
 use percent_encoding::percent_decode_str;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +15,11 @@ pub(crate) struct Pages {
     /// By [`key`].
     all: BTreeSet<String>,
     internal: BTreeSet<String>,
+    /// The titles of the internal pages, by the name of their source. A page's copy of a section has no entry, so only
+    /// its title shows that the page has one.
+    internal_titles: BTreeMap<String, BTreeSet<String>>,
+    /// The sources with an internal section that is on too many pages to list them. Any of their pages may have it.
+    internal_sources: BTreeSet<String>,
 }
 
 /// A link to the page or article of an entry.
@@ -25,12 +31,35 @@ pub(crate) struct Link {
 
 impl Pages {
     pub fn new(entries: &BTreeMap<String, Entry>) -> Pages {
-        let page = |entry: &Entry| entry.source.as_ref().map(|origin| key(&origin.page).to_owned());
-        let hidden = entries.values().filter(|entry| entry.agents_only).filter_map(|entry| entry.source.as_ref());
-        let titles: BTreeSet<&String> = hidden.flat_map(|origin| &origin.other_titles).collect();
-        let repeats_hidden = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| titles.contains(&origin.title));
-        let internal = entries.values().filter(|it| it.agents_only || repeats_hidden(it)).filter_map(page).collect();
-        Pages { all: entries.values().filter_map(page).collect(), internal }
+        let origins = || entries.values().filter_map(|entry| entry.source.as_ref());
+        let mut pages =
+            Pages { all: origins().map(|origin| key(&origin.page).to_owned()).collect(), ..Pages::default() };
+        for origin in entries.values().filter(|entry| entry.agents_only).filter_map(|entry| entry.source.as_ref()) {
+            pages.internal.insert(key(&origin.page).to_owned());
+            let titles = origin.other_titles.iter().chain([&origin.title]).filter(|title| !title.is_empty());
+            pages.internal_titles.entry(origin.name.clone()).or_default().extend(titles.cloned());
+            if origin.repeated && origin.other_titles.is_empty() && !origin.gone {
+                pages.internal_sources.insert(origin.name.clone());
+            }
+        }
+        // Another source can read the same page.
+        for origin in origins() {
+            if pages.is_internal_title(&origin.name, &origin.title) {
+                pages.internal.insert(key(&origin.page).to_owned());
+            }
+        }
+        pages
+    }
+
+    /// Whether an entry's page may have a section for agents only.
+    pub fn is_internal(&self, origin: &Origin) -> bool {
+        self.internal.contains(key(&origin.page))
+    }
+
+    /// The same for the page of a source that has this title.
+    pub fn is_internal_title(&self, source: &str, title: &str) -> bool {
+        self.internal_sources.contains(source)
+            || self.internal_titles.get(source).is_some_and(|all| all.contains(title))
     }
 }
 
@@ -53,12 +82,10 @@ impl KnowledgeBase {
         // A file, or a table that a source reads, has no title. Its address may be secret.
         // A repeated section has the address of one of its pages, which may be about another product.
         let is_page = !origin.title.is_empty() && !origin.repeated;
-        if origin.gone || has_login || !is_page || self.pages.internal.contains(key(&origin.page)) {
+        if origin.gone || has_login || !is_page || self.pages.is_internal(origin) {
             return None;
         }
-        let escapes = [(' ', "%20"), ('(', "%28"), (')', "%29"), ('[', "%5B"), (']', "%5D")];
-        let url = escapes.iter().fold(origin.page.clone(), |url, (from, to)| url.replace(*from, to));
-        Some(Link { title: origin.title.clone(), url })
+        Some(Link { title: origin.title.clone(), url: escape_url(&origin.page) })
     }
 }
 
@@ -97,10 +124,15 @@ pub(crate) fn keywords(origin: &Origin, titles: &BTreeMap<&str, &str>) -> String
 /// The names for what an entry is about, the best first: its page's title without and with the site's name, its
 /// section, and its page's path. Any can be empty.
 pub(crate) fn subjects(origin: &Origin) -> [String; 4] {
+    let section = origin.headings.last().cloned().unwrap_or_default();
+    [short_title(origin).to_owned(), origin.title.clone(), section, path(origin)]
+}
+
+/// The title of an entry's page without the site's name or a slogan.
+pub(crate) fn short_title(origin: &Origin) -> &str {
     let title = &origin.title;
     let separators = [" | ", " - ", " – ", " — ", "｜"].into_iter().filter_map(|separator| title.find(separator));
-    let short = title[..separators.min().unwrap_or(title.len())].trim();
-    [short.to_owned(), title.clone(), origin.headings.last().cloned().unwrap_or_default(), path(origin)]
+    title[..separators.min().unwrap_or(title.len())].trim()
 }
 
 /// Whether a title says nothing about the subject of the page's questions.

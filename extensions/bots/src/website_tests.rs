@@ -3,7 +3,7 @@
 use crate::dialog_tests::{Chat, play};
 use crate::pipeline_tests::Shop;
 use crate::{LastTurn, LlmOutcome};
-use matcher::Ranking;
+use matcher::{Ranker, Ranking};
 use proto::model::bot::{HandoffReason, Step};
 use serde_json::{Value, json};
 
@@ -79,6 +79,55 @@ fn answer_links_its_page_unless_the_page_has_internal_text() {
     for row in [(DELIVERY, "Three days"), ("Beach shelter", "Shade")] {
         assert!(!play(&shop, &[row]).answer.text.contains("https"), "{row:?}");
     }
+}
+
+#[test]
+fn internal_section_on_too_many_pages_to_list_stops_the_links_of_its_source() {
+    for (source, is_linked) in [("shop", false), ("blog", true)] {
+        let origin = json!({ "name": source, "page": "https://shop.example/other", "repeated": true });
+        let internal = json!({ "answer": "Agents can give 20%.", "agents_only": true, "source": origin });
+        let shop = Shop::with(&[sections(), vec![("Discount", internal)]].concat());
+        assert_eq!(play(&shop, &[(DELIVERY, "Three days")]).answer.text.contains("https"), is_linked, "{source}");
+    }
+}
+
+#[test]
+fn llm_gets_no_title_or_path_of_a_page_with_internal_text() {
+    let mut internal = section("beach", "Beach shelter", "Which discount can agents give?", "20%");
+    internal["agents_only"] = true.into();
+    let mut care = section("alpine", "Alpine tent", "Care", "Dry it.");
+    care["source"]["repeated"] = true.into();
+    care["source"]["other_titles"] = json!(["Beach shelter | Shop", "Tarp | Shop"]);
+    let shop = Shop::with(&[sections(), vec![("Discount", internal), ("Tent care", care)]].concat());
+    let sources = shop.base.sources(&Ranking::default(), &LastTurn::default(), Some("shop"));
+    let text = |name: &str| sources.iter().find(|source| source.name == name).unwrap().text.clone();
+    assert_eq!(text("Beach: wet"), "Is it waterproof?\nNo, it only stops the sun.");
+    assert_eq!(text("Tent care"), "Page: Alpine tent | Shop; Tarp | Shop\nCare\nDry it.");
+}
+
+#[test]
+fn link_has_no_character_that_ends_it() {
+    let shop = Shop::with(&[("Freight", section("faq (new)[1]", "FAQ", DELIVERY, "Three days."))]);
+    assert_eq!(shop.base.link("Freight").unwrap().url, "https://shop.example/faq%20%28new%29%5B1%5D");
+}
+
+#[test]
+fn product_is_not_confused_with_one_whose_name_contains_its_own() {
+    let long = "Flagship Pull Out 4 in 1";
+    let shop = Shop::with(&[
+        ("A", section("a", "Flagship 4 in 1", "Flagship 4 in 1", "$2,499, with boiling and chilled water.")),
+        ("B", section("b", long, long, "$2,999, with boiling and chilled water.")),
+        ("B finish", section("b", long, "Finishes", "Brass costs $200 more.")),
+        ("B hose", section("b", long, "Hose", "The hose is a meter long.")),
+    ]);
+    let ranker = Ranker { model: &shop.model, index: Some(&shop.base.index) };
+    let offers_longer = |question: &str| {
+        ranker.rank(question, None).ranking.matches.iter().any(|found| found.name.split(' ').next() == Some("B"))
+    };
+    let question = "how much is the Flagship 4 in 1?";
+    assert_eq!([question, "Flagship 4 in 1 with a hose"].map(offers_longer), [false, true]);
+    play(&shop, &[(question, "$2,499")]);
+    play(&shop, &[("how much is the Flagship Pull Out 4 in 1?", "$2,999")]);
 }
 
 #[test]

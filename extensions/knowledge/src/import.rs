@@ -67,6 +67,8 @@ pub struct ImportOptions {
     pub base_url: String,
     /// Whether the file comes from a website. Then it can be a sitemap, and only a page's `main` element is read.
     pub is_fetched: bool,
+    /// Whether a fetched page is read even if it is marked `noindex`.
+    pub ignores_noindex: bool,
 }
 
 /// What a file turned out to be, and its entries.

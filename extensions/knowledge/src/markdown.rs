@@ -265,6 +265,12 @@ fn bare_url(text: &str) -> Option<&str> {
     is_safe_url(url).then_some(url)
 }
 
+/// Returns a URL as the target of a link, without the characters that would end it.
+pub fn escape_url(url: &str) -> String {
+    let escapes = [(' ', "%20"), ('(', "%28"), (')', "%29"), ('[', "%5B"), (']', "%5D"), ('\n', ""), ('\t', "")];
+    escapes.iter().fold(url.to_owned(), |url, (from, to)| url.replace(*from, to))
+}
+
 /// Whether the URL has an allowed scheme, followed by an address.
 pub(crate) fn is_safe_url(url: &str) -> bool {
     static START: LazyLock<Regex> = LazyLock::new(|| regex(r"^(?i-u:https?://|mailto:|tel:)[\p{L}\p{N}+]"));

@@ -26,7 +26,7 @@ pub struct Merged {
     pub changed: usize,
     pub turned_off: usize,
     pub warnings: Vec<String>,
-    /// The pages whose copy of another page's text was left out. Read them in every run, in case the other page changes.
+    /// The pages that share a text with others. Read them in every run, in case the other pages change.
     pub pages_with_copies: HashSet<String>,
 }
 
@@ -69,6 +69,17 @@ pub struct MostlyGone {
 /// Identifies an imported entry within its page, even after an admin has renamed it.
 pub fn key(name: &str) -> u32 {
     hash("name", &name.to_lowercase())
+}
+
+/// Identifies a section within its page after its heading has changed. `None` if the answer is too short for that.
+pub fn answer_key(entry: &Entry) -> Option<u32> {
+    (entry.answer.len() >= TELLING_ANSWER_BYTES_MIN).then(|| answer_hash(entry))
+}
+
+/// The [`answer_key`] that an entry of a source had before any edit. A source sets no other field.
+pub fn imported_answer_key(origin: &Origin) -> Option<u32> {
+    let defaults = hashes("", &Entry::default());
+    origin.hashes.iter().skip(1).copied().find(|hash| !defaults.contains(hash))
 }
 
 /// Gives an entry that replaces `stored` the new fields that it omits. See [`crate::Parsed::cleared`].
@@ -161,12 +172,28 @@ pub fn merge_pages<'a>(
         return Err(MostlyGone { gone: gone.len(), total: live().count() });
     }
     gone.extend(live().filter(|(name, _, _)| copies.stored.contains(name)));
+    // The warning repeats, because a scheduled run replaces the last one's warnings before anybody has read them.
+    let still_gone = own().filter(|(name, entry, origin)| origin.gone && !entry.on && !merger.claimed.contains(name));
+    let offline = gone.iter().copied().chain(still_gone).filter(|(_, entry, _)| entry.public);
+    merger.merged.warnings.extend(offline_warning(offline.map(|(name, _, _)| name)));
     (merger.merged.turned_off, merger.merged.pages_with_copies) = (gone.len(), copies.pages);
     for (name, entry, origin) in gone {
         let source = Some(Origin { gone: true, ..origin.clone() });
         merger.merged.entries.push((name.to_owned(), Entry { on: false, source, ..entry.clone() }));
     }
     Ok(merger.merged)
+}
+
+/// The names come last, because a run shortens a long warning.
+fn offline_warning<'a>(articles: impl Iterator<Item = &'a str>) -> Option<String> {
+    let names: Vec<String> = articles.map(|name| format!("\"{name}\"")).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "published articles are offline, because the website no longer has their heading or their text; publish any \
+             rewritten sections, and delete these entries: {}",
+            names.join(", ")
+        )
+    })
 }
 
 /// An entry that a page has now.
@@ -223,7 +250,7 @@ impl<'a> Merger<'a> {
         }
         let internal = Internal::new(self.stored, self.source, lost);
         for Candidate { page, name, mut entry, found, .. } in imported.into_iter().filter(|it| !it.is_deleted) {
-            let answer = (entry.answer.len() >= TELLING_ANSWER_BYTES_MIN).then(|| answer_hash(&entry));
+            let answer = answer_key(&entry);
             let by_answer = |page| by_hash.get(&(page, answer?));
             let earlier = [by_answer(Some(page)), by_answer(None), by_key.get(&key(name))];
             let found = found.or_else(|| earlier.into_iter().flatten().copied().find(|it| !self.claimed.contains(it)));

@@ -24,6 +24,8 @@ pub struct Document<'a> {
     pub is_section: bool,
     /// The address of the page, or the name of the file, that the entry comes from.
     pub page: &'a str,
+    /// What that page is about, such as a product's name.
+    pub subject: &'a str,
     /// The title of that page, and the headings above the entry.
     pub titles: Vec<&'a str>,
     /// More text that says what the entry is about, such as the path of its page. It is matched only by words.

@@ -57,6 +57,8 @@ pub(crate) struct IndexedEntry {
     /// Whether it is a section of a page or a document, instead of an entry of an FAQ.
     pub is_section: bool,
     pub page: Box<str>,
+    /// The words of its page's subject, sorted.
+    pub subject: Vec<u32>,
     pub answer_hash: u64,
     /// The positions of its passages.
     pub passages: Range<usize>,
@@ -160,6 +162,7 @@ impl EntryIndex {
             context: context.iter().map(|term| term.hash).collect(),
             is_section: document.is_section,
             page: document.page.into(),
+            subject: words(&terms(&text::key(document.subject)), Form::Literal),
             answer_hash: xxh3_64(document.answer.as_bytes()),
             passages: first..self.passages.len(),
             answer_terms: self.passages[first..].iter().map(|passage| passage.terms).sum(),

@@ -71,6 +71,9 @@ pub(crate) fn rank(classes: &Classes<'_>, query: &Query<'_>, passages: &PassageS
     let mut scores = scores(classes, query, &cover.scores, passages);
     let sendable = || classes.positions.iter().zip(&classes.scores).filter_map(|(at, score)| Some(((*at)?, *score)));
     let exact = sendable().find(|(_, score)| score.is_infinite()).map(|(at, _)| at);
+    if exact.is_none() {
+        subject::with_longer_name(query).into_iter().for_each(|at| scores[at] = 0.0);
+    }
     let by_score = sendable().map(|(at, _)| at).min_by(|a, b| scores[*b].total_cmp(&scores[*a]));
     let Some(best) = exact.or(by_score.filter(|at| scores[*at] > 0.0)) else { return Ranking::default() };
 

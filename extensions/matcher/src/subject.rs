@@ -10,6 +10,8 @@ use crate::entry_index::{IndexedEntry, Query};
 const TEXT_LEAD_MIN: f32 = 0.1;
 /// A word is a name if this share of the entries that have it have it in their titles.
 const NAME_SHARE_MIN: f32 = 0.25;
+/// A single word, such as "Shipping", is a topic and not a product's name.
+const NAME_WORDS_MIN: usize = 2;
 
 /// Positions of sections that have the same heading on different pages.
 pub(crate) struct Choice {
@@ -67,6 +69,27 @@ pub(crate) fn names_another(query: &Query<'_>, position: usize) -> bool {
             let is_name = titled.clone().count() as f32 >= NAME_SHARE_MIN * all.len() as f32;
             is_name && !all.contains(&position) && titled.clone().any(|entry| similar_pages.contains(&*entry.page))
         })
+}
+
+/// The sections about products whose names only contain the name in the question, as "Tent 2 Pro" contains "Tent 2".
+/// A section that has a word of the question that the named page lacks is not among them.
+pub(crate) fn with_longer_name(query: &Query<'_>) -> Vec<usize> {
+    let entries = &query.index.entries;
+    let is_asked = |word: &u32| query.terms.binary_search_by_key(word, |term| term.hash).is_ok();
+    // The title of a home page is the name of the shop.
+    let has_name = |at: &usize| entries[*at].subject.len() >= NAME_WORDS_MIN && entries[*at].page.contains('/');
+    let sections = || (0..entries.len()).filter(|at| query.selected[*at]).filter(has_name);
+    let named = sections().map(|at| &entries[at].subject).filter(|name| name.iter().all(is_asked));
+    let Some(name) = named.max_by_key(|name| name.len()) else { return Vec::new() };
+    let is_longer = |other: &[u32]| other.len() > name.len() && other.iter().filter(|word| is_asked(word)).eq(name);
+    let mut longer: Vec<usize> = sections().filter(|at| is_longer(&entries[*at].subject)).collect();
+    for term in &query.terms {
+        let all = query.positions_with(term);
+        if !all.iter().any(|at| entries[*at].subject == *name) {
+            longer.retain(|at| all.binary_search(at).is_err());
+        }
+    }
+    longer
 }
 
 fn is_twin(one: &IndexedEntry, other: &IndexedEntry) -> bool {

@@ -76,6 +76,13 @@ pub fn role(name: &str) -> Option<Role> {
     })
 }
 
+/// Whether a name says "question" or "answer", unlike other names with their roles, such as `Input` or `Response`.
+pub fn names_question_or_answer(name: &str) -> bool {
+    static WORD: LazyLock<Regex> =
+        LazyLock::new(|| regex("^q$|faq|question|answer|[问問答]|frage|antwort|pregunta|pergunta"));
+    matches!(role(name), Some(Role::Question | Role::Similar | Role::Answer)) && WORD.is_match(&text::key(name))
+}
+
 /// Whether the value of an `On` column turns the entry off.
 pub fn is_off(value: &str) -> bool {
     const OFF: &str = "0 n no false off disabled inactive draft archived unpublished 否 停用 禁用 关闭 關閉 草稿 未启用 已停用 已禁用 失效 下线";

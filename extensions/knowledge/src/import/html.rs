@@ -3,6 +3,7 @@
 
 mod clutter;
 mod page;
+mod products;
 
 use super::document::{self, Part, Parts};
 use super::table::{Merged, Row, Table};
@@ -16,7 +17,7 @@ use regex::Regex;
 use std::sync::LazyLock;
 
 const BLOCKS: &str = "address article aside blockquote caption center dd details div dl fieldset figcaption figure footer \
-    form header hr label main p section";
+    form header hr label legend main p section";
 /// Columns of a table in which merged cells are tracked.
 const COLUMNS_MAX: usize = 256;
 /// Maximum nesting depth of lists and tables. Deeper ones are read as plain text.
@@ -208,8 +209,10 @@ impl Writer {
             _ if self.title.is_some() => self.has_space |= name == "br" || list_contains(BLOCKS, name),
             "base" if self.base.is_empty() => self.base = attribute("href").into(),
             "base" => self.base = links::resolve(&self.base, &attribute("href"), out).unwrap_or(self.base.clone()),
-            "meta" if out.options.is_fetched && page::is_noindex(&attribute("name"), &attribute("content")) => {
-                out.content = Content::Unindexed;
+            "meta" if page::is_noindex(&attribute("name"), &attribute("content")) => {
+                if out.options.is_fetched && !out.options.ignores_noindex {
+                    out.content = Content::Unindexed;
+                }
             }
             "link" if attribute("rel") == "canonical" && self.base.is_empty() => self.base = attribute("href").into(),
             "b" | "strong" => self.start_style(Style::Bold),

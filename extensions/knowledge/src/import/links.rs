@@ -1,7 +1,7 @@
 //! Resolves the links of a document against its address.
 
 use super::Collector;
-use crate::markdown::is_safe_url;
+use crate::markdown::{escape_url, is_safe_url};
 
 /// Maximum length of a link's URL, in bytes.
 const URL_BYTES_MAX: usize = 2_048;
@@ -19,10 +19,18 @@ pub fn resolve(base: &str, href: &str, out: &mut Collector) -> Option<String> {
         Some((scheme, _)) if !scheme.contains(['/', '?']) => href.to_owned(),
         _ if href.starts_with("//") => format!("https:{href}"),
         _ if href.starts_with('/') => format!("{origin}{href}"),
-        _ => format!("{}/{href}", &base[..base.rfind('/').unwrap_or(0).max(origin.len())]),
+        _ => join(&base[..base.rfind('/').unwrap_or(0).max(origin.len())], origin.len(), href),
     };
     let is_usable = is_safe_url(&url) && url.len() <= URL_BYTES_MAX && out.count(0, 0, url.len()).is_ok();
     out.dropped_links += usize::from(!is_usable);
-    let escapes = [(" ", "%20"), ("(", "%28"), (")", "%29"), ("[", "%5B"), ("]", "%5D"), ("\n", ""), ("\t", "")];
-    is_usable.then(|| escapes.iter().fold(url, |url, (from, to)| url.replace(from, to)))
+    is_usable.then(|| escape_url(&url))
+}
+
+/// Resolves a leading `../`, so that pages in different folders have the same text for the same link.
+fn join(mut folder: &str, origin_bytes: usize, mut path: &str) -> String {
+    while let Some(rest) = path.strip_prefix("../") {
+        folder = &folder[..folder.rfind('/').unwrap_or(0).max(origin_bytes)];
+        path = rest;
+    }
+    format!("{folder}/{path}")
 }

@@ -67,7 +67,7 @@ pub fn read(bytes: &[u8], stem: &str, out: &mut Collector) -> Result {
     out.unit = Some("page");
     let mut lines = questions::arrange(toc::remove(lines, pdf.pages().len(), out));
     tables::mark_rows(&mut lines, out);
-    document::read(layout::parts(lines), stem, out)
+    document::read(layout::parts(lines, out), stem, out)
 }
 
 /// Verifies the checksums of a page's compressed content. The PDF library ignores them and returns what it can unpack.

@@ -90,10 +90,20 @@ impl Table {
 
     /// Whether a table within a document lists questions, rather than facts that belong to an answer.
     pub fn has_questions(&self) -> bool {
-        match self.header() {
-            Some(at) => has_any_role(&self.rows[at].roles(), &[Role::Question, Role::Similar, Role::Answer]),
-            None => self.guess(true).is_some(),
-        }
+        let Some(at) = self.header() else {
+            // Several columns after the questions compare products or plans.
+            return self.guess(true).is_some_and(|layout| self.columns_after_questions(&layout) < 2);
+        };
+        // In a manual, names such as "Pattern" and "Output" head the columns of other tables.
+        let is_named = self.rows[at].cells.iter().any(|(_, name)| columns::names_question_or_answer(name));
+        has_any_role(&self.rows[at].roles(), &[Role::Question, Role::Similar, Role::Answer])
+            && (is_named || self.guess(true).is_some())
+    }
+
+    fn columns_after_questions(&self, layout: &Layout) -> usize {
+        let last = layout.iter().rfind(|(_, role)| **role != Role::Answer).map_or(0, |(column, _)| *column);
+        let columns = self.rows.iter().take(SAMPLE_ROWS).flat_map(|row| &row.cells).map(|cell| cell.0);
+        columns.filter(|column| *column > last).collect::<BTreeSet<_>>().len()
     }
 
     /// Without a header, the columns are guessed. If `is_strict`, that requires a column that reads like questions.

@@ -15,6 +15,7 @@ const REPEATED_PAGES_MIN: usize = 3;
 pub(super) struct Copies<'a> {
     /// The names of those that an earlier run has stored.
     pub stored: HashSet<&'a str>,
+    /// Their pages, and those of the repeated entries, whose lists of titles change only when they are read.
     pub pages: HashSet<String>,
 }
 
@@ -62,10 +63,11 @@ pub(super) fn remove<'a>(
             repeated.push((at, kept.entry.source.as_ref().map(|own| shared_origin(own, &origins, &titles))));
         }
     }
+    let mut copies = Copies::default();
     for (at, origin) in repeated {
         imported[at].entry.source = origin;
+        copies.pages.insert(imported[at].page.to_owned());
     }
-    let mut copies = Copies::default();
     let mut is_copy = is_copy.into_iter();
     for copy in imported.extract_if(.., |_| is_copy.next() == Some(true)) {
         copies.stored.extend(copy.found);

@@ -167,6 +167,38 @@ fn reworded_heading_keeps_its_article() {
 }
 
 #[test]
+fn article_that_goes_offline_has_a_warning_until_it_returns() {
+    let mut base = Base::new();
+    let mut warnings = |section: (&str, &str), is_published: bool| {
+        let merged = merge_pages(&base, "shop", &[page("/a", &[section])], Missing::TurnOffAll, |_, _| false).unwrap();
+        base.extend(merged.entries);
+        base.values_mut().for_each(|entry| entry.public |= is_published);
+        merged.warnings.join("\n")
+    };
+    assert_eq!(warnings(("Returns?", "30 days"), true), "");
+    for _ in 0..2 {
+        let warning = warnings(("Refunds?", "A month"), false);
+        assert!(
+            warning.starts_with("published articles are offline") && warning.ends_with(": \"Returns?\""),
+            "{warning}"
+        );
+    }
+    assert_eq!(warnings(("Returns?", "30 days"), false), "");
+}
+
+#[test]
+fn repeated_section_lists_its_pages_or_stays_marked_as_repeated() {
+    let long = "a".repeat(13_000);
+    for (count, answer, listed) in [(21, "Free", 20), (22, "Free", 0), (21, long.as_str(), 0)] {
+        let pages: Vec<Page> = (0..count).map(|at| product(&format!("{at:0190}"), &[("Shipping", answer)])).collect();
+        let merged = merge_pages(&Base::new(), "shop", &pages, Missing::TurnOffAll, |_, _| false).unwrap();
+        let origin = merged.entries[0].1.source.as_ref().unwrap();
+        assert_eq!((origin.repeated, origin.other_titles.len()), (true, listed));
+        assert_eq!(merged.pages_with_copies.len(), count);
+    }
+}
+
+#[test]
 fn another_question_with_the_same_short_answer_is_a_new_entry() {
     let mut base = Base::new();
     refresh(&mut base, &[page("/a", &[("Waterproof?", "Yes")])], Missing::TurnOffAll);

@@ -71,6 +71,26 @@ fn question_and_answer_pairs_are_read_in_any_style() {
 }
 
 #[test]
+fn only_a_table_of_questions_and_answers_becomes_entries() {
+    for table in [
+        "| Pattern | Description |\n|-|-|\n| a | Any |\n| b | None |",
+        "| Runtime | Entry | Output |\n|-|-|-|\n| Node | main | Text |",
+        "| Name | A | B |\n|-|-|-|\n| Size | 1 | 2 |",
+        "| Plan | Basic | Plus |\n|-|-|-|\n| Can I export? | No | Yes |\n| Is there an app? | No | Yes |",
+    ] {
+        check(
+            "a.md",
+            format!("# What is there?\n{table}"),
+            &[&format!("What is there? [What is there?] {table}")],
+            &[],
+        );
+    }
+    check("a.md", "# FAQ\n| Question | Reply |\n|-|-|\n| Hours | 9 to 5 |", &["Hours [Hours] 9 to 5"], &[]);
+    let table = "# FAQ\n| Input | Output |\n|-|-|\n| Open? | Yes |\n| Cost? | Five |";
+    check("a.md", table, &["Open? [Open?] Yes", "Cost? [Cost?] Five"], &[]);
+}
+
+#[test]
 fn wrapped_lines_are_joined_and_a_table_of_contents_has_no_answers() {
     let line = "We ship every order on the day on which you place it, unless that is a";
     let file = format!("# FAQ\n- When?\n- Why?\n\nRead on.\n## When?\n{line}\nholiday.\nsee you");
@@ -89,7 +109,7 @@ fn long_sections_are_split_at_paragraphs() {
 #[test]
 fn pages_are_read_without_scripts_and_navigation() {
     let returns = "How do I return it? [How do I return it?] Within **30 days** & 2 \\* 3.\n\
-                   See [this](https://a.example/help/../r%20%281%29).\n\n1. Pack\n\n2. Enter `A*1`\n\n```\na\n  b\n```";
+                   See [this](https://a.example/r%20%281%29).\n\n1. Pack\n\n2. Enter `A*1`\n\n```\na\n  b\n```";
     let entries = [
         returns,
         "Gift cards [Gift cards] **Note**\n\nNo.",

@@ -25,7 +25,7 @@ fn headers_and_page_numbers_of_a_pdf_are_left_out() {
         "a.pdf",
         pdf(&[&page(1, "Open?"), &page(2, "Free?")]),
         &["Open? [Open?] Yes, 1.", "Free? [Free?] Yes, 2."],
-        &[],
+        &[r#"skipped 4 headers, footers and page numbers, such as "Shop handbook", "Page 1""#],
     );
 }
 
@@ -90,7 +90,7 @@ fn chapter_headers_of_a_pdf_are_left_out() {
         )
     };
     let entries = ["X? [X?] See X.", "Y? [Y?] See Y.", "Z? [Z?] See Z."];
-    check("a.pdf", pdf(&[&page("X"), &page("Y"), &page("Z")]), &entries, &[]);
+    check("a.pdf", pdf(&[&page("X"), &page("Y"), &page("Z")]), &entries, &["skipped 3 headers"]);
 }
 
 #[test]

@@ -93,6 +93,27 @@ fn forms_cards_and_lists_of_links_are_not_entries() {
 }
 
 #[test]
+fn product_keeps_one_price_and_loses_its_picker_and_filters() {
+    let page = |color: &str| {
+        format!(
+            "<html><h1>Speaker</h1><div class=facets><details><summary>Availability</summary>In stock (4)</details></div>
+            <dl><dt>Regular price</dt><dd>$349.00</dd><dt>Regular price</dt><dd><s></s></dd>
+            <dt>Sale price</dt><dd>$349.00</dd></dl><p>17 total reviews</p>
+            <fieldset><legend>Color: {color}</legend><input type=radio><label>White</label><label>Green</label></fieldset>
+            <details><summary>Quick view</summary></details><p>See the <a href=../../terms>terms</a>.</p>
+            <dl><dt>Price of a cover</dt><dd>$349.00</dd></dl>"
+        )
+    };
+    let entries = [
+        "Speaker [Speaker] $349.00\n\nSee the [terms](https://a.example/terms).",
+        "Price of a cover [Price of a cover] $349.00",
+    ];
+    for color in ["White", "Green"] {
+        assert_eq!(read_fetched(page(color)).1, entries);
+    }
+}
+
+#[test]
 fn phone_number_in_a_form_and_a_single_linked_heading_are_kept() {
     let page = "<html><h1>Help</h1><form><p>Write to us.<textarea></textarea><p>Or call 0800 123 456.</p></form>
         <h2><a href=/returns>Returns</a></h2><p>Free for 30 days.";

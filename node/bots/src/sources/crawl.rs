@@ -188,7 +188,7 @@ impl<C: Client> Crawl<C> {
                 "it is a sitemap, not a page".to_owned()
             }
             Fetched::File(Parsed { content: Content::Unindexed, .. }, _) => {
-                self.report.skip(url, "it is marked noindex");
+                self.report.skip(url, "it is marked noindex (to import such a page, add it as a source)");
                 return Read::Gone;
             }
             Fetched::File(Parsed { content, imported, .. }, etag) if imported.entries.len() <= PAGE_ENTRIES_MAX => {
@@ -275,9 +275,14 @@ impl<C: Client> Crawl<C> {
 
     async fn visit(&mut self, first: &Url, mut etag: Option<&str>, role: Role) -> Visit {
         let mut url = first.clone();
+        // An admin who enters a page wants it even if search engines must not list it. With discovery, a home page
+        // stands for the website.
+        let is_chosen = role == Role::Start && !(self.settings.discover && scope::is_home(first));
         for redirects in 0..=REDIRECTS_MAX {
+            // A redirect can lead to another page, such as a login.
+            let ignores_noindex = is_chosen && frontier::key(&url) == frontier::key(first);
             let reply = match self.is_allowed(&url).await {
-                Ok(true) => self.fetcher.get(&url, etag.take()).await,
+                Ok(true) => self.fetcher.get(&url, etag.take(), ignores_noindex).await,
                 Ok(false) => Reply::Done(Fetched::Gone(EXCLUDED.to_owned()), None),
                 Err(why) => Reply::Done(Fetched::Failed(why), None),
             };

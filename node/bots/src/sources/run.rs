@@ -2,7 +2,7 @@
 //! Invariant: a run can stop after any write, and the next one completes it.
 
 use super::crawl::{Crawl, Read};
-use super::deletions::record_name;
+use super::deletions::{follow_pages, record_name};
 use super::page_states::{PageStates, Writes};
 use super::{Source, SourceRun, StoredRun};
 use crate::Bots;
@@ -17,7 +17,7 @@ use proto::model::connector::ConnectorKey;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
 use proto::version::Feature;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use url::Url;
 
@@ -137,8 +137,10 @@ impl Runner<'_> {
         let visibility = self.source.settings.visibility;
         let version = self.bots.node().ok_or_else(no_leader)?.version();
         let plan = move || {
-            let records: BTreeSet<String> = records.into_iter().map(|item| item.name).collect();
-            let is_deleted = |page: &str, key: u32| records.contains(&record_name(&name, page, key));
+            let mut records: BTreeMap<String, String> =
+                records.into_iter().map(|item| (item.name, item.text)).collect();
+            let changed_records = follow_pages(&mut records, &stored.entries, &name, &pages);
+            let is_deleted = |page: &str, key: u32| records.contains_key(&record_name(&name, page, key));
             merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
                 let mut entries = std::mem::take(&mut merged.entries);
                 if !Feature::Websites.is_in(version) {
@@ -149,13 +151,16 @@ impl Runner<'_> {
                 {
                     entry.set_visibility(visibility);
                 }
-                (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged)
+                (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged, changed_records)
             })
         };
         let plan = self.bots.compute(plan).await.ok_or_else(|| Problem::fault("the entries could not be merged"))?;
         match plan {
-            Ok((items, merged)) => {
+            Ok((items, merged, changed_records)) => {
                 let items = items?;
+                for (name, text) in changed_records {
+                    self.put(ItemKind::SourcePage, &name, text).await?;
+                }
                 merged.pages_with_copies.iter().for_each(|address| states.forget_etag(address));
                 self.store(states.before_merging(missing)).await?;
                 self.bots.replace_entries(self.key.site, &base, items).await?;

@@ -99,7 +99,7 @@ async fn import(
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
     let (file_name, headings) = (file.unwrap_or_default(), headings == Some(true));
     let base_url = base_url.as_deref().map(checked_base_url).transpose()?.unwrap_or_default();
-    let options = ImportOptions { file_name, headings, base_url, is_fetched: false };
+    let options = ImportOptions { file_name, headings, base_url, ..ImportOptions::default() };
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
     let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
     let Parsed { content, imported: Imported { mut entries, mut warnings }, cleared } =

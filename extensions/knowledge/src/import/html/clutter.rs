@@ -54,6 +54,8 @@ pub struct Clutter {
     depth: usize,
     boxes: Vec<(usize, usize)>,
     closed_boxes: Vec<Range<usize>>,
+    /// Whether a `fieldset` outside a form is open. Shops choose a product's variant with one.
+    is_in_picker: bool,
     /// The first part of the open label.
     label: Option<usize>,
     /// The parts of forms and labels, and the most text with which they are clutter.
@@ -86,7 +88,9 @@ impl Clutter {
         match name {
             "form" if self.form.is_none() => self.form = Some((parts, false)),
             "input" if matches!(attribute("type").as_str(), "email" | "password" | "search") => self.add_field(),
+            "fieldset" => self.is_in_picker = self.form.is_none(),
             "label" if self.form.is_some() => self.label = Some(parts),
+            "label" | "legend" if self.is_in_picker => self.label = Some(parts),
             _ => {}
         }
     }
@@ -98,12 +102,13 @@ impl Clutter {
 
     pub fn close(&mut self, name: &str, parts: usize) {
         self.link.take_if(|_| name == "a");
+        self.is_in_picker &= name != "fieldset";
         if list_contains(BOXES, name) {
             self.closed_boxes
                 .extend(self.boxes.pop_if(|(depth, _)| *depth == self.depth).map(|(_, start)| start..parts));
             self.depth = self.depth.saturating_sub(1);
         }
-        if let Some(start) = self.label.take_if(|_| name == "label") {
+        if let Some(start) = self.label.take_if(|_| matches!(name, "label" | "legend")) {
             self.forms.push((start..parts, LABEL_BYTES_MAX));
         }
         if let Some((start, true)) = self.form.take_if(|_| name == "form") {
@@ -147,6 +152,7 @@ impl Clutter {
         for range in &self.closed_boxes {
             parts.get_mut(range.clone()).filter(|it| text_bytes(it) <= BOX_BYTES_MAX).into_iter().for_each(blank);
         }
+        super::products::blank_widgets(parts);
         let is_linked = |(at, kind): &(&usize, &LinkKind)| {
             **kind == LinkKind::Page && matches!(parts.get(**at), Some((_, Part::Heading(..))))
         };

@@ -1,9 +1,9 @@
 //! Infers headings, paragraphs and lists from the positions and sizes of a PDF file's lines.
 
 use super::{margins, numbering};
-use crate::import::PIECE_BYTES_MAX;
 use crate::import::document::{Part, Parts, marked_question};
 use crate::import::text::{self, without_number};
+use crate::import::{Collector, PIECE_BYTES_MAX};
 use icu_normalizer::ComposingNormalizerBorrowed;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -71,9 +71,9 @@ impl Line {
     }
 }
 
-pub fn parts(mut lines: Vec<Line>) -> Parts {
+pub fn parts(mut lines: Vec<Line>, out: &mut Collector) -> Parts {
     lines.iter_mut().for_each(|line| line.text = normalize(&line.text));
-    let paragraphs = join_wrapped(margins::remove(lines));
+    let paragraphs = join_wrapped(margins::remove(lines, out));
     let mut sizes = BTreeMap::<u32, usize>::new();
     paragraphs.iter().for_each(|(line, _)| *sizes.entry(half_points(line)).or_default() += line.text.len());
     let body = sizes.iter().max_by_key(|(_, bytes)| **bytes).map_or(0, |(size, _)| *size);

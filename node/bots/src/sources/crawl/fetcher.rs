@@ -29,6 +29,8 @@ pub struct Fetcher<C> {
     headings: bool,
     discovers: bool,
     pace: Pace,
+    /// Whether the server has responded at all.
+    has_response: bool,
     /// The rest of the time that the crawl may wait for a busy server.
     pub wait_left: Duration,
     /// The last `robots.txt` or why it could not be read, and the origins that led to it.
@@ -41,6 +43,12 @@ enum Pace {
     NextRequest(Instant),
     /// The server has asked for a longer wait than the crawl allows.
     GivenUp(Duration),
+}
+
+enum SendError {
+    Fetch(FetchError),
+    /// The server has responded, but only to ask for pauses.
+    Busy(String),
 }
 
 pub enum Reply {
@@ -67,6 +75,7 @@ impl<C: Client> Fetcher<C> {
             headings: settings.headings,
             discovers: settings.discover,
             pace: Pace::NextRequest(Instant::now()),
+            has_response: false,
             wait_left: RUN_WAIT_MAX,
             robots: Ok(Robots::default()),
             robots_origins: Vec::new(),
@@ -78,17 +87,18 @@ impl<C: Client> Fetcher<C> {
         matches!(self.pace, Pace::GivenUp(_))
     }
 
-    pub async fn get(&mut self, url: &Url, etag: Option<&str>) -> Reply {
+    pub async fn get(&mut self, url: &Url, etag: Option<&str>, ignores_noindex: bool) -> Reply {
         let done = |fetched| Reply::Done(fetched, None);
         // The turn lasts until the response is parsed, which limits the memory of all crawls.
         let (response, _turn) = match send(&self.client, &mut self.pace, &mut self.wait_left, url, etag).await {
             Ok(sent) => sent,
-            Err(FetchError::Refused(why)) => return done(Fetched::Unusable(why)),
-            Err(error) => return done(Fetched::Failed(error.to_string())),
+            Err(SendError::Fetch(FetchError::Refused(why))) => return done(Fetched::Unusable(why)),
+            Err(error) => return done(Fetched::Failed(self.describe(url, error))),
         };
+        self.has_response = true;
         match response.status().as_u16() {
             200 if self.discovers && is_media(&response) => done(Fetched::Ignored),
-            200 => self.read(url, response).await,
+            200 => self.read(url, response, ignores_noindex).await,
             304 if etag.is_some() => done(Fetched::Unchanged),
             301 | 302 | 303 | 307 | 308 => Reply::Redirect(location(&response)),
             status @ (404 | 410) => done(Fetched::Gone(format!("the page does not exist (status {status})"))),
@@ -110,7 +120,8 @@ impl<C: Client> Fetcher<C> {
         let mut url = page.join("/robots.txt").map_err(|error| error.to_string())?;
         for _ in 0..=ROBOTS_REDIRECTS_MAX {
             let sent = send(&self.client, &mut self.pace, &mut self.wait_left, &url, None).await;
-            let (response, _turn) = sent.map_err(|error| error.to_string())?;
+            let (response, _turn) = sent.map_err(|error| self.describe(&url, error))?;
+            self.has_response = true;
             match response.status().as_u16() {
                 200..300 => {
                     let robots = background::run(move || Robots::parse(&unpack(response))).await;
@@ -128,7 +139,21 @@ impl<C: Client> Fetcher<C> {
         Ok(Robots::default())
     }
 
-    async fn read(&self, url: &Url, response: Response) -> Reply {
+    /// A bare address stands for HTTPS. The crawl never tries HTTP instead, because anybody on the way could then change
+    /// the answers.
+    fn describe(&self, url: &Url, error: SendError) -> String {
+        match error {
+            SendError::Fetch(FetchError::Failed(why)) if url.scheme() == "https" && !self.has_response => {
+                format!(
+                    "the HTTPS request failed ({why}); if the website has only HTTP, start its address with http://"
+                )
+            }
+            SendError::Fetch(error) => error.to_string(),
+            SendError::Busy(why) => why,
+        }
+    }
+
+    async fn read(&self, url: &Url, response: Response, ignores_noindex: bool) -> Reply {
         let etag = Some(header(&response, ETAG).to_owned()).filter(|it| (1..=ETAG_BYTES_MAX).contains(&it.len()));
         let tags = response.headers().get_all("x-robots-tag").iter().filter_map(|value| value.to_str().ok());
         let tag = RobotsTag::parse(&tags.collect::<Vec<_>>().join(","));
@@ -144,7 +169,7 @@ impl<C: Client> Fetcher<C> {
         let Some((links, body)) = background::run(scan).await else {
             return Reply::Done(Fetched::Failed("the node was busy".to_owned()), None);
         };
-        if tag.is_noindex && is_html {
+        if tag.is_noindex && is_html && !ignores_noindex {
             return Reply::Done(
                 Fetched::File(Parsed { content: Content::Unindexed, ..Parsed::default() }, None),
                 links,
@@ -152,7 +177,13 @@ impl<C: Client> Fetcher<C> {
         }
         let name = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
         let file_name = if is_html { format!("{}.html", name.trim_end_matches(".html")) } else { name.into() };
-        let options = ImportOptions { file_name, headings: self.headings, base_url: url.to_string(), is_fetched: true };
+        let options = ImportOptions {
+            file_name,
+            headings: self.headings,
+            base_url: url.to_string(),
+            is_fetched: true,
+            ignores_noindex,
+        };
         let fetched = match self.client.parse(&options, &body).await {
             Ok(parsed) => Fetched::File(parsed, etag),
             Err(problem) if problem.status == 422 => Fetched::Unusable(problem.detail),
@@ -169,19 +200,19 @@ async fn send<'a>(
     wait_left: &mut Duration,
     url: &Url,
     etag: Option<&str>,
-) -> Result<(Response, Option<tokio::sync::SemaphorePermit<'a>>), FetchError> {
+) -> Result<(Response, Option<tokio::sync::SemaphorePermit<'a>>), SendError> {
     let mut status = 0;
     for _ in 0..=RETRIES_MAX {
         let Pace::NextRequest(at) = *pace else { break };
         let turn = client.turn(at).await;
         *pace = Pace::NextRequest(Instant::now() + REQUEST_INTERVAL);
-        let response = client.get(url, etag).await?;
+        let response = client.get(url, etag).await.map_err(SendError::Fetch)?;
         let Some(wait) = requested_wait(&response, SystemTime::now()) else { return Ok((response, turn)) };
         status = response.status().as_u16();
         *pace = if wait <= *wait_left { Pace::NextRequest(Instant::now() + wait) } else { Pace::GivenUp(wait) };
         *wait_left = wait_left.saturating_sub(wait);
     }
-    Err(FetchError::Failed(match pace {
+    Err(SendError::Busy(match pace {
         Pace::GivenUp(wait) => format!("stopped here, because the server asks to wait {} seconds", wait.as_secs()),
         Pace::NextRequest(_) => format!("the server still returned status {status} after {RETRIES_MAX} retries"),
     }))

@@ -17,6 +17,7 @@ struct Website {
     pages: Mutex<BTreeMap<String, VecDeque<Response>>>,
     /// The requested addresses, and the waits of more than a second.
     log: Mutex<Vec<String>>,
+    lacks_https: bool,
 }
 
 impl Client for &Website {
@@ -29,6 +30,9 @@ impl Client for &Website {
     async fn get(&self, url: &Url, etag: Option<&str>) -> Result<Response, FetchError> {
         let address = url.as_str().trim_start_matches(ORIGIN);
         self.log.lock().push(address.to_owned());
+        if self.lacks_https && url.scheme() == "https" {
+            return Err(FetchError::Failed("received corrupt message".into()));
+        }
         Ok(match self.pages.lock().get_mut(address) {
             None => response(404, &[], ""),
             Some(_) if etag.is_some() => response(304, &[], ""),
@@ -346,4 +350,36 @@ async fn website_that_needs_javascript_is_an_error() {
     let mut crawl = site.crawl("/", "discover");
     run(&mut crawl, None).await;
     assert_mentions(crawl.report.errors(), "needs JavaScript");
+}
+
+#[tokio::test]
+async fn website_without_https_gets_advice_and_no_plain_request() {
+    let site = Website { lacks_https: true, ..Website::default() };
+    site.page("http://shop.example/", "");
+    for (flags, requests) in [("", "/"), ("discover robots", "/robots.txt")] {
+        let mut crawl = site.crawl("/", flags);
+        assert_eq!(run(&mut crawl, None).await, "");
+        assert_eq!(site.requests(), requests);
+        assert_mentions(
+            crawl.report.errors(),
+            "corrupt message); if the website has only HTTP, start its address with",
+        );
+    }
+    assert_eq!(run(&mut site.crawl("http://shop.example/", ""), None).await, "http://shop.example/");
+}
+
+#[tokio::test]
+async fn noindex_page_is_read_only_if_it_is_the_address_of_the_source() {
+    let site = Website::default();
+    let html = |head: &str| format!("<html>{head}<h2>Refunds?</h2>Yes<footer><a href=a></a><a href=b></a></footer>");
+    let content_type = ("content-type", "text/html");
+    site.add("/terms/a", response(200, &[content_type], html("<meta name=robots content=noindex>")));
+    site.add("/terms/b", response(200, &[content_type, ("x-robots-tag", "noindex")], html("")));
+    site.redirect("/moved", "/terms/a");
+    site.sitemap("/all.xml", PAGES, ["/terms/a", "/terms/b"]);
+    for flags in ["", "discover"] {
+        for (url, pages) in [("/terms/a", "/terms/a"), ("/terms/b", "/terms/b"), ("/moved", ""), ("/all.xml", "")] {
+            assert_eq!(run(&mut site.crawl(url, flags), None).await, pages, "{url} {flags}");
+        }
+    }
 }

@@ -1,9 +1,8 @@
 //! Simulates the runs that import a source, each of which may stop after any write.
 
 use super::*;
-use crate::sources::deletions::{record_name, records};
+use crate::sources::deletions::{follow_pages, record_name, records};
 use knowledge::{Entry, merge};
-use std::collections::BTreeSet;
 
 /// The address and content of each page. The content is also the ETag, and has an entry for each `name=answer`.
 type Website<'a> = &'a [(&'a str, &'a str)];
@@ -19,7 +18,7 @@ const SECOND: Website<'static> = &[("/a", "A=2"), ("/c", "B=2 D=1 E=2 F=2")];
 struct Desk {
     entries: BTreeMap<String, Entry>,
     states: BTreeMap<String, PageState>,
-    deleted: BTreeSet<String>,
+    deleted: BTreeMap<String, String>,
     /// The number of writes until the leader dies. `None`: it stays.
     writes_left: Option<usize>,
 }
@@ -47,8 +46,13 @@ impl Desk {
             };
             pages.extend(states.add(address, read));
         }
+        for (name, text) in follow_pages(&mut self.deleted.clone(), &self.entries, "shop", &pages) {
+            self.count_write()?;
+            self.deleted.remove(&name);
+            self.deleted.extend(text.map(|text| (name, text)));
+        }
         self.store(states.before_merging(missing))?;
-        let is_deleted = |page: &str, key: u32| self.deleted.contains(&record_name("shop", page, key));
+        let is_deleted = |page: &str, key: u32| self.deleted.contains_key(&record_name("shop", page, key));
         let merged = merge::merge_pages(&self.entries, "shop", &pages, missing, is_deleted).unwrap();
         for (name, entry) in merged.entries {
             self.count_write()?;
@@ -61,7 +65,8 @@ impl Desk {
     /// Stores or deletes an entry as an admin does.
     fn change(&mut self, name: &str, entry: Option<Entry>) {
         let changes = [(name.to_owned(), entry.as_ref().map(|entry| serde_json::to_string(entry).unwrap()))];
-        self.deleted.extend(records(&self.entries, &changes, &["shop".to_owned()]).into_iter().map(|(name, _)| name));
+        let records = records(&self.entries, &changes, &["shop".to_owned()]);
+        self.deleted.extend(records.into_iter().map(|(name, text)| (name, text.unwrap())));
         self.entries.remove(name);
         self.entries.extend(entry.map(|entry| (name.to_owned(), entry)));
     }
@@ -167,6 +172,35 @@ fn entry_stays_deleted_when_its_page_or_heading_returns() {
         desk.run(FIRST).unwrap();
         assert_eq!(desk.answers(), "C=1 D=1 E=1");
     }
+}
+
+#[test]
+fn entry_stays_deleted_while_its_heading_and_text_change_in_turn() {
+    let content = |heading: &str, text: &str| format!("{heading}={} K=1", text.repeat(40));
+    let mut desk = Desk::with(&[("/a", content("A", "x").as_str())]);
+    desk.change("A", Some(Entry { answer: "edited".into(), ..desk.entries["A"].clone() }));
+    desk.change("A", None);
+    for (heading, text) in [("B", "x"), ("B", "y"), ("C", "y")] {
+        let content = content(heading, text);
+        let website = [("/a", content.as_str())];
+        for mut interrupted in desk.interruptions(&website) {
+            interrupted.writes_left = None;
+            interrupted.run(&website).unwrap();
+            assert_eq!(interrupted.answers(), "K=1");
+        }
+        desk.run(&website).unwrap();
+        assert_eq!((desk.answers().as_str(), desk.deleted.len()), ("K=1", 1));
+    }
+}
+
+#[test]
+fn deleted_entry_does_not_hide_another_with_the_same_answer() {
+    let text = "x".repeat(40);
+    let mut desk = Desk::with(&[("/a", format!("A={text} S=1").as_str())]);
+    desk.change("A", None);
+    desk.change("S", None);
+    desk.run(&[("/a", format!("A={text} B={text} T=1").as_str())]).unwrap();
+    assert_eq!(desk.answers(), format!("B={text} T=1"));
 }
 
 #[test]
