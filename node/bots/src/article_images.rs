@@ -115,38 +115,68 @@ impl Bots {
         self.article_images.0.lock().put(key, image.clone());
         Ok(image)
     }
+}
 
-    /// `None`: the desk has no leader. The next sweep continues the work.
-    async fn sweep_images(&self, site: SiteId) -> Option<()> {
-        let records = self.resources(site, ItemKind::ArticleImageUse).await.filter(|all| !all.is_empty())?;
-        let entries = self.resources(site, ItemKind::Knowledge).await?;
-        let changes = self.compute(move || changed_records(records, &entries, now_ms())).await?;
-        let deleted: Vec<_> = changes.iter().filter(|(_, record)| record.is_none()).cloned().collect();
-        for (kind, items) in [(ItemKind::ArticleImage, deleted), (ItemKind::ArticleImageUse, changes)] {
-            if !items.is_empty() {
-                let call = ShardCall::Propose(Command::PutResources { site, kind, items });
-                matches!(self.call(Target::Desk(site), call).await, ShardReply::Done).then_some(())?;
-            }
-        }
-        Some(())
+/// The records that change, by the ID of their image. `None` deletes one.
+type Changes = Vec<(String, Option<String>)>;
+
+/// What a sweep needs from the node. Tests implement this in memory. `None` means that a desk has no leader.
+pub(super) trait Desks {
+    /// The sites whose desks this node leads.
+    fn led(&self) -> Vec<SiteId>;
+    fn read(&self, site: SiteId, kind: ItemKind) -> impl Future<Output = Option<Vec<Item>>> + Send;
+    /// Runs [`changed_records`] for the current time.
+    fn compare(&self, records: Vec<Item>, entries: Vec<Item>) -> impl Future<Output = Option<Changes>> + Send;
+    fn write(&self, site: SiteId, kind: ItemKind, items: Changes) -> impl Future<Output = Option<()>> + Send;
+}
+
+impl Desks for Bots {
+    fn led(&self) -> Vec<SiteId> {
+        let Some(node) = self.node().filter(|node| node.has(Feature::ArticleImages)) else { return Vec::new() };
+        let mut sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
+        sites.retain(|site| node.router.led().any(|shard| shard.id == node.router.shard_of(Target::Desk(*site))));
+        sites
+    }
+
+    async fn read(&self, site: SiteId, kind: ItemKind) -> Option<Vec<Item>> {
+        self.resources(site, kind).await
+    }
+
+    async fn compare(&self, records: Vec<Item>, entries: Vec<Item>) -> Option<Changes> {
+        self.compute(move || changed_records(records, &entries, now_ms())).await
+    }
+
+    async fn write(&self, site: SiteId, kind: ItemKind, items: Changes) -> Option<()> {
+        let call = ShardCall::Propose(Command::PutResources { site, kind, items });
+        matches!(self.call(Target::Desk(site), call).await, ShardReply::Done).then_some(())
     }
 }
 
 /// Sweeps the sites whose desks this node leads.
-pub(super) async fn watch(bots: Weak<Bots>) {
-    while let Some(bots) = next_turn(&bots, SWEEP_INTERVAL).await {
-        let Some(node) = bots.node().filter(|node| node.has(Feature::ArticleImages)) else { continue };
-        let mut sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
-        sites.retain(|site| node.router.led().any(|shard| shard.id == node.router.shard_of(Target::Desk(*site))));
-        drop(node);
-        for site in sites {
-            bots.sweep_images(site).await;
+pub(super) async fn watch<D: Desks>(desks: Weak<D>) {
+    while let Some(desks) = next_turn(&desks, SWEEP_INTERVAL).await {
+        for site in desks.led() {
+            sweep(&*desks, site).await;
         }
     }
 }
 
+/// `None`: the desk has no leader. The next sweep continues the work.
+async fn sweep<D: Desks>(desks: &D, site: SiteId) -> Option<()> {
+    let records = desks.read(site, ItemKind::ArticleImageUse).await.filter(|all| !all.is_empty())?;
+    let entries = desks.read(site, ItemKind::Knowledge).await?;
+    let changes = desks.compare(records, entries).await?;
+    let deleted: Vec<_> = changes.iter().filter(|(_, record)| record.is_none()).cloned().collect();
+    for (kind, items) in [(ItemKind::ArticleImage, deleted), (ItemKind::ArticleImageUse, changes)] {
+        if !items.is_empty() {
+            desks.write(site, kind, items).await?;
+        }
+    }
+    Some(())
+}
+
 /// Returns the records that change. `None` deletes the image. Any mention in an entry counts as a use.
-fn changed_records(records: Vec<Item>, entries: &[Item], now_ms: u64) -> Vec<(String, Option<String>)> {
+fn changed_records(records: Vec<Item>, entries: &[Item], now_ms: u64) -> Changes {
     let mentions = entries.iter().flat_map(|entry| entry.text.split(IMAGE_SCHEME).skip(1));
     let used: BTreeSet<&str> = mentions.filter_map(|rest| rest.get(..IMAGE_ID_DIGITS)).collect();
     let change = |Item { name, text }| {
@@ -164,6 +194,81 @@ fn changed_records(records: Vec<Item>, entries: &[Item], now_ms: u64) -> Vec<(St
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::sync::Arc;
+    use tokio::task::JoinSet;
+    use tokio::time::{Instant, sleep};
+
+    /// One site's desk, whose clock starts at 0.
+    struct Desk {
+        start: Instant,
+        items: Mutex<Vec<(ItemKind, Item)>>,
+        /// The kind that cannot be read or written.
+        failing: Mutex<Option<ItemKind>>,
+    }
+
+    impl Desk {
+        fn put(&self, kind: ItemKind, name: &str, text: Option<String>) {
+            let mut items = self.items.lock();
+            items.retain(|(other, item)| *other != kind || item.name != name);
+            items.extend(text.map(|text| (kind, Item { name: name.into(), text })));
+        }
+
+        fn items(&self, kind: ItemKind) -> Vec<Item> {
+            self.items.lock().iter().filter(|(other, _)| *other == kind).map(|(_, item)| item.clone()).collect()
+        }
+    }
+
+    impl Desks for Desk {
+        fn led(&self) -> Vec<SiteId> {
+            vec![SiteId(1)]
+        }
+
+        async fn read(&self, _: SiteId, kind: ItemKind) -> Option<Vec<Item>> {
+            (*self.failing.lock() != Some(kind)).then(|| self.items(kind))
+        }
+
+        async fn compare(&self, records: Vec<Item>, entries: Vec<Item>) -> Option<Changes> {
+            Some(changed_records(records, &entries, self.start.elapsed().as_secs() * 1_000))
+        }
+
+        async fn write(&self, _: SiteId, kind: ItemKind, items: Changes) -> Option<()> {
+            let is_up = *self.failing.lock() != Some(kind);
+            is_up.then(|| items.into_iter().for_each(|(name, text)| self.put(kind, &name, text)))
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn timer_deletes_only_unused_images_and_repeats_a_failed_sweep() {
+        const USED: &str = "9f86d081884c7d65";
+        let desk = Arc::new(Desk { start: Instant::now(), items: Mutex::default(), failing: Mutex::default() });
+        for id in [USED, "0000000000000000"] {
+            desk.put(ItemKind::ArticleImageUse, id, Some("0".into()));
+            desk.put(ItemKind::ArticleImage, id, Some("bytes".into()));
+        }
+        desk.put(ItemKind::Knowledge, "Menu", Some(format!("![](image:{USED})")));
+        let mut timer = JoinSet::new();
+        timer.spawn(watch(Arc::downgrade(&desk)));
+        // The counts of images and records, between two sweeps.
+        sleep(SWEEP_INTERVAL / 2).await;
+        let after = async |hours: u64| {
+            sleep(Duration::from_secs(hours * 3_600)).await;
+            [ItemKind::ArticleImage, ItemKind::ArticleImageUse].map(|kind| desk.items(kind).len())
+        };
+        assert_eq!(after(UNUSED_HOURS_MAX).await, [2, 2]);
+        for kind in [ItemKind::Knowledge, ItemKind::ArticleImage] {
+            *desk.failing.lock() = Some(kind);
+            assert_eq!(after(1).await, [2, 2]);
+        }
+        *desk.failing.lock() = None;
+        assert_eq!(after(1).await, [1, 1]);
+        assert_eq!(desk.items(ItemKind::ArticleImage)[0].name, USED);
+
+        desk.put(ItemKind::Knowledge, "Menu", None);
+        assert_eq!(after(UNUSED_HOURS_MAX + 1).await, [1, 1]);
+        assert_eq!(after(1).await, [0, 0]);
+        drop(desk);
+        tokio::time::timeout(SWEEP_INTERVAL, timer.join_all()).await.unwrap();
+    }
 
     #[test]
     fn an_image_is_deleted_after_a_week_without_use() {
