@@ -106,6 +106,8 @@ fn meta_rows_match_their_golden_bytes() {
     let kinds = proto::model::expiry::ExpiryKind::ALL.map(|kind| (kind, 1_763_700_000_000)).into();
     assert_golden("site-expiry-row", vec![("expiry", crate::meta::SiteExpiryRow { kinds })]);
     assert_golden("site-files-row", vec![("files", crate::meta::SiteFilesRow { mib_max: 25 })]);
+    let files = vec![("a".into(), "b".into())];
+    assert_golden("wechat-files-row", vec![("files", crate::meta::WechatFilesRow { files })]);
     let keys = IdentityKeysRow { keys: vec![("k1".into(), SecretBytes(vec![7; 3]))] };
     assert_golden("identity-keys-row", vec![("keys", keys)]);
     let email = EmailRules { on: true, missed_after_s: 600, forms_to: "a@b.example".into(), ..EmailRules::default() };

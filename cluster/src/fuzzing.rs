@@ -23,7 +23,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         ClusterRow, NodeRowV1, ReplicaRowV1, TokenRow, SiteRow, AgentRow, NodeRow, ReplicaRow, AuthorityRow, TrustRow, VersionsRow,
         LineageRow, ApiTokenRow, SettingRow, IdempotencyRow, WebhookRow, WebhookSecretRow, ApiKeyRow, SiteConfigRow, IdentityKeysRow, SiteEmailRow, AccountRow, SiteRulesRow, FounderRow, ErasureRow, AgentProfileRow, Identity, Credentials,
         crate::meta::PluginRow, crate::meta::ModuleChunkRow, crate::meta::RevisionRow, crate::meta::SiteExpiryRow,
-        crate::meta::SiteFilesRow,
+        crate::meta::SiteFilesRow, crate::meta::WechatFilesRow,
         ConnectorRow, ConnectorSecretRow, AcmeRow, QueuedAuditRow, proto::model::sign_in::SignInRow, proto::model::sign_in::SignInSecretRow,
         crate::meta::BackupLocationsRow, crate::meta::VisitorAccessRow, crate::meta::BackupsRow,
         proto::model::end_to_end::KeyringRow,

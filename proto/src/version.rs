@@ -247,6 +247,10 @@ features! {
     /// A flow's prompt can have a type, and a bot can replace the texts `unchanged`, `waiting`, `no_value` and
     /// `unconfirmed`.
     TypedFlows = 6,
+    /// The meta group stores the files with which WeChat verifies a domain.
+    WechatFiles = 6,
+    /// Webhooks can ask for the customer and the ticket, and for `opened` and `missed`. Older nodes would skip events.
+    WebhookDetails = 6,
     /// An entry's source has its page's title and headings, and a source can discover pages and follow `robots.txt`.
     Websites = 6,
     /// A bot can let its LLM decide, leave out the links to sources, and replace the texts `source` and `pages`.

@@ -27,7 +27,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
     'appearance.privacy',
   ],
   install: ['install.origins'],
-  link: ['chat_link.qr'],
+  link: ['chat_link.qr', 'wechat_files.title'],
   channels: ['channels.new'],
   people: ['teammate.invite', ['csv.people', 'csv.import']],
   teams: [['team.new_title', 'team.new']],

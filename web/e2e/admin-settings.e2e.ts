@@ -214,3 +214,29 @@ test('a trigger is saved from an example', async () => {
     triggers: [{ name: 'Checkout help', when: { page: ['*/checkout*'], page_s: 60 } }],
   })
 })
+
+test("WeChat's verification file is served, and an app's origin is allowed", async () => {
+  const content = '0123456789abcdef0123456789abcdef'
+  const upload = (name: string) =>
+    admin
+      .locator('input[type=file]')
+      .setInputFiles({ name, mimeType: 'text/plain', buffer: Buffer.from(`${content}\n`) })
+  const served = () => fetch(`${site.base}a1B2c3D4e5.txt`)
+  await follow('Chat link')
+  await admin.getByRole('button', { name: 'Upload verification file' }).waitFor()
+  await upload('robots.txt')
+  await admin.getByText('Choose the .txt file from WeChat').waitFor()
+  await upload('a1B2c3D4e5.txt')
+  await admin.getByRole('link', { name: 'a1B2c3D4e5.txt' }).waitFor()
+  expect(await (await served()).text()).toBe(content)
+  await click('Remove a1B2c3D4e5.txt')
+  await admin.getByRole('alertdialog').or(admin.getByRole('dialog')).getByRole('button', { name: 'Remove' }).click()
+  await expect.poll(async () => (await served()).status).toBe(404)
+
+  await follow('Installation')
+  await field('Allowed origins').fill('capacitor://localhost\nionic://localhost')
+  await click('Save')
+  await expect
+    .poll(() => site.api('GET', 'appearance'))
+    .toMatchObject({ origins: ['capacitor://localhost', 'ionic://localhost'] })
+})

@@ -33,6 +33,7 @@ chat::row_kinds! {
     SiteExpiry = b'x': erase Never, restore Copied;
     SiteFiles = b'l': erase Never, restore Copied;
     Revision = b'v': erase Never, restore Copied;
+    WechatFiles = b'g': erase Site, restore Copied;
     SiteEmail = b'm': erase Site, restore Copied;
     IdentityKeys = b'I': erase Site, restore Omitted;
     ApiKey = b'Y': erase Site, restore Copied;

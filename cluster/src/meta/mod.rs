@@ -32,6 +32,7 @@ mod stored;
 mod trust;
 mod versions;
 mod webhooks;
+mod wechat_files;
 
 pub use access::{IDEMPOTENCY_BODY_BYTES_MAX, QUOTA_SETTING_PREFIX};
 pub use audit_queue::prepend_queued_audit;
@@ -55,6 +56,6 @@ pub use rows::{
     SiteConfigRow, SiteEmailRow, SiteExpiryRow, SiteFilesRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow,
     WebhookRow, WebhookSecretRow,
 };
-pub use rows::{BackupLocationsRow, BackupResult, BackupsRow, VisitorAccessRow};
+pub use rows::{BackupLocationsRow, BackupResult, BackupsRow, VisitorAccessRow, WechatFilesRow};
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, is_valid_name};

@@ -50,6 +50,7 @@ impl MetaState {
             .chain(connectors.map(|key| MetaCommand::RemoveConnector { key: key.clone() }))
             .chain(api_keys.map(|row| MetaCommand::RevokeApiKey { site, name: row.name.clone() }))
             .chain(identity_keys.map(|(name, _)| change(SiteChange::IdentityKey { name: name.clone(), secret: None })))
+            .chain(self.wechat_files.get(&site).map(|_| change(SiteChange::WechatFiles { files: Vec::new() })))
             .chain([change(SiteChange::Email { rules: EmailRules::default() })])
             .collect()
     }

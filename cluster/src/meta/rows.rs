@@ -327,6 +327,13 @@ pub struct SiteFilesRow {
     pub mib_max: u32,
 }
 
+/// The files with which WeChat verifies that a site may use the cluster's domain. Added in version 6.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct WechatFilesRow {
+    /// The name and the content of each file.
+    pub files: Vec<(String, String)>,
+}
+
 /// How many days an agent's login is valid. 0 means forever.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LoginRules {
@@ -465,6 +472,7 @@ proto::frozen!(
     AgentProfileRow = 170,
     SiteExpiryRow = 185,
     SiteFilesRow = 239,
+    WechatFilesRow = 241,
     ConnectorRow = 193,
     ConnectorSecretRow = 194,
     AcmeRow = 220,

@@ -140,6 +140,7 @@ impl MetaState {
             SiteChange::ArchiveFiles { hours } => config.archive_files_hours = hours,
             SiteChange::Expiry { kind, on } => return self.set_expiry(now_ms, site, kind, on),
             SiteChange::FileSize { mib } => return self.set_file_size(site, mib),
+            SiteChange::WechatFiles { files } => return self.set_wechat_files(site, files),
             SiteChange::Identity { mode } => config.identity = mode,
             SiteChange::IdentityKey { name, secret } => return self.set_identity_key(site, name, secret),
             SiteChange::Email { rules } => return self.set_email_rules(site, rules),

@@ -11,7 +11,7 @@ use super::rows::{
     PluginRow, QueuedAuditRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteExpiryRow,
     SiteFilesRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
-use super::rows::{BackupLocationsRow, BackupsRow, VisitorAccessRow};
+use super::rows::{BackupLocationsRow, BackupsRow, VisitorAccessRow, WechatFilesRow};
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
 use crate::config::SHARDS_MAX;
 use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
@@ -49,6 +49,7 @@ pub struct MetaState {
     pub site_rules: BTreeMap<SiteId, SiteRulesRow>,
     pub(super) site_expiries: BTreeMap<SiteId, SiteExpiryRow>,
     pub(super) site_files: BTreeMap<SiteId, SiteFilesRow>,
+    pub(super) wechat_files: BTreeMap<SiteId, WechatFilesRow>,
     pub identity_keys: BTreeMap<SiteId, IdentityKeysRow>,
     pub site_emails: BTreeMap<SiteId, SiteEmailRow>,
     pub agents: BTreeMap<AgentId, AgentRow>,

@@ -71,6 +71,7 @@ impl MetaState {
             Kind::SiteRules => put(self.site_rules.get(&SiteId(number(id)?))),
             Kind::SiteExpiry => put(self.site_expiries.get(&SiteId(number(id)?))),
             Kind::SiteFiles => put(self.site_files.get(&SiteId(number(id)?))),
+            Kind::WechatFiles => put(self.wechat_files.get(&SiteId(number(id)?))),
             Kind::IdentityKeys => put(self.identity_keys.get(&SiteId(number(id)?))),
             Kind::SiteEmail => put(self.site_emails.get(&SiteId(number(id)?))),
             Kind::Profile => put(self.profiles.get(&AgentId(u64::from_be_bytes(id.try_into().ok()?)))),
@@ -136,6 +137,7 @@ impl MetaState {
         let tokens = tokens.chain(self.audit_queue.keys().map(|id| key(Kind::QueuedAudit, &audit_queue_id(*id))));
         let tokens = tokens.chain(self.site_expiries.keys().map(|id| per_site(Kind::SiteExpiry, id)));
         let tokens = tokens.chain(self.site_files.keys().map(|id| per_site(Kind::SiteFiles, id)));
+        let tokens = tokens.chain(self.wechat_files.keys().map(|id| per_site(Kind::WechatFiles, id)));
         let admin_keys = tokens.chain(settings).chain(idempotency_keys).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(Kind::Account, &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(admin_keys);
@@ -192,6 +194,7 @@ impl MetaState {
             Kind::SiteConfig => drop(self.site_configs.insert(SiteId(number(id)?), get(value)?)),
             Kind::SiteExpiry => drop(self.site_expiries.insert(SiteId(number(id)?), get(value)?)),
             Kind::SiteFiles => drop(self.site_files.insert(SiteId(number(id)?), get(value)?)),
+            Kind::WechatFiles => drop(self.wechat_files.insert(SiteId(number(id)?), get(value)?)),
             Kind::IdentityKeys => drop(self.identity_keys.insert(SiteId(number(id)?), get(value)?)),
             Kind::SiteEmail => drop(self.site_emails.insert(SiteId(number(id)?), get(value)?)),
             Kind::ApiKey => drop(self.api_keys.insert(id.try_into().map_err(|_| unknown())?, get(value)?)),

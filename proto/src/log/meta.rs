@@ -207,6 +207,12 @@ impl MetaCommand {
             | MetaCommand::RecordErasures { .. } => 2,
             MetaCommand::PutConnector { key, .. } | MetaCommand::RemoveConnector { key } => key.kind.version(),
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
+            MetaCommand::ConfigureSite { change: SiteChange::WechatFiles { .. }, .. } => Feature::WechatFiles.since(),
+            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
+                if changes.iter().any(|change| matches!(change, SiteChange::WechatFiles { .. })) =>
+            {
+                Feature::WechatFiles.since()
+            }
             MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => Feature::LargeFiles.since(),
             MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
                 if changes.iter().any(|change| matches!(change, SiteChange::FileSize { .. })) =>
@@ -303,6 +309,8 @@ pub enum SiteChange {
     Expiry { kind: ExpiryKind, on: bool },
     /// The size of the largest file that a visitor can upload, in MiB. Version 5.
     FileSize { mib: u32 },
+    /// Replaces the names and contents of the site's WeChat verification files. Version 6.
+    WechatFiles { files: Vec<(String, String)> },
 }
 
 /// Whether visitors of a site must verify their identity.

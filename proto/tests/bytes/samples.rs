@@ -307,6 +307,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         attachments::meta_samples(),
         super::extensions::swap_samples(),
         meta::backup_samples(),
+        meta::wechat_samples(),
     ]
     .concat()
 }

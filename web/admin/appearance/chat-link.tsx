@@ -15,6 +15,7 @@ import { useWords } from '../words.ts'
 import './appearance.css'
 import { languageName } from './settings.ts'
 import { chatLink } from './snippets.ts'
+import { WechatFiles } from './wechat-files.tsx'
 
 /** Scanners need a margin of four modules. */
 const QR_OPTIONS = { ecc: 'M', border: 4 } as const
@@ -62,6 +63,7 @@ export function ChatLink() {
       {LOOPBACK.test(location.hostname) && <Warning>{t('chat_link.local_warning')}</Warning>}
       <SectionTitle text={t('chat_link.qr')} level={2} />
       <QrCode text={link} fileName={`${site.account.site}-chat`} />
+      <WechatFiles />
     </>
   )
 }

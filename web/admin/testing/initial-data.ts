@@ -136,6 +136,7 @@ export const initialData = () => ({
     with_sso: ['a2', 'a4'],
   },
   'appearance/pages': { pages: [{ url: 'https://shop.pinemoss.example/', at_ms: Date.now() - 4000 }] },
+  'wechat-files': { files: [] },
   'openapi.json': { ...sample },
   webhooks: {
     webhooks: [

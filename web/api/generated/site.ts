@@ -2464,8 +2464,9 @@ export interface components {
             readonly team?: string | null;
         };
         readonly Webhook: {
+            readonly details?: boolean;
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
             readonly on?: boolean;
             readonly url: string;
         };
@@ -2484,15 +2485,29 @@ export interface components {
             readonly missed: number;
             readonly silent: readonly string[];
         };
+        readonly WebhookTest: {
+            readonly delivered: boolean;
+            readonly status?: number | null;
+            readonly took_ms: number;
+            readonly why?: string | null;
+        };
         readonly WebhookView: {
+            readonly details?: boolean;
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
             readonly on?: boolean;
             readonly url: string;
         } & {
             readonly has_secret: boolean;
             readonly name: string;
             readonly webhook: string;
+        };
+        readonly WechatFile: {
+            readonly content: string;
+            readonly name: string;
+        };
+        readonly WechatFiles: {
+            readonly files: readonly components["schemas"]["WechatFile"][];
         };
         readonly WhatsappNumbers: {
             readonly numbers: readonly string[];

@@ -137,6 +137,7 @@ export const SUBJECTS = {
   channels: {
     appearance: ["the widget's appearance", '聊天窗口的外观', { PUT: 'change' }],
     'appearance/logo': ["the widget's logo", '聊天窗口的标志', { PUT: 'change' }],
+    'wechat-files': ['the WeChat verification files', '微信校验文件', { PUT: 'change' }],
     'channel-accounts/{name}': ['the channel {name}', '渠道{name}'],
     'channel-accounts/{name}/menu': ['the menu of the channel {name}', '渠道{name}的菜单'],
     'channel-accounts/{name}/test': ['the channel {name}', '渠道{name}', { POST: 'test' }],
@@ -153,6 +154,7 @@ export const SUBJECTS = {
     'identity-keys/{name}': ['the identity key {name}', '身份验证密钥{name}'],
     'webhooks/{name}': ['the webhook {name}', 'Webhook{name}'],
     'webhooks/{name}/secret': ['the secret of the webhook {name}', 'Webhook{name}的密钥', { POST: 'rotate' }],
+    'webhooks/{name}/test': ['the webhook {name}', 'Webhook{name}', { POST: 'test' }],
     'webhooks/{name}/replay': ['deliveries to the webhook {name}', 'Webhook{name}的投递', { POST: 'retry' }],
     'webhooks/{name}/dead/*': ['a failed delivery to the webhook {name}', 'Webhook{name}的一次失败投递'],
     'plugins/{name}': ['the plug-in {name}', '插件{name}'],

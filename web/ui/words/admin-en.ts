@@ -222,13 +222,19 @@ export const adminEn = {
   'install.unknown_page': 'Unknown page',
   'install.origins': 'Allowed origins',
   'install.origins_hint':
-    'Enter one per line, such as https://shop.example or https://*.shop.example. Leave blank to allow all origins.',
+    'Enter one per line, such as https://shop.example, https://*.shop.example or capacitor://localhost for an app. Leave blank to allow all origins.',
   'install.invalid_origin': 'Enter up to 64 origins, each like https://shop.example and without a path.',
   'chat_link.description':
     "This link opens the chat as a full page, with no installation needed. Use it in emails, in an app's web view, or in WeChat.",
   'chat_link.any_language': "Visitor's browser language",
   'chat_link.local_warning':
     "This link works only on this computer. To get a link for visitors, open this page at your server's public address.",
+  'wechat_files.title': 'WeChat verification',
+  'wechat_files.description':
+    'To open the chat in a mini program, WeChat must verify this domain. Upload the file that WeChat gives you.',
+  'wechat_files.upload': 'Upload verification file',
+  'wechat_files.invalid': 'Choose the .txt file from WeChat, with its original name and content.',
+  'wechat_files.remove_warning': 'WeChat cannot verify this domain again without the file.',
   'chat_link.qr': 'QR code',
   'chat_link.download': 'Download {format}',
 

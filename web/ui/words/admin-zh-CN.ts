@@ -215,11 +215,17 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'install.detected': '安装成功',
   'install.unknown_page': '未知页面',
   'install.origins': '允许的域名',
-  'install.origins_hint': '每行一个，例如 https://shop.example 或 https://*.shop.example。留空则不限制',
+  'install.origins_hint':
+    '每行一个，例如 https://shop.example、https://*.shop.example 或 App 的 capacitor://localhost。留空则不限制',
   'install.invalid_origin': '最多 64 个，格式如 https://shop.example，不含路径',
   'chat_link.description': '此链接以独立页面打开聊天，无需安装，可用于邮件、App 内嵌页面或微信',
   'chat_link.any_language': '跟随访客的浏览器',
   'chat_link.local_warning': '此链接只能在本机打开。请通过服务器的公网地址访问本页，以获取供访客使用的链接。',
+  'wechat_files.title': '微信域名校验',
+  'wechat_files.description': '在小程序中打开聊天前，需将此域名配置为业务域名。请上传微信提供的校验文件',
+  'wechat_files.upload': '上传校验文件',
+  'wechat_files.invalid': '请选择从微信下载的 .txt 文件，不要修改文件名和内容',
+  'wechat_files.remove_warning': '移除后，微信将无法再次校验此域名。',
   'chat_link.qr': '二维码',
   'chat_link.download': '下载 {format}',
 

@@ -2,6 +2,7 @@
 
 use crate::support::*;
 use harness::http::{Connection, header};
+use harness::socket::Socket;
 use proto::client::{Act, EventKind};
 
 async fn raw_request(
@@ -110,6 +111,55 @@ async fn pages_of_one_node_may_call_the_other_nodes() -> anyhow::Result<()> {
         "{}",
         response.head
     );
+    Ok(())
+}
+
+#[tokio::test]
+async fn app_origins_may_embed_call_and_connect_if_listed() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let addr = &cluster.node(1).client;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let panel = format!("/widget/?site={SITE}");
+    let page = raw_request(addr, "GET", &panel, &[], b"").await?;
+    ensure!(page.head.contains("frame-ancestors * capacitor: ionic:"), "{}", page.head);
+    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "origins": ["capacitor://localhost"] }))).await?;
+    let page = raw_request(addr, "GET", &panel, &[], b"").await?;
+    ensure!(page.head.contains("frame-ancestors 'self' capacitor://localhost"), "{}", page.head);
+
+    let token = http::create_visitor(addr, SITE).await?.token;
+    let hello = json!({ "id": 1, "hello": { "token": token, "device": "d" } });
+    for (origin, is_allowed) in [("capacitor://localhost", true), ("ionic://localhost", false)] {
+        let site = raw_request(addr, "GET", &format!("/v1/sites/{SITE}/widget"), &[("Origin", origin)], b"").await?;
+        ensure!(header(&site.head, "access-control-allow-origin") == is_allowed.then_some(origin), "{}", site.head);
+        let mut socket = Socket::open_with(addr, &[("origin", origin)]).await?;
+        let response = socket.ask(&hello, DEFAULT_TIMEOUT, &mut Vec::new()).await?.to_string();
+        ensure!(response.contains(if is_allowed { "welcome" } else { "forbidden" }), "{origin}: {response}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn every_node_serves_a_wechat_file_as_plain_text() -> anyhow::Result<()> {
+    let cluster = Cluster::start(3).await?;
+    let addr = &cluster.node(1).client;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let content = "a1B2c3D4e5F6g7H8";
+    let path = format!("/MP_verify_{content}.txt");
+    let files = json!({ "files": [{ "name": &path[1..], "content": content }] });
+    call_ok(&cluster, &owner, "PUT", "/v1/wechat-files", Some(files)).await?;
+    for node in cluster.nodes() {
+        let file = wait::until("the node serves the file", DEFAULT_TIMEOUT, async || {
+            raw_request(&node.client, "GET", &path, &[], b"").await.ok().filter(|response| response.status == 200)
+        })
+        .await?;
+        ensure!(file.text() == content, "{}", file.text());
+        ensure!(header(&file.head, "content-type") == Some("text/plain; charset=utf-8"), "{}", file.head);
+    }
+    let robots = json!({ "files": [{ "name": "robots.txt", "content": content }] });
+    let refused = call(addr, &owner, "PUT", "/v1/wechat-files", Some(&robots)).await?;
+    ensure!(refused.status == 422 && refused.text().contains("name: "), "{}", refused.text());
+    ensure!(call(addr, &owner, "PUT", "/v1/wechat-files", Some(&json!({ "files": [] }))).await?.status == 200);
+    ensure!(raw_request(addr, "GET", &path, &[], b"").await?.status == 404);
     Ok(())
 }
 

@@ -21,6 +21,7 @@ pub use pages::{cluster_page, configure_for_operators};
 pub use pictures::stored_picture;
 pub use visitors::new_visitor;
 
+use crate::settings::wechat_files;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;
@@ -66,6 +67,8 @@ pub fn routes(config: &mut ServiceConfig) {
     crate::gateway::emails::configure(config);
     node_channels::configure(config);
     crate::configure(config);
+    let wechat_file = web::resource(wechat_files::FILE_PATH).route(web::get().to(wechat_files::serve));
+    register_public(config, wechat_file.default_service(only("GET")));
     config.default_service(web::to(|| async { refuse(ErrorCode::NotFound, "no such path") }));
 }
 

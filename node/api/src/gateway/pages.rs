@@ -11,7 +11,7 @@ use node_base::http::assets::Asset;
 use node_base::http::refusal::refuse;
 use node_base::http::scheme::is_https;
 use node_services::app::App;
-use node_services::appearance::matches_etag;
+use node_services::appearance::{APP_SCHEMES, matches_etag};
 use node_services::http::cors::operators_origins;
 use node_services::http::registry::register_public;
 use proto::client::ErrorCode;
@@ -159,7 +159,7 @@ async fn page(
             body = Bytes::from(with_nodes(asset.bytes, &listed));
             encoding = None;
         }
-        response.insert_header((header::CONTENT_SECURITY_POLICY, format!("{policy}; frame-ancestors {ancestors}")));
+        response.insert_header((header::CONTENT_SECURITY_POLICY, with_ancestors(&policy, &ancestors)));
         if request.path().starts_with("/widget") {
             // A page with an embedder policy loads only frames that have one too.
             response
@@ -221,6 +221,12 @@ fn policy(path: &str, nodes: &[String]) -> String {
         }
     }
     policy
+}
+
+/// Adds `frame-ancestors` to a policy. Its `*` matches only network schemes, so those of apps are listed with it.
+fn with_ancestors(policy: &str, ancestors: &str) -> String {
+    let apps = if ancestors == ANY { format!(" {}:", APP_SCHEMES.join(": ")) } else { String::new() };
+    format!("{policy}; frame-ancestors {ancestors}{apps}")
 }
 
 /// Adds the list that `web/protocol/nodes.ts` reads to a page.

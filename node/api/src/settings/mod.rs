@@ -7,3 +7,4 @@ pub(crate) mod imports;
 pub(crate) mod logo;
 pub mod site;
 pub mod storage_quota;
+pub(crate) mod wechat_files;

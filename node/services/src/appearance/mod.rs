@@ -30,6 +30,8 @@ use utoipa::ToSchema;
 pub const ITEM: &str = "site";
 /// The logo's URL is stored separately, so that an upload and an edit cannot overwrite each other.
 pub const LOGO_ITEM: &str = "logo";
+/// The schemes under which hybrid apps serve their own pages by default.
+pub const APP_SCHEMES: [&str; 2] = ["capacitor", "ionic"];
 /// The maximum length of the name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
 /// The maximum number of languages per text.
@@ -114,8 +116,8 @@ pub struct Appearance {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>, max_items = 64)]
     pub teams: Vec<TeamId>,
-    /// The origins allowed to embed the widget and call the visitor API, e.g. `https://shop.example` or
-    /// `https://*.shop.example`. If empty, all origins are allowed.
+    /// The origins allowed to embed the widget and call the visitor API, e.g. `https://shop.example`,
+    /// `https://*.shop.example` or an app's `capacitor://localhost`. If empty, all origins are allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 64, example = json!(["https://shop.example"]))]
     pub origins: Vec<String>,
@@ -170,7 +172,9 @@ impl Appearance {
                 None => {
                     return Err(invalid(
                         "origins",
-                        &format!("{origin:?} is not a valid origin: use one like https://shop.example"),
+                        &format!(
+                            "{origin:?} is not a valid origin: use one like https://shop.example or capacitor://localhost"
+                        ),
                     ));
                 }
             }
@@ -267,15 +271,24 @@ fn origin_of(text: &str) -> Option<String> {
     let (scheme, rest) = text.trim().split_once("://")?;
     let (any, host) = rest.strip_prefix("*.").map_or(("", rest), |host| ("*.", host));
     let url = Url::parse(&format!("{scheme}://{host}")).ok()?;
-    let has_more = url.path() != "/" || url.query().is_some() || url.fragment().is_some() || !url.username().is_empty();
+    let has_path = !matches!(url.path(), "" | "/");
+    let has_more = has_path || url.query().is_some() || url.fragment().is_some() || !url.username().is_empty();
     // Spaces and semicolons are separators in the header that will contain this origin.
     let is_plain = |host: &str| host.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._[]:".contains(&b));
-    if has_more || !matches!(url.scheme(), "https" | "http") || !url.host_str().is_some_and(is_plain) {
+    let host = url.host_str().filter(|host| is_plain(host))?.to_ascii_lowercase();
+    let scheme = url.scheme();
+    if has_more || !(matches!(scheme, "https" | "http") || is_app_origin(scheme, &host)) {
         return None;
     }
-    let origin = url.origin().ascii_serialization();
-    let (scheme, host) = origin.split_once("://")?;
-    Some(format!("{scheme}://{any}{host}"))
+    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    Some(format!("{scheme}://{any}{host}{port}"))
+}
+
+/// Whether an app's web view can have this origin. An app can choose its own scheme, which is accepted only with
+/// `localhost`, so that a mistyped `https` is still refused.
+fn is_app_origin(scheme: &str, host: &str) -> bool {
+    let is_reserved = matches!(scheme, "about" | "blob" | "data" | "file" | "ftp" | "javascript" | "ws" | "wss");
+    APP_SCHEMES.contains(&scheme) || host == "localhost" && !is_reserved
 }
 
 fn covers(allowed: &str, origin: &str) -> bool {
@@ -355,6 +368,12 @@ mod tests {
             ("origins", json!(["https://shop.example/page"])),
             ("origins", json!(["https://shop.example; script-src *"])),
             ("origins", json!(["https://*"])),
+            ("origins", json!(["htps://shop.example"])),
+            ("origins", json!(["file://localhost"])),
+            ("origins", json!(["javascript://localhost"])),
+            ("origins", json!(["capacitor://"])),
+            ("origins", json!(["capacitor://localhost/page"])),
+            ("origins", json!(["capacitor://localhost;script-src"])),
         ] {
             let detail = checked(json!({ field: wrong })).expect_err(field);
             assert!(detail.starts_with(&format!("{field}: ")), "{field}: {detail}");
@@ -410,6 +429,17 @@ mod tests {
             assert_eq!(appearance.allows(origin), is_allowed, "{origin}");
         }
         assert!(Appearance::default().allows("null"));
+    }
+
+    #[test]
+    fn app_origins_are_normalized_and_match_only_their_scheme() {
+        let listed = json!(["Capacitor://LocalHost/", "ionic://shop.example", "moss://localhost:8100"]);
+        let appearance = checked(json!({ "origins": listed })).unwrap();
+        assert_eq!(appearance.origins, ["capacitor://localhost", "ionic://shop.example", "moss://localhost:8100"]);
+        assert!(appearance.origins.iter().all(|origin| appearance.allows(origin)));
+        for other in ["ionic://localhost", "https://localhost", "https://shop.example", "moss://localhost", "null"] {
+            assert!(!appearance.allows(other), "{other}");
+        }
     }
 
     #[test]

@@ -116,7 +116,7 @@ fn was_sent_to(origin: &str, headers: &HeaderMap) -> bool {
 }
 
 fn has_host_of(origin: &str, headers: &HeaderMap) -> bool {
-    let host = origin.split_once("://").map_or("", |(_, host)| host);
+    let Some(host) = web_host(origin) else { return false };
     // Proxies may drop the port from `Host`, or pass the public name in a separate header.
     let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
     let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| headers.get(name));
@@ -130,7 +130,7 @@ fn other_origin(request: &ServiceRequest) -> Option<HeaderValue> {
 
 /// Whether the page came from a node of this cluster, at the address that clients use.
 fn is_member(app: &App, origin: &HeaderValue) -> bool {
-    let host = origin.to_str().ok().and_then(|origin| origin.split_once("://")).map(|(_, host)| host);
+    let host = origin.to_str().ok().and_then(web_host);
     let is_known = |host| app.cluster.with_meta(|state| state.members().any(|(_, row)| row.address.client == host));
     host.and_then(is_known).unwrap_or(false)
 }
@@ -187,8 +187,13 @@ pub(super) fn allow_any_origin(headers: &mut HeaderMap) {
 /// Whether the page came from this listener, in which case CORS does not apply.
 fn is_own(origin: &HeaderValue, headers: &HeaderMap) -> bool {
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let origin = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
-    origin.map(|(_, host)| host) == host && host.is_some()
+    origin.to_str().ok().and_then(web_host) == host && host.is_some()
+}
+
+/// The host and port of a web page's origin. An app's origin has none, because no node served its page, even if the
+/// names are equal.
+fn web_host(origin: &str) -> Option<&str> {
+    origin.strip_prefix("https://").or_else(|| origin.strip_prefix("http://"))
 }
 
 async fn is_allowed(app: &Data<App>, request: &ServiceRequest, origin: &HeaderValue) -> bool {
@@ -234,6 +239,7 @@ mod tests {
         let is_own = |origin| is_own(&HeaderValue::from_static(origin), &headers);
         assert!(is_own("http://chat.example:8080") && is_own("https://chat.example:8080"));
         assert!(!is_own("http://chat.example") && !is_own("null") && !is_own("https://shop.example"));
+        assert!(!is_own("capacitor://chat.example:8080") && !has_host_of("ionic://chat.example:8080", &headers));
     }
 
     #[test]

@@ -39,7 +39,8 @@ pub fn read_back_path(operation: &str, at: &Target) -> Option<String> {
         "sources_set" => "/v1/knowledge-sources",
         "triggers_set" => "/v1/triggers",
         "views_set" => "/v1/views",
-        "webhooks_set" => "/v1/webhooks",
+        "wechat_files_set" => "/v1/wechat-files",
+        "webhooks_set" | "webhooks_test" => "/v1/webhooks",
         _ => return None,
     };
     Some(path.to_owned())

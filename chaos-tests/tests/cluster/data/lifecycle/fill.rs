@@ -98,6 +98,8 @@ impl Filled {
     }
 
     async fn settings(&mut self) -> anyhow::Result<()> {
+        let files = json!({ "files": [{ "name": "a1B2c3D4e5.txt", "content": "0123456789abcdef" }] });
+        call_ok(&self.shop.cluster, &self.shop.owner.token, "PUT", "/v1/wechat-files", Some(files)).await?;
         self.receiver.answer(|delivery, _| match delivery.body["event"]["text"] == "zqletterx" {
             true => receiver::Answer::Status(422, String::new()),
             false if delivery.text.contains("code=consent") => {
