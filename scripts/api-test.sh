@@ -56,10 +56,10 @@ failed=0
 if [ "${ONLY:-admin}" = admin ]; then
   say 'testing the admin API'
   # Skips streams, which never end, and profiles, which are slow. The cluster tests cover both.
-  # Also skips backups, which would write to arbitrary directories.
+  # Also skips backups, which would write to arbitrary directories, and webhook tests, which would call any host.
   test_api "$(field url)/openapi.json" "$(field token)" \
     --exclude-path-regex '/settings/watch$|/profiles/' --exclude-operation-id backups_create \
-    --exclude-operation-id backups_set_schedule "$@" || failed=1
+    --exclude-operation-id backups_set_schedule --exclude-operation-id webhooks_test "$@" || failed=1
 fi
 
 if [ "${ONLY:-site}" = site ]; then
@@ -74,7 +74,8 @@ if [ "${ONLY:-site}" = site ]; then
   }
   "$EVERDESK_BIN" admin agents set-role "$(login | answer agent)" --role owner --data-dir "$dir/data" >/dev/null
   # Skips events, which can be an endless stream, and role changes, which could demote the agent that runs the test.
+  # Also skips webhook tests.
   test_api "http://127.0.0.1:$port/v1/openapi.json" "$(login | answer token)" --exclude-operation-id agents_set_role \
-    --exclude-operation-id events_list "$@" || failed=1
+    --exclude-operation-id events_list --exclude-operation-id webhooks_test "$@" || failed=1
 fi
 exit "$failed"

@@ -4,6 +4,7 @@
 pub(crate) mod actions;
 pub(crate) mod audience;
 pub(crate) mod automatic;
+pub(crate) mod beginning;
 pub(crate) mod bot;
 pub(crate) mod carried;
 pub(crate) mod channel;
@@ -51,6 +52,7 @@ mod ticket_notes;
 pub(crate) mod ticket_state;
 pub(crate) mod turn;
 mod undelivered;
+pub(crate) mod unread;
 mod verification;
 pub(crate) mod visitor_facts;
 

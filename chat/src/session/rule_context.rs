@@ -322,14 +322,25 @@ impl Session {
     }
 
     /// The newest wanted event up to the seq `upto`.
-    fn find_last(
+    pub(super) fn find_last(
         &self,
         rows: &dyn Rows,
         id: SessionId,
+        upto: u64,
+        is_wanted: impl FnMut(&Event) -> bool,
+    ) -> Result<Option<Arc<Event>>, ApplyError> {
+        self.find_last_between(rows, id, self.oldest_for_rules(), upto, is_wanted)
+    }
+
+    /// The newest wanted event after the seq `oldest` and up to the seq `upto`.
+    pub(super) fn find_last_between(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        oldest: u64,
         mut upto: u64,
         mut is_wanted: impl FnMut(&Event) -> bool,
     ) -> Result<Option<Arc<Event>>, ApplyError> {
-        let oldest = self.oldest_for_rules();
         while upto > oldest {
             let limit = PAGE_EVENTS.min(upto - oldest) as usize;
             let page = history::read(rows, id, &self.log, HistoryRange::Before(upto + 1), limit, usize::MAX)?;

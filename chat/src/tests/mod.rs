@@ -56,5 +56,6 @@ mod steps;
 mod tickets;
 mod transfers;
 mod undelivered;
+mod webhook_events;
 mod webhooks;
 pub(crate) mod world;

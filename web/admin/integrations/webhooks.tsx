@@ -9,6 +9,7 @@ import { DeadLetters } from './dead-letters.tsx'
 import { DeliveryLog } from './delivery-log.tsx'
 import { EVENT_KINDS } from './event-kinds.ts'
 import { Secret } from './secret.tsx'
+import { WebhookTest } from './webhook-test.tsx'
 
 export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'>
 
@@ -77,6 +78,7 @@ function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'undelive
       <button type="button" class="btn ghost small" onClick={() => onOpen('log')}>
         {t('webhook.log')}
       </button>
+      <WebhookTest key={hook.url} webhookPath={pathOf(hook.name)} />
       {status !== null && status.behind > 0 && (
         <span class="muted">
           {t('webhook.pending_count', { n: status.behind })}
@@ -103,8 +105,8 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   const path = pathOf(draft.name.trim())
   const changes = ['webhooks', path]
   const save = async () => {
-    const { url, kinds, give_up_s, on } = draft
-    const body = { url: url.trim(), kinds, give_up_s, on }
+    const { url, kinds, details, give_up_s, on } = draft
+    const body = { url: url.trim(), kinds, details, give_up_s, on }
     const { secret } = await site.write<SiteResponse<'MadeWebhook'>>('PUT', path, body, { changes })
     // Waits until this sheet has closed.
     if (secret) setTimeout(() => onSecret(secret))
@@ -157,9 +159,19 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
       <CheckboxGroup
         label={t('webhook.events')}
         hint={t('webhook.events_hint')}
-        options={EVENT_KINDS.map(kind => [kind, kind] as const)}
+        options={[
+          ...EVENT_KINDS.map(kind => [kind, kind] as const),
+          ['opened', t('webhook.kind_opened')],
+          ['missed', t('webhook.kind_missed')],
+        ]}
         chosen={draft.kinds}
         onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
+      />
+      <Switch
+        label={t('webhook.details')}
+        hint={t('webhook.details_hint')}
+        isOn={draft.details ?? false}
+        onSwitch={details => change({ details })}
       />
       <Switch
         label={t('webhook.enabled')}

@@ -30,6 +30,7 @@ mod supervisors;
 mod tickets;
 mod triggers;
 pub mod visitors;
+mod webhook_events;
 mod webhooks;
 mod widget;
 mod workflows;

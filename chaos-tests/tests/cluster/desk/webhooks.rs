@@ -42,7 +42,7 @@ fn accepted_seqs(receiver: &Receiver) -> anyhow::Result<BTreeMap<String, u64>> {
 }
 
 /// Returns whether one of the signatures is valid.
-fn is_signed(delivery: &Delivery, secret: &str) -> anyhow::Result<bool> {
+pub(super) fn is_signed(delivery: &Delivery, secret: &str) -> anyhow::Result<bool> {
     let secret = secret.strip_prefix("whsec_").context("not a secret")?;
     let key = hmac::Key::new(
         hmac::HMAC_SHA256,
@@ -239,6 +239,10 @@ async fn webhook_cannot_reach_internal_addresses_unless_allowed() -> anyhow::Res
         });
         let reason = reason.await?;
         ensure!(reason.contains("is not public"), "{name}: {reason}");
+    }
+    for name in ["named", "leads"] {
+        let tested = admin(&cluster, &["webhooks", "test", SITE, name]).await?;
+        ensure!(tested["status"].is_null() && tested["why"].to_string().contains("is not public"), "{name}: {tested}");
     }
     ensure!(inside.connections() == 0, "the internal receiver was contacted");
     ensure!(outside.connections() > 0 && outside.deliveries().len() >= 2);

@@ -1,19 +1,23 @@
 //! The routes for webhooks. Invariant: a secret is shown once, when it is created.
 
 use actix_web::dev::Payload;
-use actix_web::web::{Data, Json, Path};
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{FromRequest, HttpMessage, HttpRequest, HttpResponse};
 use cluster::meta::{MetaState, WebhookRow};
+use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Access, Scope};
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
 use node_services::http::route::Route;
 use node_services::http::signature::Input;
-use node_services::webhooks::{SECRET_BYTES, is_subscribed, secret_text};
+use node_services::webhooks::{
+    MISSED_KIND, OPENED_KIND, SECRET_BYTES, Subscription, is_subscribed, missed_cursor, secret_text,
+};
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::calls::shards::call_shard;
 use proto::client::EVENT_KINDS;
@@ -21,6 +25,7 @@ use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
@@ -33,6 +38,8 @@ const COUNT_PAGE_SIZE: u32 = 1_000;
 const COUNT_PAGES_MAX: usize = 16;
 /// Maximum number of delayed sessions in one response.
 const LAGS_MAX: usize = 100;
+/// Precedes the number in the ID of a dead letter for `missed`, as in `g3-m17`.
+const MISSED_LETTER_MARK: &str = "m";
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Admin, Scope::ReadWebhooks);
@@ -128,12 +135,12 @@ pub fn operator_routes() -> Vec<Route> {
 }
 
 fn kinds() -> RefOr<Schema> {
-    let about = "The kinds of events to send. If empty, all events are sent. Questions for custom bots are sent only if `question` is listed.";
+    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed.";
     words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
 }
 
 fn all_kinds() -> impl Iterator<Item = &'static str> {
-    EVENT_KINDS.into_iter().chain([node_bots::QUESTION_KIND])
+    EVENT_KINDS.into_iter().chain([node_bots::QUESTION_KIND, OPENED_KIND, MISSED_KIND])
 }
 
 /// A webhook's URL and the events it subscribes to.
@@ -146,6 +153,10 @@ pub struct Webhook {
     #[serde(default)]
     #[schema(schema_with = kinds)]
     pub kinds: Vec<String>,
+    /// Adds `customer` and `ticket` to each payload. For this, or for the kind `missed`, an API key also needs the
+    /// scope `conversations:read`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub details: bool,
     /// Seconds before an undeliverable event becomes a dead letter.
     #[serde(default = "give_up_s")]
     #[schema(minimum = 1, maximum = 604800)]
@@ -262,7 +273,7 @@ pub struct DeadLetterView {
 pub struct ReplayBody {
     /// The dead letter to replay. If omitted, all dead letters are replayed.
     #[serde(default)]
-    #[schema(pattern = "^g[0-9]{1,10}-[0-9]{1,20}$", example = "g3-17", nullable = false)]
+    #[schema(pattern = "^g[0-9]{1,10}-m?[0-9]{1,20}$", example = "g3-17", nullable = false)]
     pub letter: Option<String>,
 }
 
@@ -294,8 +305,10 @@ impl WebhookView {
 
     fn of(state: &MetaState, webhook: WebhookId, row: &WebhookRow) -> WebhookView {
         let has_secret = state.webhook_secrets.contains_key(&webhook);
-        let WebhookRules { url, kinds, give_up_s, on } = row.rules.clone();
-        WebhookView { webhook, name: row.name.clone(), rules: Webhook { url, kinds, give_up_s, on }, has_secret }
+        let WebhookRules { url, give_up_s, on, .. } = row.rules.clone();
+        let Subscription { kinds, has_details: details } = Subscription::of(&row.rules);
+        let rules = Webhook { url, kinds, details, give_up_s, on };
+        WebhookView { webhook, name: row.name.clone(), rules, has_secret }
     }
 }
 
@@ -345,28 +358,44 @@ async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
+    caller: Option<ReqData<Caller>>,
     body: Json<Webhook>,
 ) -> Answer<CreatedWebhook> {
-    let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
+    let Webhook { url, kinds, details, give_up_s, on } = body.into_inner();
     let parsed =
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
-    kinds.sort_unstable();
-    kinds.dedup();
-    if let Some(unknown) = kinds.iter().find(|kind| !all_kinds().any(|known| known == *kind)) {
-        return Err(Problem::refused(format!(
-            "kinds: unknown kind {unknown:?}: choose from {}",
-            all_kinds().collect::<Vec<_>>().join(", ")
-        )));
-    }
-    let rules = WebhookRules { url, kinds, give_up_s, on };
+    let subscription = Subscription { kinds, has_details: details };
+    check_subscription(&app, caller.as_deref(), &subscription)?;
+    let rules = WebhookRules { url, kinds: subscription.to_stored(), give_up_s, on };
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
     let command = MetaCommand::PutWebhook { site, name: path.name.clone(), rules, secret };
     let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
-    let begun = apply_to_all_shards(&app, webhook, &WebhookChange::Begin).await;
+    let mut begun = apply_to_all_shards(&app, webhook, &WebhookChange::Begin).await;
+    if subscription.names(MISSED_KIND) {
+        begun &= apply_to_all_shards(&app, missed_cursor(webhook), &WebhookChange::Begin).await;
+    }
     Ok(Json(CreatedWebhook { webhook, secret: is_new.then_some(text), begun }))
+}
+
+/// `caller` is `None` for an operator.
+fn check_subscription(app: &App, caller: Option<&Caller>, subscription: &Subscription) -> Result<(), Problem> {
+    if let Some(unknown) = subscription.kinds.iter().find(|kind| !all_kinds().any(|known| known == *kind)) {
+        let known = all_kinds().collect::<Vec<_>>().join(", ");
+        return Err(Problem::refused(format!("kinds: unknown kind {unknown:?}: choose from {known}")));
+    }
+    // Managing webhooks grants new events, but not what is already stored about a customer.
+    if subscription.reveals_customers() && caller.is_some_and(|caller| !caller.can_read_conversations()) {
+        let detail = "details and the kind missed also require the scope conversations:read";
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    }
+    let is_new = subscription.reveals_customers() || subscription.names(OPENED_KIND);
+    if is_new && !app.cluster.has(Feature::WebhookDetails) {
+        return Err(Problem::refused(format!("details, opened and missed: {UPGRADE_PENDING_TEXT}")));
+    }
+    Ok(())
 }
 
 /// Applies the change in every shard. Returns false if a shard had no leader.
@@ -444,6 +473,10 @@ async fn show(
 ) -> Answer<WebhookStatus> {
     let view = find(&app, site, &path.name)?.view_for(can_see_urls);
     let (found, silent) = delivery_status(&app, view.webhook).await;
+    let mut for_missed = Vec::new();
+    if view.rules.kinds.iter().any(|kind| kind == MISSED_KIND) {
+        (for_missed, _) = delivery_status(&app, missed_cursor(view.webhook)).await;
+    }
     let lag = |lag: &SessionBacklog| LagView {
         session: lag.session,
         seq: lag.next,
@@ -456,7 +489,7 @@ async fn show(
     let counts =
         found.iter().map(|(shard, state, head)| count_pending(&app, (site, kinds), *shard, (state.after, *head)));
     let behind = futures_util::future::join_all(counts).await.into_iter().sum();
-    let states = || found.iter().map(|(_, state, _)| state);
+    let states = || found.iter().chain(&for_missed).map(|(_, state, _)| state);
     Ok(Json(WebhookStatus {
         behind,
         lags: states().flat_map(|state| &state.lags).take(LAGS_MAX).map(lag).collect(),
@@ -474,20 +507,29 @@ async fn dead(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> 
 }
 
 pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<DeadLetters> {
-    let (found, _) = delivery_status(app, webhook).await;
-    let letters =
-        found.into_iter().flat_map(|(shard, state, _)| {
-            state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, reason, again }| {
-                DeadLetterView { letter: format!("{shard}-{number}"), session, seq, at_ms, why: reason, replays: again }
-            })
-        });
-    Ok(Json(DeadLetters { letters: letters.collect() }))
+    let mut letters = Vec::new();
+    for (cursor, mark) in [(webhook, ""), (missed_cursor(webhook), MISSED_LETTER_MARK)] {
+        let (found, _) = delivery_status(app, cursor).await;
+        for (shard, state, _) in found {
+            letters.extend(state.dead.into_iter().map(|DeadLetter { number, session, seq, at_ms, reason, again }| {
+                let letter = format!("{shard}-{mark}{number}");
+                DeadLetterView { letter, session, seq, at_ms, why: reason, replays: again }
+            }));
+        }
+    }
+    Ok(Json(DeadLetters { letters }))
 }
 
-/// The shard and number of a dead letter.
-fn parse_dead_letter_id(app: &App, text: &str) -> Result<(ShardId, u64), Problem> {
-    let read = text.split_once('-').and_then(|(shard, number)| Some((shard.parse().ok()?, number.parse().ok()?)));
-    let known = read.filter(|(shard, _)| app.cluster.router.shards().contains(shard));
+/// The cursor, shard and number of a dead letter.
+fn parse_dead_letter_id(app: &App, webhook: WebhookId, text: &str) -> Result<(WebhookId, ShardId, u64), Problem> {
+    let read = text.split_once('-').and_then(|(shard, number)| {
+        let (cursor, number) = match number.strip_prefix(MISSED_LETTER_MARK) {
+            Some(number) => (missed_cursor(webhook), number),
+            None => (webhook, number),
+        };
+        Some((cursor, shard.parse().ok()?, number.parse().ok()?))
+    });
+    let known = read.filter(|(_, shard, _)| app.cluster.router.shards().contains(shard));
     known.ok_or_else(|| Problem::not_found("no such undelivered event"))
 }
 
@@ -515,12 +557,14 @@ pub(super) async fn replay_dead_letters(
 ) -> Result<HttpResponse, Problem> {
     match &body.letter {
         Some(letter) => {
-            let (shard, number) = parse_dead_letter_id(app, letter)?;
-            change(app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
+            let (cursor, shard, number) = parse_dead_letter_id(app, webhook, letter)?;
+            change(app, cursor, shard, WebhookChange::Replay { letter: Some(number) }).await?;
         }
         None => {
-            if !apply_to_all_shards(app, webhook, &WebhookChange::Replay { letter: None }).await {
-                return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+            for cursor in [webhook, missed_cursor(webhook)] {
+                if !apply_to_all_shards(app, cursor, &WebhookChange::Replay { letter: None }).await {
+                    return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+                }
             }
         }
     }
@@ -536,8 +580,8 @@ pub(super) async fn delete_dead_letter(
     webhook: WebhookId,
     letter: &str,
 ) -> Result<HttpResponse, Problem> {
-    let (shard, number) = parse_dead_letter_id(app, letter)?;
-    change(app, webhook, shard, WebhookChange::Discard { letter: number }).await?;
+    let (cursor, shard, number) = parse_dead_letter_id(app, webhook, letter)?;
+    change(app, cursor, shard, WebhookChange::Discard { letter: number }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

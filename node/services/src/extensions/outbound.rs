@@ -94,6 +94,11 @@ impl Outbound {
         self.allowed.of_site(site).unwrap_or_else(|| self.allowed.clone())
     }
 
+    /// A client that treats addresses and redirects like those of webhooks. It has no circuit breaker.
+    pub fn webhook_client(&self, site: &str) -> Option<Arc<Egress>> {
+        self.senders_without_secret.lock().of_site(site, &self.allowed)
+    }
+
     pub async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
         self.fetch_within(site, request, EGRESS_TIMEOUT).await
     }

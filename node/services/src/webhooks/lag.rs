@@ -21,7 +21,8 @@ pub(super) fn check<'a>(node: &ClusterNode, targets: impl Iterator<Item = &'a Ta
 /// The number of feed entries that the target has yet to read, in the shard where it is furthest behind.
 fn largest_lag(node: &ClusterNode, target: &Target) -> u64 {
     // The delivery task reports rows that cannot be read.
-    let states = node.router.led().filter_map(|shard| shard.peek(|state, rows| state.webhook(rows, target.id)).ok());
+    let states =
+        node.router.led().filter_map(|shard| shard.peek(|state, rows| state.webhook(rows, target.cursor)).ok());
     states.filter_map(|(state, head)| Some(head.saturating_sub(state?.after))).max().unwrap_or(0)
 }
 

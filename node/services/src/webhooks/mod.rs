@@ -1,16 +1,24 @@
 //! Delivers a site's events to webhooks and plug-ins. `chat::delivery::webhook_delivery` decides from the replicated
 //! state which event is sent next.
-//! Invariant: each webhook has one delivery task per shard, on the shard's leader.
+//! Invariant: each webhook has one delivery task per shard, on the shard's leader, and one more for `missed`.
 
 mod delivery;
 pub mod delivery_log;
+mod details;
 mod lag;
+mod outgoing;
+mod payload;
+mod send;
 mod signature;
+mod subscription;
+mod test_delivery;
 mod wakeups;
 
-pub use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
+pub use payload::WebhookPayload;
 pub use signature::{SECRET_BYTES, secret_text, sign};
+pub use subscription::{MISSED_KIND, OPENED_KIND, Subscription, is_subscribed, missed_cursor};
+pub use test_delivery::{WebhookTest, send_test};
 
 use crate::plugins::{Plugin, Plugins};
 use cluster::meta::WebhookRow;
@@ -23,12 +31,12 @@ use node_base::util::circuit_breaker::Breaker;
 use node_base::util::egress::{Allowed, Egress, EgressClients, Redirects};
 use node_sockets::push::Hub;
 use parking_lot::Mutex;
-use proto::ids::{Epoch, ShardId, WebhookId};
+use proto::ids::{Epoch, SessionId, ShardId, WebhookId};
 use proto::log::command::Command;
 use proto::model::automation::RULES_CURSOR;
 use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
@@ -44,7 +52,10 @@ const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// A webhook or a plug-in, shared by the delivery tasks of all shards on this node.
 struct Target {
     id: WebhookId,
+    /// The ID under which the shards store the progress: `id`, or its `missed_cursor`.
+    cursor: WebhookId,
     row: WebhookRow,
+    subscription: Subscription,
     site: String,
     /// Gives access to the current secrets.
     node: Weak<ClusterNode>,
@@ -55,33 +66,46 @@ struct Target {
     egress: Arc<Egress>,
     log: Arc<DeliveryLog>,
     wakeups: Arc<Wakeups>,
+    /// The sessions and seqs of the last confirmed `opened` events, so that a retry of their message does not repeat
+    /// them.
+    opened: Mutex<VecDeque<(SessionId, u64)>>,
+}
+
+impl Target {
+    fn is_for_missed(&self) -> bool {
+        self.cursor != self.id
+    }
 }
 
 /// A webhook or a plug-in that has subscribed to events.
+#[derive(Clone)]
 struct Subscriber {
+    id: WebhookId,
     row: WebhookRow,
     site: String,
     is_active: bool,
     plugin: Option<Arc<Plugin>>,
 }
 
+/// Returns the subscribers by their cursors.
 fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<WebhookId, Subscriber>> {
     let mut all: BTreeMap<_, _> = node.with_meta(|state| {
         let subscriber = |(id, row): (&WebhookId, &WebhookRow)| {
             let site = state.sites.get(&row.site)?.name.clone();
             let is_active = row.rules.on && state.webhook_secrets.contains_key(id);
-            Some((*id, Subscriber { row: row.clone(), site, is_active, plugin: None }))
+            Some((*id, Subscriber { id: *id, row: row.clone(), site, is_active, plugin: None }))
         };
         state.webhooks.iter().filter_map(subscriber).collect()
     })?;
+    let for_missed = all.values().filter(|known| Subscription::of(&known.row.rules).names(MISSED_KIND));
+    let for_missed: Vec<_> = for_missed.map(|known| (missed_cursor(known.id), known.clone())).collect();
+    all.extend(for_missed);
     for plugin in plugins.refresh(node).into_iter().filter(|plugin| !plugin.settings.events.is_empty()) {
         let plugins::Settings { on, give_up_s, ref events, .. } = plugin.settings;
         let rules = WebhookRules { url: String::new(), kinds: events.clone(), give_up_s, on };
         let row = WebhookRow { site: plugin.key.site, name: plugin.key.name.clone(), rules };
-        all.insert(
-            plugin.row.id,
-            Subscriber { row, site: plugin.site_name.clone(), is_active: on, plugin: Some(plugin) },
-        );
+        let id = plugin.row.id;
+        all.insert(id, Subscriber { id, row, site: plugin.site_name.clone(), is_active: on, plugin: Some(plugin) });
     }
     Some(all)
 }
@@ -117,18 +141,27 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>,
         }
         targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
         let active_count = known.values().filter(|known| known.is_active).count();
-        for (id, Subscriber { row, site, is_active, plugin }) in known {
-            if is_active && !targets.contains_key(&id) {
+        for (cursor, Subscriber { id, row, site, is_active, plugin }) in known {
+            if is_active && !targets.contains_key(&cursor) {
                 let new_breaker = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
                 let breaker = plugin.as_ref().map_or_else(new_breaker, |plugin| plugin.health.events.clone());
-                let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
-                let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
-                let node = Arc::downgrade(&node);
-                let log = deliveries.clone();
-                let wakeups = wakeups.clone();
-                let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log, wakeups };
-                targets.insert(id, (Arc::new(target), LeaderTasks::new("webhook-delivery")));
+                let target = Target {
+                    id,
+                    cursor,
+                    subscription: Subscription::of(&row.rules),
+                    row,
+                    site,
+                    node: Arc::downgrade(&node),
+                    plugins: plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub))),
+                    breaker,
+                    in_flight: Semaphore::new(IN_FLIGHT_MAX),
+                    egress,
+                    log: deliveries.clone(),
+                    wakeups: wakeups.clone(),
+                    opened: Mutex::default(),
+                };
+                targets.insert(cursor, (Arc::new(target), LeaderTasks::new("webhook-delivery")));
             }
         }
         if node_base::isolation::is_active() {

@@ -3,6 +3,7 @@
 
 use base64ct::{Base64, Encoding};
 use cluster::meta::WebhookSecretRow;
+use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use ring::hmac;
 
 /// The length of a signing secret, in bytes.
@@ -22,6 +23,17 @@ pub fn sign(secrets: &WebhookSecretRow, id: &str, at_ms: u64, body: &str) -> Str
         format!("v1,{}", Base64::encode_string(hmac::sign(&key, signed.as_bytes()).as_ref()))
     });
     signatures.collect::<Vec<_>>().join(" ")
+}
+
+/// The headers of a delivery.
+pub(super) fn signed_headers(secrets: &WebhookSecretRow, id: &str, at_ms: u64, body: &str) -> HeaderMap {
+    let plain = |text: &str| HeaderValue::from_str(text).expect("ids, numbers and signatures are plain text");
+    HeaderMap::from_iter([
+        (CONTENT_TYPE, HeaderValue::from_static("application/json")),
+        (HeaderName::from_static("webhook-id"), plain(id)),
+        (HeaderName::from_static("webhook-timestamp"), plain(&(at_ms / 1_000).to_string())),
+        (HeaderName::from_static("webhook-signature"), plain(&sign(secrets, id, at_ms, body))),
+    ])
 }
 
 #[cfg(test)]
