@@ -268,6 +268,10 @@ channel-samples: build-tests ## post other projects' message samples and a slow 
 	@'$(SAMPLES)/venv/bin/python' scripts/channel-samples.py '$(SAMPLES)'
 	@CHANNEL_SAMPLES='$(abspath $(SAMPLES))/samples.json' $(NEXTEST) --run-ignored only --no-capture -E 'test(/channels::(samples|content)::/)'
 
+.PHONY: chatwoot-test
+chatwoot-test: build-tests ## import 4,000 contacts with one creation time from a Chatwoot mock whose pages come from PostgreSQL (needs Debian's postgresql)
+	@scripts/postgres.sh env $(NEXTEST) --run-ignored only --no-capture -E 'test(/chatwoot::postgres::/)'
+
 .PHONY: imap-test
 imap-test: build-tests ## test the email channel, IDLE and XOAUTH2 against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/^email::mailbox::dovecot/)'
@@ -311,6 +315,10 @@ sm-tls-test: build-tests ## connect to a node with OpenSSL over both suites of R
 .PHONY: protobuf-test
 protobuf-test: build-tests ## chat with a node from a Python client that protoc generates (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/protobuf-python.sh
+
+.PHONY: generated-clients-test
+generated-clients-test: build-tests ## validate the OpenAPI documents, and create a ticket with generated TypeScript, Python and Java clients (downloads packages; needs a JDK and Maven)
+	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' python3 -B scripts/generated_clients_test.py $(ARGS)
 
 .PHONY: client-install-test
 client-install-test: build-tests ## build a new project with the last commit's Rust client as a Git dependency, and chat over HTTPS (downloads crates; needs OpenSSL 3)

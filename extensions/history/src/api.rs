@@ -1,6 +1,7 @@
 //! Calls an HTTP API from the command line, and retries while it is overloaded or restarts.
 //! Invariant: the credential is sent only to the base URL.
 
+use crate::check::one_line;
 use anyhow::{Context, bail};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
@@ -14,6 +15,9 @@ use ureq::{Agent, AsSendBody, Body};
 const RETRY_TIME: Duration = Duration::from_secs(180);
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// How often an item is requested from a server that works otherwise.
+const ITEM_ATTEMPTS_MAX: u32 = 3;
+const DETAIL_BYTES_MAX: usize = 200;
 const RESPONSE_BYTES_MAX: u64 = 128 << 20;
 
 #[derive(Clone)]
@@ -68,6 +72,25 @@ impl Api {
         json_of(self.retry(|| self.run("GET", path, &[], ()))?)
     }
 
+    /// Gets one of many items. A failure is the item's own, and so a refusal, if the server still answers `probe`.
+    /// Otherwise it waits for the server, like any request.
+    pub fn get_item(&self, path: &str, probe: &str) -> Answer {
+        let mut attempts = 0;
+        loop {
+            let response = self.retry_on(|status| matches!(status, 408 | 429), || self.run("GET", path, &[], ()))?;
+            let status = response.status().as_u16();
+            let error = match json_of(response) {
+                Err(error) => error,
+                answer => return answer,
+            };
+            self.get(probe)?;
+            attempts += 1;
+            if attempts == ITEM_ATTEMPTS_MAX {
+                return Ok(Err(Refusal { status, detail: one_line(&error.to_string(), DETAIL_BYTES_MAX) }));
+            }
+        }
+    }
+
     pub fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Answer {
         json_of(self.retry(|| self.run(method, path, headers, body))?)
     }
@@ -99,12 +122,19 @@ impl Api {
     }
 
     fn retry(&self, attempt: impl Fn() -> anyhow::Result<Response<Body>>) -> anyhow::Result<Response<Body>> {
+        self.retry_on(|status| matches!(status, 408 | 429 | 500 | 502..=504), attempt)
+    }
+
+    fn retry_on(
+        &self,
+        is_temporary: fn(u16) -> bool,
+        attempt: impl Fn() -> anyhow::Result<Response<Body>>,
+    ) -> anyhow::Result<Response<Body>> {
         let (started, mut pause) = (Instant::now(), PAUSE_MIN);
         loop {
             let result = attempt();
             self.has_answered.set(self.has_answered.get() || result.is_ok());
-            let is_temporary =
-                |response: &Response<Body>| matches!(response.status().as_u16(), 408 | 429 | 500 | 502..=504);
+            let is_temporary = |response: &Response<Body>| is_temporary(response.status().as_u16());
             if started.elapsed() > RETRY_TIME || !result.as_ref().map_or(self.has_answered.get(), is_temporary) {
                 return result.with_context(|| format!("cannot reach {}", self.base));
             }
@@ -154,4 +184,32 @@ pub fn text(value: &Value) -> String {
 /// The items of a JSON array. Empty for any other value.
 pub fn items(value: &Value) -> &[Value] {
     value.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::{BufRead, BufReader, Write};
+
+    /// Requests an item from a server that answers with these statuses in turn. Returns the status of a refusal.
+    fn get_item(statuses: &'static [u16]) -> anyhow::Result<Option<u16>> {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for status in statuses {
+                let (mut socket, _) = listener.accept().unwrap();
+                BufReader::new(&socket).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+                write!(socket, "HTTP/1.1 {status} Status\r\nconnection: close\r\n\r\n{{}}").unwrap();
+            }
+        });
+        let agent = Agent::config_builder().proxy(None).http_status_as_error(false).build().into();
+        Ok(Api::new(agent, &url, Vec::new()).get_item("/item", "/probe")?.err().map(|refusal| refusal.status))
+    }
+
+    #[test]
+    fn item_is_blamed_only_while_the_server_works() {
+        assert_eq!(get_item(&[500, 200, 500, 200, 500, 200]).unwrap(), Some(500));
+        assert_eq!(get_item(&[429, 500, 500, 502, 500, 200, 200]).unwrap(), None, "it waits through an outage");
+        assert!(get_item(&[401, 401]).unwrap_err().to_string().contains("401"), "a revoked token ends the run");
+    }
 }

@@ -64,6 +64,8 @@ pub fn conversation(one: &Conversation) -> Checked {
     optional("subject", &one.subject, HEADER_BYTES_MAX)?;
     optional("reply_to", &one.reply_to, HEADER_BYTES_MAX)?;
     require(one.reply_to.is_empty() || is_address(&one.reply_to), "reply_to: must be an email address")?;
+    optional("mailbox", &one.mailbox, HEADER_BYTES_MAX)?;
+    require(one.mailbox.is_empty() || is_address(&one.mailbox), "mailbox: must be an email address")?;
     require(
         one.number.is_none_or(|number| (1..=IMPORT_NUMBER_MAX).contains(&number)),
         "number: must be 1 to 999999999999",

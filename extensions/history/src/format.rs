@@ -93,6 +93,9 @@ pub struct Conversation {
     /// The address that gets the replies of an email conversation, if it is not the customer's first one.
     #[serde(default, skip_serializing_if = "is_default")]
     pub reply_to: String,
+    /// The address of the mailbox that an email conversation belongs to.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mailbox: String,
     #[serde(default, skip_serializing_if = "is_default")]
     pub subject: String,
     #[serde(default, skip_serializing_if = "is_default")]

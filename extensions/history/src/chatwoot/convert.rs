@@ -1,6 +1,7 @@
 //! Converts the objects of Chatwoot's API to lines. Their shapes are in Chatwoot's `app/views/api/v1` and in the
 //! `push_event_data` of its models.
 
+use super::{markdown, variables};
 use crate::api::{items, text};
 use crate::check::{CONVERSATION_ATTRIBUTES_MAX, DETAILS, HEADER_BYTES_MAX, is_address, one_line};
 use crate::format::{Agent, Canned, Conversation, Customer, Headers, Label, Line, Message, Priority, Rating, State};
@@ -15,13 +16,6 @@ const INCOMING: u64 = 0;
 const ACTIVITY: u64 = 2;
 /// How many entries of an email's lists of addresses and references are kept.
 const HEADER_LIST_MAX: usize = 16;
-const VARIABLES: [(&str, &str); 5] = [
-    ("contact.name", "visitor.name"),
-    ("contact.first_name", "visitor.name"),
-    ("contact.email", "visitor.email"),
-    ("contact.phone", "visitor.phone"),
-    ("agent.first_name", "agent.name"),
-];
 
 fn short(value: &Value) -> String {
     one_line(&text(value), ATTRIBUTE_BYTES_MAX)
@@ -31,6 +25,12 @@ pub fn agent(user: &Value) -> Option<Agent> {
     let id = user["id"].as_u64()?.to_string();
     let name = Some(short(&user["name"])).filter(|name| !name.is_empty()).unwrap_or_else(|| id.clone());
     Some(Agent { id, name, email: short(&user["email"]), username: String::new() })
+}
+
+/// Returns the ID and the address of an email inbox.
+pub fn email_inbox(inbox: &Value) -> Option<(u64, String)> {
+    let address = short(&inbox["email"]).to_ascii_lowercase();
+    Some((inbox["id"].as_u64()?, address)).filter(|(_, address)| is_address(address))
 }
 
 pub fn label(label: &Value) -> Line {
@@ -48,14 +48,18 @@ pub fn label(label: &Value) -> Line {
     })
 }
 
-pub fn canned(reply: &Value) -> Line {
+/// # Errors
+/// A warning, if the reply would reach customers with a gap.
+pub fn canned(reply: &Value) -> Result<Line, String> {
     let is_separator = |c: char| c.is_whitespace() || (c.is_ascii_punctuation() && !"-_.".contains(c));
     let shortcut = one_line(&text(&reply["short_code"]), LABEL_BYTES_MAX).replace(is_separator, "-");
-    let text = VARIABLES.iter().fold(text(&reply["content"]), |text, (theirs, ours)| {
-        let ours = format!("{{{{{ours}}}}}");
-        text.replace(&format!("{{{{{theirs}}}}}"), &ours).replace(&format!("{{{{ {theirs} }}}}"), &ours)
-    });
-    Line::Canned(Canned { shortcut, text })
+    match variables::convert(&markdown::convert(&text(&reply["content"]))) {
+        Ok(text) => Ok(Line::Canned(Canned { shortcut, text })),
+        Err(unknown) => Err(format!(
+            "the canned reply {shortcut} is left out: replace {} in Chatwoot, and run the command again",
+            one_line(&unknown.join(", "), HEADER_BYTES_MAX)
+        )),
+    }
 }
 
 /// Also returns whether attributes were shortened. `None`: Chatwoot knows nothing about the contact.
@@ -78,7 +82,7 @@ pub fn customer(contact: &Value) -> Option<(Customer, bool)> {
     (!customer.details().is_empty()).then_some((customer, is_shortened))
 }
 
-/// Also returns whether attributes or labels were shortened. The customer and the agent are left to the caller.
+/// Also returns whether attributes or labels were shortened. The customer, agent and mailbox are left to the caller.
 pub fn conversation(source: &Value, number: u64, messages: &[Value]) -> (Conversation, bool) {
     let (attributes, is_shortened) =
         attributes(&source["custom_attributes"], &["subject"], CONVERSATION_ATTRIBUTES_MAX);
@@ -126,9 +130,11 @@ pub fn message(source: &Value, conversation: u64, is_email: bool) -> Option<Mess
         Some(id) if source["sender"]["type"] == "user" => format!("agent:{id}"),
         _ => "system".to_owned(),
     };
-    let texts =
-        [&source["content"], &email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
-    let content = texts.into_iter().map(text).find(|text| !text.is_empty()).map(|text| plain_mentions(&text));
+    // Customers do not write in Chatwoot's editor, so their backslashes and asterisks are text.
+    let content = text(&source["content"]);
+    let content = if from == "customer" { content } else { markdown::convert(&content) };
+    let others = [&email["text_content"]["full"], &email["html_content"]["reply"], &email["subject"]];
+    let content = [content].into_iter().chain(others.map(text)).find(|text| !text.is_empty());
     // Chatwoot keeps the replies that a channel refused. They must not read as if the customer got them.
     let failure = (source["status"] == "failed").then(|| "[not delivered]".to_owned());
     let lines = failure.into_iter().chain(content).chain(super::embedded::quoted_lines(email));
@@ -136,8 +142,7 @@ pub fn message(source: &Value, conversation: u64, is_email: bool) -> Option<Mess
     Some(Message {
         id: source["id"].to_string(),
         conversation: conversation.to_string(),
-        // A missing timestamp becomes 0, which the import rejects with an error that names the line.
-        at_ms: source["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000),
+        at_ms: created_ms(source),
         from,
         private,
         text: lines.join("\n"),
@@ -148,21 +153,22 @@ pub fn message(source: &Value, conversation: u64, is_email: bool) -> Option<Mess
     })
 }
 
-/// Turns `[@Ann](mention://user/1/Ann)` into `@Ann`.
-fn plain_mentions(mut rest: &str) -> String {
-    let mut plain = String::new();
-    while let Some((before, target)) = rest.split_once("](mention://") {
-        // The name in the target can have parentheses of its own.
-        let mut depth = 1;
-        let end = target.find(|c: char| {
-            depth += i32::from(c == '(') - i32::from(c == ')');
-            depth == 0
-        });
-        let (Some((start, name)), Some(end)) = (before.rsplit_once("[@"), end) else { break };
-        plain.extend([start, "@", name]);
-        rest = &target[end + 1..];
+/// Converts a note about a contact to a private note in one of their conversations.
+pub fn contact_note(note: &Value, conversation: u64) -> Message {
+    Message {
+        id: format!("note-{}", note["id"]),
+        conversation: conversation.to_string(),
+        at_ms: created_ms(note),
+        from: note["user"]["id"].as_u64().map_or_else(|| "system".to_owned(), |id| format!("agent:{id}")),
+        private: true,
+        text: format!("[contact note]\n{}", markdown::convert(&text(&note["content"]))),
+        ..Message::default()
     }
-    plain + rest
+}
+
+/// A missing timestamp becomes 0, which the import rejects with an error that names the line.
+fn created_ms(source: &Value) -> u64 {
+    source["created_at"].as_u64().unwrap_or(0).saturating_mul(1_000)
 }
 
 /// Returns a line for each card, option or form field of a message, and for each answer that the customer gave to it.
@@ -217,8 +223,7 @@ pub fn describe(file: &Value) -> String {
 fn attributes(object: &Value, reserved: &[&str], count_max: usize) -> (BTreeMap<String, String>, bool) {
     let (mut all, mut is_shortened) = (BTreeMap::new(), false);
     for (name, value) in object.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
-        let is_reserved = name.starts_with('$') || reserved.contains(&name.as_str());
-        let name = one_line(&format!("{}{name}", if is_reserved { "chatwoot_" } else { "" }), ATTRIBUTE_NAME_BYTES_MAX);
+        let name = attribute_name(name, reserved);
         let whole = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         let value = one_line(&whole, ATTRIBUTE_BYTES_MAX);
         if !name.is_empty() && !value.is_empty() {
@@ -229,6 +234,11 @@ fn attributes(object: &Value, reserved: &[&str], count_max: usize) -> (BTreeMap<
         }
     }
     (all, is_shortened)
+}
+
+pub fn attribute_name(name: &str, reserved: &[&str]) -> String {
+    let prefix = if name.starts_with('$') || reserved.contains(&name) { "chatwoot_" } else { "" };
+    one_line(&format!("{prefix}{name}"), ATTRIBUTE_NAME_BYTES_MAX)
 }
 
 #[cfg(test)]
@@ -250,9 +260,11 @@ mod tests {
     }
 
     #[test]
-    fn mentions_become_names() {
-        let content = "[@Ann (EU)](mention://user/1/Ann%20(EU)), ask [@Sales](mention://team/2/Sales) [a](b)";
-        assert_eq!(message(&json!({ "content": content }), 1, false).unwrap().text, "@Ann (EU), ask @Sales [a](b)");
+    fn markdown_is_converted_unless_a_customer_wrote_it() {
+        for (kind, expected) in [(0, "a\\\n*b*"), (1, "a\nb"), (3, "a\nb")] {
+            let source = json!({ "content": "a\\\n*b*", "message_type": kind });
+            assert_eq!(message(&source, 1, false).unwrap().text, expected);
+        }
     }
 
     #[test]

@@ -1,16 +1,21 @@
 //! Downloads a Chatwoot account into a history directory, using its application API.
-//! Invariant: it only reads from Chatwoot, and warns if it got fewer contacts or conversations than Chatwoot counts.
+//! Invariant: it only reads from Chatwoot. A conversation that cannot be read is reported, and left out as a whole, so
+//! that a later run can add it.
 
 mod convert;
 mod embedded;
+mod lists;
+mod markdown;
+mod variables;
 
-use crate::api::{Api, items, text};
+use crate::api::{Answer, Api, Refusal, items, text};
 use crate::format::{Line, Message};
 use crate::writer::Writer;
-use anyhow::Context;
+use anyhow::{Context, anyhow};
+use lists::{CONTACTS, CONVERSATIONS, List};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// `MessageFinder` returns this many messages for a range of IDs.
@@ -24,65 +29,77 @@ const STORAGE_PATH: &str = "/rails/active_storage/";
 const EMBEDDED_FILES_MAX: usize = 64;
 
 struct Download<'a> {
-    api: &'a Api,
-    account: u64,
+    account: Account<'a>,
     out: Writer,
+    /// The address of each email inbox, by its ID.
+    inboxes: BTreeMap<u64, String>,
+    /// The contacts whose notes are still to be requested.
+    notes_due: BTreeSet<u64>,
+}
+
+#[derive(Clone, Copy)]
+struct Account<'a> {
+    api: &'a Api,
+    id: u64,
 }
 
 /// Returns the number of warnings.
 pub fn download(api: &Api, account: u64, source: &str, dir: &Path) -> anyhow::Result<u64> {
-    let mut download = Download { api, account, out: Writer::create(dir, source)? };
-    for agent in items(&download.get("agents")?) {
+    let account = Account { api, id: account };
+    let out = Writer::create(dir, source)?;
+    let inboxes = items(&account.get("inboxes")?["payload"]).iter().filter_map(convert::email_inbox).collect();
+    let mut download = Download { account, out, inboxes, notes_due: BTreeSet::new() };
+    for agent in items(&account.get("agents")?) {
         download.agent(agent)?;
     }
-    for label in items(&download.get("labels")?["payload"]) {
+    for label in items(&account.get("labels")?["payload"]) {
         download.out.write(&convert::label(label))?;
     }
-    for reply in items(&download.get("canned_responses")?) {
-        download.out.write(&convert::canned(reply))?;
+    for reply in items(&account.get("canned_responses")?) {
+        download.canned(reply)?;
     }
-    download
-        .list("contacts", "sort=created_at", ("/payload", "/meta/count"), |this, one| this.customer(one).map(drop))?;
-    let query = "status=all&assignee_type=all&sort_by=created_at_asc";
-    download.list("conversations", query, ("/data/payload", "/data/meta/all_count"), Download::conversation)?;
+    download.list(&CONTACTS, |download, contact| download.customer(contact).map(drop))?;
+    download.list(&CONVERSATIONS, Download::conversation)?;
+    while let Some(&contact) = download.notes_due.first() {
+        let count = download.take_notes(contact)?.len();
+        if count > 0 {
+            eprintln!("the notes of contact {contact} ({count}) are left out: the contact has no conversation");
+        }
+    }
     download.out.finish()
 }
 
-impl Download<'_> {
-    fn get(&self, path: &str) -> anyhow::Result<Value> {
-        self.api.get(&format!("/api/v1/accounts/{}/{path}", self.account))
+impl Account<'_> {
+    fn get(self, path: &str) -> anyhow::Result<Value> {
+        self.api.get(&self.path(path)).map_err(|error| anyhow!("cannot read Chatwoot's {path}: {error:#}"))
     }
 
-    /// Visits each entry once. The pages have 15 contacts or 25 conversations, but an installation can change that.
-    fn list(
-        &mut self,
-        name: &str,
-        query: &str,
-        (entries, count): (&str, &str),
-        visit: impl Fn(&mut Self, &Value) -> anyhow::Result<()>,
-    ) -> anyhow::Result<()> {
-        let (mut seen, mut total) = (0_u64, 0_u64);
-        for number in 1_u64.. {
-            let page = self.get(&format!("{name}?{query}&page={number}"))?;
-            let entries = page.pointer(entries).with_context(|| format!("the list of {name} has an unknown format"))?;
-            total = total.max(page.pointer(count).and_then(Value::as_u64).unwrap_or(0));
-            let seen_before = seen;
-            for entry in items(entries) {
-                if self.out.is_new(name, &entry["id"].to_string()) {
-                    seen += 1;
-                    visit(self, entry)?;
-                }
-            }
-            // A server that ignores `page` never sends an empty one.
-            if seen == seen_before {
-                if total == 0 && !items(entries).is_empty() {
-                    self.out.warn(&format!("page {number} of the {name} repeats earlier ones, so some may be missing"));
-                }
-                break;
-            }
+    /// Gets something that the download can do without.
+    fn get_item(self, path: &str) -> Answer {
+        let answer = self.api.get_item(&self.path(path), &self.path("labels"));
+        answer.map_err(|error| anyhow!("cannot read Chatwoot's {path}: {error:#}"))
+    }
+
+    fn path(self, path: &str) -> String {
+        format!("/api/v1/accounts/{}/{path}", self.id)
+    }
+}
+
+impl Download<'_> {
+    fn list(&mut self, list: &List, visit: fn(&mut Self, &Value) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        let account = self.account;
+        let warnings = list.read(&|path| account.get_item(path), &mut |entry| visit(self, entry))?;
+        warnings.iter().for_each(|warning| self.out.warn(warning));
+        Ok(())
+    }
+
+    fn canned(&mut self, reply: &Value) -> anyhow::Result<()> {
+        if !embedded::files(reply).is_empty() {
+            eprintln!("the canned reply {} links to an image that stays in Chatwoot", reply["short_code"]);
         }
-        if seen < total {
-            self.out.warn(&format!("Chatwoot counts {total} {name}, but listed {seen}: run the command again"));
+        match convert::canned(reply) {
+            Ok(line) => self.out.write(&line)?,
+            Err(warning) => self.out.warn(&warning),
         }
         Ok(())
     }
@@ -105,43 +122,82 @@ impl Download<'_> {
             if is_shortened {
                 self.out.warn(&format!("the attributes of contact {id} were shortened"));
             }
+            if contact["blocked"] == true {
+                let name = customer.emails.iter().chain(&customer.phones).next().unwrap_or(&customer.name);
+                eprintln!("the block of contact {id} ({name}) is left out: block them on their page in the console");
+            }
+            self.notes_due.extend(contact["id"].as_u64());
             self.out.write(&Line::Customer(customer))?;
         }
         Ok(id)
     }
 
+    /// Returns a contact's notes on the first call, oldest first.
+    fn take_notes(&mut self, contact: u64) -> anyhow::Result<Vec<Value>> {
+        if !self.notes_due.remove(&contact) {
+            return Ok(Vec::new());
+        }
+        let mut notes = Vec::new();
+        match self.account.get_item(&format!("contacts/{contact}/notes"))? {
+            Ok(list) => notes.extend_from_slice(items(&list)),
+            // The contact was just deleted, or this version of Chatwoot has no notes.
+            Err(refusal) if refusal.status == 404 => {}
+            Err(refusal) => self.out.warn(&format!("the notes of contact {contact} are left out: {}", refusal.detail)),
+        }
+        notes.sort_by_key(|note| note["id"].as_u64());
+        Ok(notes)
+    }
+
     fn conversation(&mut self, one: &Value) -> anyhow::Result<()> {
         let number = one["id"].as_u64().context("a conversation has no ID")?;
-        let all = messages(|after, before| {
-            self.get(&format!("conversations/{number}/messages?after={after}&before={before}"))
-        })?;
+        let contact = &one["meta"]["sender"];
+        let customer = self.customer(contact)?;
+        let path = format!("conversations/{number}/messages");
+        let all =
+            match messages(|after, before| self.account.get_item(&format!("{path}?after={after}&before={before}")))? {
+                Ok(all) => all,
+                Err(refusal) => {
+                    self.out.warn(&lists::unreadable_conversation(number, &refusal));
+                    return Ok(());
+                }
+            };
         let mut lines = Vec::new();
         for raw in &all {
-            let Some(mut message) = convert::message(raw, number, one["meta"]["channel"] == "Channel::Email") else {
-                continue;
-            };
-            if message.agent().is_some() {
-                self.agent(&raw["sender"])?;
-            }
-            items(&raw["attachments"]).iter().try_for_each(|file| self.attach(&mut message, file))?;
-            self.attach_embedded(&mut message, raw)?;
-            if message.text.is_empty() && message.files.is_empty() {
-                message.text = "[message without text]".to_owned();
-            }
-            lines.push(Line::Message(message));
+            lines.extend(self.message(raw, number, one["meta"]["channel"] == "Channel::Email")?);
         }
-        let (mut conversation, is_shortened) = convert::conversation(one, number, &all);
-        conversation.customer = self.customer(&one["meta"]["sender"])?;
         if lines.is_empty() {
             eprintln!("conversation {number} has no messages, and is left out");
             return Ok(());
         }
+        // Everdesk keeps notes in conversations. One of their own would take a number that Chatwoot uses later.
+        for note in self.take_notes(contact["id"].as_u64().unwrap_or(0))? {
+            self.agent(&note["user"])?;
+            lines.push(convert::contact_note(&note, number));
+        }
+        let (mut conversation, is_shortened) = convert::conversation(one, number, &all);
         if is_shortened {
             self.out.warn(&format!("the attributes or labels of conversation {number} were shortened"));
         }
+        conversation.customer = customer;
         conversation.agent = self.agent(&one["meta"]["assignee"])?;
+        conversation.mailbox =
+            one["inbox_id"].as_u64().and_then(|id| self.inboxes.get(&id)).cloned().unwrap_or_default();
         self.out.write(&Line::Conversation(conversation))?;
-        lines.iter().try_for_each(|line| self.out.write(line))
+        lines.into_iter().try_for_each(|message| self.out.write(&Line::Message(message)))
+    }
+
+    /// Converts a message, writes its author, and downloads its files.
+    fn message(&mut self, raw: &Value, conversation: u64, is_email: bool) -> anyhow::Result<Option<Message>> {
+        let Some(mut message) = convert::message(raw, conversation, is_email) else { return Ok(None) };
+        if message.agent().is_some() {
+            self.agent(&raw["sender"])?;
+        }
+        items(&raw["attachments"]).iter().try_for_each(|file| self.attach(&mut message, file))?;
+        self.attach_embedded(&mut message, raw)?;
+        if message.text.is_empty() && message.files.is_empty() {
+            message.text = "[message without text]".to_owned();
+        }
+        Ok(Some(message))
     }
 
     fn attach_embedded(&mut self, message: &mut Message, raw: &Value) -> anyhow::Result<()> {
@@ -164,8 +220,8 @@ impl Download<'_> {
         if let Some(path) = url.find(STORAGE_PATH).map(|at| &url[at..]).filter(|path| !path.contains("/../")) {
             let name = path.split('?').next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
             let name = percent_decode_str(name).decode_utf8_lossy();
-            let id = format!("{} of {}/app/accounts/{}", file["id"], self.api.base, self.account);
-            if let Some(file) = self.out.download(self.api, path, &id, &name)? {
+            let id = format!("{} of {}/app/accounts/{}", file["id"], self.account.api.base, self.account.id);
+            if let Some(file) = self.out.download(self.account.api, path, &id, &name)? {
                 message.files.push(file);
                 return Ok(());
             }
@@ -178,11 +234,16 @@ impl Download<'_> {
 
 /// Reads all messages of a conversation, in the order of their IDs. Chatwoot selects by ID but sorts by time, so
 /// continuing from the last ID of a page could skip messages. A full range is split instead.
-fn messages(get: impl Fn(u64, u64) -> anyhow::Result<Value>) -> anyhow::Result<Vec<Value>> {
+fn messages(get: impl Fn(u64, u64) -> Answer) -> anyhow::Result<Result<Vec<Value>, Refusal>> {
     let (mut all, mut ranges) = (BTreeMap::new(), vec![(0, MESSAGE_ID_MAX)]);
     while let Some((after, before)) = ranges.pop() {
-        let page = get(after, before)?;
-        let found = page["payload"].as_array().context("the list of messages has an unknown format")?;
+        let page = match get(after, before)? {
+            Ok(page) => page,
+            Err(refusal) => return Ok(Err(refusal)),
+        };
+        let Some(found) = page["payload"].as_array() else {
+            return Ok(Err(Refusal { status: 200, detail: "the list of messages has an unknown format".to_owned() }));
+        };
         let in_range = |one: &Value| Some((one["id"].as_u64().filter(|id| (after..before).contains(id))?, one.clone()));
         let found: BTreeMap<u64, Value> = found.iter().filter_map(in_range).collect();
         let ids: Vec<u64> = found.keys().copied().collect();
@@ -193,16 +254,15 @@ fn messages(get: impl Fn(u64, u64) -> anyhow::Result<Value>) -> anyhow::Result<V
         }
         all.extend(found);
     }
-    Ok(all.into_values().collect())
+    Ok(Ok(all.into_values().collect()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::{BufRead, BufReader, Write};
 
-    fn page(ids: impl Iterator<Item = u64>) -> anyhow::Result<Value> {
-        Ok(json!({ "payload": ids.map(|id| json!({ "id": id })).collect::<Vec<_>>() }))
+    fn page(ids: impl Iterator<Item = u64>) -> Answer {
+        Ok(Ok(json!({ "payload": ids.map(|id| json!({ "id": id })).collect::<Vec<_>>() })))
     }
 
     #[test]
@@ -212,40 +272,9 @@ mod tests {
             let new =
                 messages(|after, before| page((1..=count).rev().filter(|id| (after..before).contains(id)).take(1_000)));
             let old = messages(|_, before| page((1..=count).rev().filter(|id| *id < before).take(20)));
-            for found in [new.unwrap(), old.unwrap()] {
+            for found in [new.unwrap().unwrap(), old.unwrap().unwrap()] {
                 assert!(found.iter().map(|one| one["id"].as_u64().unwrap()).eq(1..=count), "{count}");
             }
-        }
-    }
-
-    /// Answers one request per connection with the next of these bodies.
-    fn serve(bodies: Vec<Value>) -> String {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}", listener.local_addr().unwrap());
-        std::thread::spawn(move || {
-            for body in bodies {
-                let (mut socket, _) = listener.accept().unwrap();
-                BufReader::new(&socket).lines().map(Result::unwrap).find(String::is_empty).unwrap();
-                write!(socket, "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{body}").unwrap();
-            }
-        });
-        url
-    }
-
-    #[test]
-    fn a_short_or_repeating_list_ends_with_a_warning() {
-        // A server that ignores `page` repeats the first one, and is not asked for a third.
-        for (ids, count, warnings) in
-            [(vec![vec![1], vec![2], vec![]], 2, 0), (vec![vec![1]; 2], 2, 1), (vec![vec![1]; 2], 0, 1)]
-        {
-            let entries = |ids: &[u64]| ids.iter().map(|id| json!({ "id": id })).collect::<Vec<_>>();
-            let url =
-                serve(ids.iter().map(|ids: &Vec<u64>| json!({ "count": count, "payload": entries(ids) })).collect());
-            let agent = ureq::Agent::config_builder().proxy(None).build().into();
-            let (api, dir) = (Api::new(agent, &url, Vec::new()), tempfile::tempdir().unwrap());
-            let mut download = Download { api: &api, account: 1, out: Writer::create(dir.path(), "test").unwrap() };
-            download.list("contacts", "", ("/payload", "/count"), |_, _| Ok(())).unwrap();
-            assert_eq!(download.out.finish().unwrap(), warnings);
         }
     }
 }

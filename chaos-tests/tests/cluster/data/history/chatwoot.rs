@@ -1,104 +1,93 @@
-//! Tests `everdesk import chatwoot` against a mock with the paging and the field shapes of Chatwoot's API.
+//! Tests `everdesk import chatwoot` against a mock of Chatwoot's API.
+
+mod mock;
+mod postgres;
 
 use super::*;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpListener;
-use tokio::task::JoinSet;
+use mock::{CONTACTS, CONVERSATIONS, Chatwoot, State, TOKEN};
+use std::sync::atomic::Ordering;
 
-const TOKEN: &str = "a-chatwoot-token";
-const FILE: &str = "/rails/active_storage/blobs/redirect/abc/my%20invoice.txt";
-
-fn contact(id: u64) -> Value {
-    json!({ "id": id, "name": format!("Contact {id}"), "email": format!("c{id}@home.example"), "phone_number": null,
-        "identifier": null, "additional_attributes": {}, "custom_attributes": { "seats": id } })
-}
-
-fn conversation(id: u64) -> Value {
-    json!({ "id": id, "status": "resolved", "priority": null, "labels": ["vip"], "custom_attributes": {},
-        "additional_attributes": { "mail_subject": "My parcel" },
-        "meta": { "sender": contact(id), "channel": "Channel::Email" } })
-}
-
-fn messages() -> Value {
-    let file = json!({ "id": 1, "file_type": "file", "data_url": format!("https://chatwoot.example{FILE}") });
-    let html = json!({ "full": format!("Where is it?<img src=\"https://chatwoot.example{FILE}\">") });
-    let email = json!({ "message_id": "1@home.example", "html_content": html });
-    json!([
-        { "id": 1, "message_type": 0, "content": "Where is it?", "created_at": 1_700_000_000, "private": false,
-          "content_attributes": { "email": email }, "sender": { "id": 1, "type": "contact" } },
-        { "id": 2, "message_type": 2, "content": "Assigned to Ann", "created_at": 1_700_000_001, "private": false },
-        { "id": 3, "message_type": 1, "content": null, "created_at": 1_700_000_002, "private": false,
-          "sender": { "id": 5, "type": "user", "name": "Ann" }, "attachments": [file] },
-    ])
-}
-
-/// Returns the status line with any extra header, and the body.
-fn respond(path: &str, has_token: bool) -> (&'static str, String) {
-    let (path, query) = path.split_once('?').unwrap_or((path, ""));
-    let page: usize = query.rsplit_once("page=").and_then(|(_, page)| page.parse().ok()).unwrap_or(1);
-    let page_of = |count: u64, size: usize, one: fn(u64) -> Value| -> Vec<Value> {
-        (1..=count).skip((page - 1) * size).take(size).map(one).collect()
-    };
-    let body = match (path.strip_prefix("/api/v1/accounts/1/").unwrap_or(path), has_token) {
-        (FILE, false) => return ("302 Found\r\nlocation: /disk", String::new()),
-        ("/disk", false) => return ("200 OK", "total: 5".to_owned()),
-        ("agents", true) => json!([{ "id": 5, "name": "Ann", "email": "Ann@shop.example" }]),
-        ("labels", true) => json!({ "payload": [{ "title": "vip", "description": null, "color": "#1F93FF" }] }),
-        ("canned_responses", true) => json!([{ "short_code": "say hi", "content": "Hi {{contact.name}}" }]),
-        ("contacts", true) => json!({ "meta": { "count": 16 }, "payload": page_of(16, 15, contact) }),
-        ("conversations", true) if query.contains("status=all") => {
-            json!({ "data": { "meta": { "all_count": 26 }, "payload": page_of(26, 25, conversation) } })
-        }
-        (path, true) if path.ends_with("/messages") => json!({ "meta": {}, "payload": messages() }),
-        _ => return ("401 Unauthorized", String::new()),
-    };
-    ("200 OK", body.to_string())
-}
-
-/// Serves one request per connection, and throttles the third.
-async fn serve(listener: TcpListener) -> anyhow::Result<()> {
-    let mut count = 0;
-    loop {
-        let (mut socket, mut head) = (BufReader::new(listener.accept().await?.0), String::new());
-        while socket.read_line(&mut head).await? > 2 {}
-        count += 1;
-        let (path, has_token) = (head.split(' ').nth(1).unwrap_or_default(), head.contains(TOKEN));
-        let (status, body) =
-            if count == 3 { ("429 Too Many Requests", String::new()) } else { respond(path, has_token) };
-        let response =
-            format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-        socket.write_all(response.as_bytes()).await?;
-    }
-}
+const BILLING: &str = "billing@other.example";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn chatwoot_account_is_imported_with_labels_and_canned_replies() -> anyhow::Result<()> {
-    let (cluster, dir) = (Cluster::start(1).await?, tempfile::tempdir()?);
+async fn chatwoot_faults_are_named_and_a_second_run_fills_the_gaps() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
     let site = Site::add(&cluster, "shop").await?;
     let email = json!({ "email": "ann@shop.example", "password": PASSWORD });
     call_ok(&cluster, &site.admin, "PUT", "/v1/me/email", Some(email)).await?;
-    let (listener, mut tasks) = (TcpListener::bind("127.0.0.1:0").await?, JoinSet::new());
-    let url = format!("http://{}", listener.local_addr()?);
-    tasks.spawn(serve(listener));
-    let args =
-        |token| ["import", "chatwoot", "--chatwoot-url", url.as_str(), "--account", "1", "--chatwoot-token", token];
-    let refused = site.run(&args("wrong"), &dir.path().join("in")).await?;
+    let chatwoot = Chatwoot::start(State::default()).await?;
+    let dir = tempfile::tempdir()?;
+    let [source, copy] = ["source", "copy"].map(|name| dir.path().join(name));
+    let refused = site.run(&chatwoot.args("wrong"), &source).await?;
     ensure!(!refused.status.success() && String::from_utf8(refused.stderr)?.contains("401"));
-    site.succeed(&args(TOKEN), &dir.path().join("in")).await?;
 
-    let all = site.export(&dir.path().join("out")).await?;
-    ensure!(all["vip"]["color"] == "#1f93ff" && all["say-hi"]["text"] == "Hi {{visitor.name}}", "{all:?}");
-    for id in 1..=26 {
-        let (one, name) = (&all[&format!("#{id}")], format!("Contact {id}"));
-        ensure!(one["customer"] == name && all[&name]["attributes"]["seats"] == format!("{id}"), "{one}");
-        ensure!(one["subject"] == "My parcel" && one["labels"] == json!(["vip"]), "{one}");
-        let [question, answer] = one["messages"].as_array().context("no messages")?.as_slice() else {
-            anyhow::bail!("{one}");
-        };
-        ensure!(question["text"] == "Where is it?" && question["at_ms"] == 1_700_000_000_000_u64, "{one}");
-        let files = json!([{ "path": "total: 5", "name": "my invoice.txt" }]);
-        ensure!(answer["from"] == "ann" && answer["files"] == files, "{one}");
-        ensure!(question["files"] == files, "an embedded file is missing: {one}");
+    let output = site.run(&chatwoot.args(TOKEN), &source).await?;
+    let errors = String::from_utf8(output.stderr)?;
+    for expected in [
+        "conversation 7 is left out: the server answered 500",
+        "conversation 9 is left out: the server answered 500",
+        "canned reply bye is left out: replace {{agent.email}}",
+        "block of contact 40 (c40@home.example) is left out",
+        "notes of contact 50 (1) are left out",
+        "see the 3 warnings above",
+    ] {
+        ensure!(!output.status.success() && errors.contains(expected), "{expected}: {errors}");
+    }
+    let all = site.export(&copy).await?;
+    let missing: Vec<u64> = (1..=CONVERSATIONS).filter(|id| !all.contains_key(&format!("#{id}"))).collect();
+    ensure!(missing == [7, 9] && !all.contains_key("bye"), "{missing:?}");
+
+    chatwoot.state.is_repaired.store(true, Ordering::Relaxed);
+    site.succeed(&chatwoot.args(TOKEN), &source).await?;
+    let all = site.export(&copy).await?;
+    ensure!(all["vip"]["color"] == "#1f93ff" && all["bye"]["text"] == "{{agent.name}}", "{all:?}");
+    ensure!(all["say-hi"]["text"] == "Hi {{visitor.name}},\nthis is #{{ticket.number}}", "{}", all["say-hi"]);
+    for id in 1..=CONTACTS {
+        let customer = all.get(&format!("Contact {id}")).with_context(|| format!("contact {id} is missing"))?;
+        ensure!(customer["attributes"]["seats"] == format!("{id}"), "{customer}");
+    }
+    (1..=CONVERSATIONS).try_for_each(|id| check_conversation(id, &all[&format!("#{id}")]))
+}
+
+fn check_conversation(id: u64, one: &Value) -> anyhow::Result<()> {
+    ensure!(one["customer"] == format!("Contact {id}"), "{one}");
+    ensure!(one["subject"] == "My parcel" && one["labels"] == json!(["vip"]), "{one}");
+    let [question, answer, notes @ ..] = one["messages"].as_array().context("no messages")?.as_slice() else {
+        anyhow::bail!("{one}");
+    };
+    ensure!(question["text"] == "Where is it?" && question["at_ms"] == 1_700_000_000_000_u64, "{one}");
+    let files = json!([{ "path": "total: 5", "name": "my invoice.txt" }]);
+    ensure!(answer["from"] == "ann" && answer["text"] == "Hello,\nsee below" && answer["files"] == files, "{one}");
+    ensure!(question["files"] == files, "an embedded file is missing: {one}");
+    ensure!(notes.len() == usize::from(id == 1), "{one}");
+    for note in notes {
+        ensure!(note["private"] == true && note["text"] == "[contact note]\nCall\nfirst", "{note}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn each_chatwoot_inbox_continues_in_the_mailbox_with_its_address() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let site = Site::add(&cluster, "shop").await?;
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let billing = json!({ "platform": "email", "fields": { "address": BILLING, "threading": "threads" } });
+    call_ok(&cluster, &site.admin, "PUT", "/v1/channel-accounts/billing", Some(billing)).await?;
+    let chatwoot = Chatwoot::start(State { is_repaired: true.into(), ..State::default() }).await?;
+    let dir = tempfile::tempdir()?;
+    let output = site.run(&chatwoot.args(TOKEN), dir.path()).await?;
+    let errors = String::from_utf8(output.stderr)?;
+    ensure!(output.status.success() && errors.contains("no mailbox has the address sales@shop.example"), "{errors}");
+
+    for (id, address, account) in [(1, MAILBOX, "support"), (2, BILLING, "billing")] {
+        let head = format!("From: c{id}@home.example\r\nTo: {address}\r\nMessage-ID: <reply-{id}@home.example>");
+        let reply = format!("{head}\r\nSubject: Re: My parcel\r\nIn-Reply-To: <{id}@home.example>\r\n\r\nIt came\r\n");
+        let received = json_of(&deliver(&cluster, &bearer, &reply).await?)?;
+        let path = format!("/v1/conversations/{}", received["session"].as_str().context("no session")?);
+        let events = site.get(&format!("{path}/events")).await?.to_string();
+        ensure!(events.contains("Where is it?") && events.contains("It came"), "{events}");
+        let view = site.get(&path).await?;
+        ensure!(view["link"]["account"] == account, "{view}");
     }
     Ok(())
 }
