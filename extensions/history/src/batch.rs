@@ -20,6 +20,15 @@ pub struct Batch {
     pub mailbox: Option<String>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub reopen: bool,
+    /// Whether a conversation with a rejected message waits. A later run cannot insert that message before others.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub avoids_gaps: bool,
+    /// Asks for a warning about each of these agents who would not get this many reopened conversations back.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub owners: Vec<(Agent, u64)>,
+    /// Asks for a warning about each of these addresses, with its number of conversations, that no mailbox has.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub addresses: Vec<(String, u64)>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub number_max: u64,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -96,4 +105,14 @@ pub struct Stored {
     /// The session of each item, or `None` if the whole item was rejected.
     pub sessions: Vec<Option<String>>,
     pub rejected: Vec<Rejected>,
+    #[serde(default)]
+    pub warnings: Vec<String>,
+}
+
+impl Rejected {
+    /// The conversation in `line` is not imported, because the message in `message_line` was rejected.
+    pub fn waiting(line: u64, message_line: u64) -> Rejected {
+        let cause = format!("the conversation waits: correct line {message_line}, or leave it out with --allow-gaps");
+        Rejected { line, cause }
+    }
 }

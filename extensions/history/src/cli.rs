@@ -74,12 +74,17 @@ pub(crate) struct Options {
     /// Report invalid lines and what retention would erase, without changing the site.
     #[arg(long)]
     pub dry_run: bool,
-    /// Continue the email conversations in this mailbox, so that agents and customers can reply to them.
+    /// Continue the email conversations in this mailbox, so that agents and customers can reply to them. A
+    /// conversation that has the address of one of the site's mailboxes continues in that one.
     #[arg(long, value_name = "NAME")]
     pub mailbox: Option<String>,
-    /// Queue the unresolved email conversations. Default: every conversation is closed.
-    #[arg(long, requires = "mailbox")]
+    /// Queue the unresolved email conversations that have a mailbox. Default: every conversation is closed.
+    #[arg(long)]
     pub reopen: bool,
+    /// Import a conversation without its rejected messages. A later run cannot insert them before imported ones.
+    /// Default: the conversation waits until its lines are corrected.
+    #[arg(long)]
+    pub allow_gaps: bool,
 }
 
 impl SiteArgs {
@@ -116,6 +121,7 @@ fn import_chatwoot(agent: &Agent, args: &ChatwootArgs) -> anyhow::Result<()> {
     let token = ["api_access_token", "api-access-token"].map(|name| (name, args.chatwoot_token.trim().to_owned()));
     let chatwoot = Api::new(agent.clone(), &args.chatwoot_url, token.into());
     let source = args.source.clone().unwrap_or_else(|| format!("chatwoot-{}", args.account));
+    site.iter().try_for_each(|site| crate::preflight::check_mailbox(site, &source, &args.options))?;
     let warnings = crate::chatwoot::download(&chatwoot, args.account, &source, &args.dir)?;
     site.iter().try_for_each(|site| crate::import::run(site, &args.dir, &args.options))?;
     ensure!(warnings == 0, "the download is incomplete: see the {warnings} warnings above");

@@ -11,12 +11,15 @@ pub(crate) const SCHEMA: &str = include_str!("../../../docs/reference/history.sc
 pub fn run(bytes: &[u8]) {
     let (mut lines, mut again) = (Lines::new(Cursor::new(bytes)), Lines::new(Cursor::new(bytes)));
     while let Some((place, line)) = lines.read().expect("memory can be read") {
-        let Ok(line) = line else { continue };
+        let Ok(line) = line else {
+            drop(lines.identity());
+            continue;
+        };
         assert_eq!(again.read_at(place).expect("the line is valid"), line);
         let written = serde_json::to_vec(&line).expect("a line is plain data");
         assert_eq!(serde_json::from_slice(&written).ok(), Some(line));
     }
-    drop(crate::index::Index::read(&mut Lines::new(Cursor::new(bytes)), u64::MAX, |_, _| {}));
+    drop(crate::index::Index::read(&mut Lines::new(Cursor::new(bytes)), u64::MAX, |_| Ok(()), |_, _, _| {}));
 }
 
 /// The examples of the schema, each alone and together as a file.

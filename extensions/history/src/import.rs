@@ -1,29 +1,28 @@
-//! Sends a history file to a node in batches. A dry run takes the same steps, and only reads from the node.
+//! Sends a history file to a node in batches. A dry run takes the same steps, and stores nothing.
+//! Invariant: unless gaps are allowed, no message is stored after a rejected one of its conversation.
 
-use crate::api::{Answer, Api, escaped, items, required};
-use crate::batch::{Batch, ITEMS_BYTES_MAX, ITEMS_MAX, Item, Piece, Stored};
+use crate::api::{Answer, Api, escaped, items};
+use crate::batch::{Batch, ITEMS_BYTES_MAX, ITEMS_MAX, Item, Piece, Rejected, Stored};
 use crate::cli::Options;
-use crate::format::{FILE_NAME, FILES_DIR, File, Line, Message};
-use crate::hash;
+use crate::format::{FILE_NAME, File, Line, Message};
 use crate::index::{Index, IndexedMessage};
 use crate::lanes::{LANES, Lane, lane_of};
 use crate::lines::{Lines, Place, changed};
 use crate::report::{Report, Ticker};
-use anyhow::{Context, bail, ensure};
+use crate::send::{BYTES, post};
+use crate::{files, hash, preflight};
+use anyhow::{Context, ensure};
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
-use proto::model::attachment::LARGE_FILE_BYTES_MAX;
 use proto::model::import::IMPORT_MESSAGES_MAX;
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-const PATH: &str = "/v1/imports";
 const JSON: [(&str, &str); 1] = [("content-type", "application/json")];
-const BYTES: (&str, &str) = ("content-type", "application/octet-stream");
 const LABEL_COLOR: &str = "#667085";
-const DAY_MS: u64 = 86_400_000;
 /// The room that an attachment's ID needs in a batch.
 const ATTACHMENT_JSON_BYTES: usize = 64;
 
@@ -43,30 +42,28 @@ struct Importer<'a> {
 pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     let path = dir.join(FILE_NAME);
     let mut lines = Lines::new(std::fs::File::open(&path).with_context(|| format!("cannot read {}", path.display()))?);
-    let retention_days = api.get("/v1/settings")?["retention_days"].as_u64().unwrap_or(0);
-    let (now_ms, mut report) = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64, Report::default());
-    let index = Index::read(&mut lines, now_ms, |line, cause| report.reject(line, cause))?;
-    let threads = index.threads();
-    let is_expired = |message: &&IndexedMessage| message.at_ms + retention_days * DAY_MS < now_ms;
-    let expired = index.messages.iter().filter(is_expired).count();
-    if retention_days > 0 && expired > 0 {
-        eprintln!("warning: the site erases messages after {retention_days} days, and {expired} of these are older");
-    }
-    if index.has_emails && options.mailbox.is_none() {
-        eprintln!(
-            "warning: without --mailbox, email conversations cannot be continued, and a mailbox that delivers their \
-            emails stores them again; a later run cannot connect them to a mailbox"
-        );
-    }
-    report.progress.messages = index.messages.len() as u64;
+    // A wrong key or URL must not show only after a large file is read.
+    api.get("/v1/settings")?;
+    let dir = dir.canonicalize()?;
+    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis() as u64;
+    let mut report = Report::default();
+    let check_file = |file: &File| files::open(&dir, file).map(drop);
+    let index = Index::read(&mut lines, now_ms, check_file, |line, name, cause| report.reject(line, name, cause))?;
+    preflight::check_mailbox(api, &index.source, options)?;
+    preflight::warn(api, &index, options, now_ms)?;
+    let mut threads = index.threads();
+    threads.retain(|messages| options.allow_gaps || !index.gaps.contains_key(&messages[0].conversation));
+    report.progress.messages = threads.iter().map(|messages| messages.len() as u64).sum();
     let settings = Batch {
         source: index.source.clone(),
         mailbox: options.mailbox.clone(),
         reopen: options.reopen,
+        avoids_gaps: !options.allow_gaps,
         number_max: index.number_max,
         ..Batch::default()
     };
-    let (dir, is_dry_run, ticker) = (dir.canonicalize()?, options.dry_run, Ticker::start());
+    let is_dry_run = options.dry_run;
+    let ticker = Ticker::start();
     let mut importer =
         Importer { api, dir, is_dry_run, index: &index, lines, settings, lanes: Default::default(), report, ticker };
     importer.send_progress()?;
@@ -78,11 +75,12 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     importer.send_progress()?;
     let (report, verb) = (importer.report, if is_dry_run { "would import" } else { "imported" });
     let is_kept = |place: Place| !report.is_rejected(place.number);
+    let is_stored = |one: &&IndexedMessage| is_kept(one.place) && is_kept(index.conversations[one.conversation].0);
     println!(
         "{verb} {} customers, {} conversations and {} messages",
         index.customers.iter().filter(|(place, _)| is_kept(*place)).count(),
         index.conversations.iter().filter(|(place, _)| is_kept(*place)).count(),
-        index.messages.iter().filter(|message| is_kept(message.place)).count(),
+        index.messages.iter().filter(is_stored).count(),
     );
     ensure!(report.progress.rejected_count == 0, "rejected lines: {}", report.progress.rejected_count);
     Ok(())
@@ -120,23 +118,27 @@ impl Importer<'_> {
         Ok(())
     }
 
-    /// Adds the customers who come with no conversation, and rejects the conversations without messages.
+    /// Adds the customers who come with no conversation, and rejects the conversations that are not in `threads`.
     fn add_lines_without_messages(&mut self, threads: &[&[IndexedMessage]]) -> anyhow::Result<()> {
         let index = self.index;
         let mut has_messages = vec![false; index.conversations.len()];
         threads.iter().for_each(|messages| has_messages[messages[0].conversation] = true);
         let mut alone: Vec<Place> =
             index.customers.iter().filter(|(_, is_used)| !is_used).map(|(place, _)| *place).collect();
-        for ((place, customer), _) in index.conversations.iter().zip(has_messages).filter(|(_, has)| !has) {
-            self.report.reject(place.number, "the conversation has no valid message");
+        let unused = alone.len();
+        for (at, (place, customer)) in index.conversations.iter().enumerate().filter(|(at, _)| !has_messages[*at]) {
+            match index.gaps.get(&at).filter(|_| self.settings.avoids_gaps) {
+                Some(line) => self.reject(place.number, &Rejected::waiting(place.number, *line).cause)?,
+                None => self.reject(place.number, "the conversation has no valid message")?,
+            }
             alone.extend(*customer);
         }
-        for place in alone {
+        for (at, place) in alone.into_iter().enumerate() {
             let Line::Customer(customer) = self.lines.read_at(place)? else { return Err(changed().into()) };
-            if customer.details().is_empty() {
-                self.report.reject(place.number, "the customer has no details and no conversation");
-            } else {
+            if !customer.details().is_empty() {
                 self.add_item(&Item { line: place.number, customer: Some(customer), ..Item::default() })?;
+            } else if at < unused {
+                self.reject(place.number, "the customer has no details and no conversation")?;
             }
         }
         Ok(())
@@ -160,18 +162,10 @@ impl Importer<'_> {
             ..Item::default()
         };
         let lane = self.add_item(&empty)?;
-        let mut ids = HashSet::new();
         for indexed in messages {
             let line = indexed.place.number;
             let Line::Message(message) = self.lines.read_at(indexed.place)? else { return Err(changed().into()) };
-            let is_new = ids.insert(hash(&message.id));
-            match message.files.iter().find_map(|file| self.path_of(file).err()) {
-                _ if !is_new => self.report.reject(line, "id: another message of the conversation has the same ID"),
-                Some(cause) => self.report.reject(line, cause),
-                None => pieces(self.index, line, message)
-                    .into_iter()
-                    .try_for_each(|piece| self.add_piece(lane, &empty, piece))?,
-            }
+            pieces(self.index, line, message).into_iter().try_for_each(|piece| self.add_piece(lane, &empty, piece))?;
             self.report.progress.messages_done += 1;
         }
         self.lanes[lane].items.last_mut().expect("the conversation has an item").is_last = true;
@@ -211,18 +205,20 @@ impl Importer<'_> {
 
     fn wait_for(&mut self, lane: usize) -> anyhow::Result<()> {
         let stored = self.lanes[lane].finish()?;
-        self.record(&stored);
-        Ok(())
+        self.record(&stored)
     }
 
     fn flush(&mut self, lane: usize) -> anyhow::Result<()> {
         let mut items = std::mem::take(&mut self.lanes[lane].items);
         self.lanes[lane].bytes = 0;
         if !self.is_dry_run && !items.is_empty() {
-            self.upload_files(lane, &mut items)?;
+            // The batch in flight may have the start of a conversation, and the earlier links of a customer.
+            self.wait_for(lane)?;
+            items.retain(|item| !self.is_waiting(item));
+            self.upload_files(&mut items)?;
+            items.retain(|item| !self.is_waiting(item));
             let (api, batch) = (self.api.clone(), Batch { items, ..self.settings.clone() });
-            let before = self.lanes[lane].start(move || post(&api, &batch))?;
-            self.record(&before);
+            self.lanes[lane].start(move || post(&api, &batch))?;
         }
         if self.ticker.is_due() {
             eprintln!("{} of {} messages", self.report.progress.messages_done, self.report.progress.messages);
@@ -231,33 +227,51 @@ impl Importer<'_> {
         Ok(())
     }
 
+    fn is_waiting(&self, item: &Item) -> bool {
+        self.settings.avoids_gaps && self.report.is_rejected(item.line)
+    }
+
     /// Creates the sessions of the items with files, and uploads the files to them.
-    fn upload_files(&mut self, lane: usize, items: &mut [Item]) -> anyhow::Result<()> {
+    fn upload_files(&mut self, items: &mut [Item]) -> anyhow::Result<()> {
         let with_files: Vec<&mut Item> =
             items.iter_mut().filter(|item| item.messages.iter().any(|piece| !piece.files.is_empty())).collect();
         if with_files.is_empty() {
             return Ok(());
         }
-        // Creating a session links it to its customer, which must follow the links of the batch in flight.
-        self.wait_for(lane)?;
         let empty = with_files.iter().map(|item| Item { messages: Vec::new(), is_last: false, ..Item::clone(item) });
         let sessions = self.send(Batch { items: empty.collect(), ..self.settings.clone() })?.sessions;
         for (item, session) in with_files.into_iter().zip(sessions) {
-            // The node rejects the messages of such an item for the same cause.
             let Some(session) = session else { continue };
             for piece in &mut item.messages {
                 for (at, file) in piece.files.iter().enumerate() {
-                    let bytes = std::fs::read(self.path_of(file).map_err(anyhow::Error::msg)?)?;
-                    let path = format!("/v1/conversations/{session}/attachments?name={}", escaped(&file.name));
                     let key = format!("import-{session}-{}-{at}", piece.cid);
-                    let answer = self.api.send("POST", &path, &[BYTES, ("idempotency-key", key.as_str())], &bytes);
-                    let uploaded = self.accepted(piece.line, answer)?;
+                    let uploaded = self.upload(piece.line, &session, &key, file)?;
                     piece.attachments.extend(uploaded["id"].as_str().map(str::to_owned));
                 }
+            }
+            let incomplete = item.messages.iter().find(|piece| piece.attachments.len() < piece.files.len());
+            if let Some(piece) = incomplete.filter(|_| self.settings.avoids_gaps) {
+                self.reject(item.line, &Rejected::waiting(item.line, piece.line).cause)?;
             }
             item.messages.retain(|piece| piece.attachments.len() == piece.files.len());
         }
         Ok(())
+    }
+
+    /// Returns the response, or rejects the line and returns null.
+    fn upload(&mut self, line: u64, session: &str, key: &str, file: &File) -> anyhow::Result<Value> {
+        let bytes = match files::read(&self.dir, file) {
+            Ok(bytes) => bytes,
+            Err(cause) => return self.reject(line, &cause).map(|()| Value::Null),
+        };
+        let path = format!("/v1/conversations/{session}/attachments?name={}", escaped(&file.name));
+        let send = |key: &str| self.api.send("POST", &path, &[BYTES, ("idempotency-key", key)], &bytes);
+        let answer = match send(key) {
+            // An earlier run may have used the key for the file that this one corrects.
+            Ok(Err(refusal)) if matches!(refusal.status, 409 | 422) => send(&format!("{key}-{}", short_hash(&bytes))),
+            answer => answer,
+        };
+        self.accepted(line, answer)
     }
 
     fn send_progress(&mut self) -> anyhow::Result<()> {
@@ -269,37 +283,31 @@ impl Importer<'_> {
 
     fn send(&mut self, batch: Batch) -> anyhow::Result<Stored> {
         let stored = post(self.api, &batch)?;
-        self.record(&stored);
-        Ok(stored)
+        self.record(&stored).map(|()| stored)
     }
 
-    fn record(&mut self, stored: &Stored) {
-        stored.rejected.iter().for_each(|one| self.report.reject(one.line, &one.cause));
+    fn record(&mut self, stored: &Stored) -> anyhow::Result<()> {
+        stored.rejected.iter().try_for_each(|one| self.reject(one.line, &one.cause))
     }
 
-    /// Returns the response, or rejects the line and returns null.
-    fn accepted(&mut self, line: u64, answer: Answer) -> anyhow::Result<serde_json::Value> {
-        match answer? {
-            Err(refusal) if refusal.status == 403 => bail!("{}", refusal.detail),
-            answer => Ok(answer.inspect_err(|refusal| self.report.reject(line, &refusal.detail)).unwrap_or_default()),
-        }
+    fn reject(&mut self, line: u64, cause: &str) -> anyhow::Result<()> {
+        let name = self.lines.identity_of(line)?.name;
+        self.report.reject(line, &name, cause);
+        Ok(())
     }
 
-    /// Resolves symbolic links, so that a directory from someone else cannot make the command upload other files.
-    fn path_of(&self, file: &File) -> Result<PathBuf, &'static str> {
-        let path = self.dir.join(&file.path).canonicalize().map_err(|_| "files.path: the file does not exist")?;
-        let bytes = path.metadata().ok().filter(|found| found.is_file()).map_or(0, |found| found.len());
-        match () {
-            () if !path.starts_with(self.dir.join(FILES_DIR)) => Err("files.path: must be inside files/"),
-            () if !(1..=LARGE_FILE_BYTES_MAX).contains(&bytes) => Err("files.path: a file must have 1 byte to 100 MiB"),
-            () => Ok(path),
-        }
+    /// Returns the response, or rejects the line and returns null. A failure is the line's own if the node still works.
+    fn accepted(&mut self, line: u64, answer: Answer) -> anyhow::Result<Value> {
+        let cause = match answer {
+            Ok(Ok(response)) => return Ok(response),
+            Ok(Err(refusal)) => refusal.detail,
+            Err(error) => {
+                post(self.api, &self.settings)?;
+                format!("the request failed: {}", error.root_cause())
+            }
+        };
+        self.reject(line, &cause).map(|()| Value::Null)
     }
-}
-
-fn post(api: &Api, batch: &Batch) -> anyhow::Result<Stored> {
-    let answer = api.send("POST", PATH, &[BYTES], &serde_json::to_vec(batch)?);
-    Ok(serde_json::from_value(required(PATH, answer)?)?)
 }
 
 /// Splits a message into pieces that each fit into one stored message.
@@ -327,6 +335,10 @@ fn pieces(index: &Index, line: u64, mut message: Message) -> Vec<Piece> {
         });
     }
     all
+}
+
+fn short_hash(bytes: &[u8]) -> u64 {
+    u64::from_be_bytes(Sha256::digest(bytes)[..8].try_into().expect("a SHA-256 hash has 32 bytes"))
 }
 
 /// The size of a value in a JSON list.

@@ -2,11 +2,11 @@
 //! Invariant: it keeps only the file positions of customers, conversations and messages, so that memory stays small.
 
 use crate::check::{Checked, require};
-use crate::format::{Agent, Line};
+use crate::format::{Agent, File, Line, State};
 use crate::hash;
 use crate::lines::{Lines, Place};
 use anyhow::bail;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::{Read, Seek};
 
 #[derive(Default)]
@@ -22,7 +22,14 @@ pub struct Index {
     /// Sorted by conversation, then by time, then by line.
     pub messages: Vec<IndexedMessage>,
     pub number_max: u64,
+    /// Whether an email conversation names no mailbox.
     pub has_emails: bool,
+    /// The number of the other email conversations, by the address of their mailbox.
+    pub mailboxes: BTreeMap<String, u64>,
+    /// The number of unresolved email conversations, by the ID of their agent.
+    pub open_emails: BTreeMap<String, u64>,
+    /// A rejected message's line for each conversation that has one, by the position in `conversations`.
+    pub gaps: HashMap<usize, u64>,
     /// Positions in the lists above, by the hash of the ID.
     customer_ids: HashMap<u128, usize>,
     conversation_ids: HashMap<u128, usize>,
@@ -33,27 +40,39 @@ pub struct IndexedMessage {
     pub conversation: usize,
     pub at_ms: u64,
     pub place: Place,
+    id_hash: u64,
 }
 
 impl Index {
-    /// Calls `reject` with the number and the cause of each invalid line.
+    /// Calls `reject` with the number, the name and the cause of each invalid line.
     pub fn read<R: Read + Seek>(
         lines: &mut Lines<R>,
         now_ms: u64,
-        mut reject: impl FnMut(u64, &str),
+        check_file: impl Fn(&File) -> Checked,
+        mut reject: impl FnMut(u64, &str, &str),
     ) -> anyhow::Result<Index> {
         let mut index = match lines.read()? {
             Some((_, Ok(Line::Header(header)))) => Index { source: header.source, ..Index::default() },
             Some((place, Err(cause))) => bail!("line {}: {cause}; the first line must be the header", place.number),
             _ => bail!("the first line must be the header"),
         };
+        // These have the hash of the ID, because a rejected message may precede its conversation.
+        let mut gaps = HashMap::new();
         while let Some((place, line)) = lines.read()? {
-            if let Err(cause) = line.and_then(|line| index.add(place, line, now_ms)) {
-                reject(place.number, &cause);
+            if let Err(cause) = line.and_then(|line| index.add(place, line, now_ms, &check_file)) {
+                let identity = lines.identity();
+                reject(place.number, &identity.name, &cause);
+                if let Some(id) = identity.conversation {
+                    gaps.entry(hash(&id)).or_insert(place.number);
+                }
             }
         }
+        index.gaps = gaps.iter().filter_map(|(id, line)| Some((*index.conversation_ids.get(id)?, *line))).collect();
         (index.customer_ids, index.conversation_ids) = Default::default();
         index.messages.sort_unstable_by_key(|message| (message.conversation, message.at_ms, message.place.number));
+        for line in index.remove_repeated_messages() {
+            reject(line, &lines.identity_of(line)?.name, "id: another message of the conversation has the same ID");
+        }
         Ok(index)
     }
 
@@ -64,7 +83,27 @@ impl Index {
         all
     }
 
-    fn add(&mut self, place: Place, line: Line, now_ms: u64) -> Checked {
+    /// Keeps the oldest message with each ID in a conversation. Returns the lines of the others.
+    fn remove_repeated_messages(&mut self) -> Vec<u64> {
+        let mut removed = Vec::new();
+        let mut ids = HashSet::new();
+        let mut conversation = 0;
+        self.messages.retain(|message| {
+            if message.conversation != conversation {
+                conversation = message.conversation;
+                ids = HashSet::new();
+            }
+            let is_new = ids.insert(message.id_hash);
+            if !is_new {
+                self.gaps.entry(conversation).or_insert(message.place.number);
+                removed.push(message.place.number);
+            }
+            is_new
+        });
+        removed
+    }
+
+    fn add(&mut self, place: Place, line: Line, now_ms: u64, check_file: impl Fn(&File) -> Checked) -> Checked {
         let missing = |field: &str| format!("{field}: no valid earlier line has this ID");
         let repeated = "id: an earlier line has the same ID";
         match line {
@@ -93,7 +132,13 @@ impl Index {
                     customer = Some(self.customers[at].0);
                 }
                 self.number_max = self.number_max.max(one.number.unwrap_or(0));
-                self.has_emails |= one.channel == "email";
+                self.has_emails |= one.channel == "email" && one.mailbox.is_empty();
+                if one.channel == "email" && !one.mailbox.is_empty() {
+                    *self.mailboxes.entry(one.mailbox.to_ascii_lowercase()).or_default() += 1;
+                }
+                if one.channel == "email" && one.state == State::Open {
+                    *self.open_emails.entry(one.agent).or_default() += 1;
+                }
                 self.conversation_ids.insert(id, self.conversations.len());
                 self.conversations.push((place, customer));
             }
@@ -104,7 +149,9 @@ impl Index {
                     return Err(missing("from"));
                 }
                 require(message.at_ms <= now_ms, "at_ms: is in the future")?;
-                self.messages.push(IndexedMessage { conversation, at_ms: message.at_ms, place });
+                message.files.iter().try_for_each(check_file)?;
+                let id_hash = hash(&message.id) as u64;
+                self.messages.push(IndexedMessage { conversation, at_ms: message.at_ms, place, id_hash });
             }
         }
         Ok(())
@@ -119,7 +166,7 @@ mod tests {
 
     #[test]
     fn bad_references_are_reported_and_other_messages_are_sorted() {
-        let message = |conversation: &str, at_ms: u64, from: &str| json!({ "type": "message", "id": "1", "conversation": conversation, "at_ms": at_ms, "from": from, "text": "a" });
+        let message = |conversation: &str, at_ms: u64, from: &str| json!({ "type": "message", "id": at_ms, "conversation": conversation, "at_ms": at_ms, "from": from, "text": "a" });
         let file = [
             json!({ "type": "header", "format": 1, "source": "crm" }),
             message("a", 1, "customer"),
@@ -134,10 +181,36 @@ mod tests {
             message("a", 2, "customer"),
         ];
         let (text, mut rejected) = (file.map(|line| line.to_string()).join("\n"), Vec::new());
-        let reject = |line: u64, cause: &str| rejected.push(format!("{line} {}", cause.split(':').next().unwrap()));
-        let index = Index::read(&mut Lines::new(Cursor::new(text)), 100, reject).unwrap();
+        let reject =
+            |line: u64, _: &str, cause: &str| rejected.push(format!("{line} {}", cause.split(':').next().unwrap()));
+        let index = Index::read(&mut Lines::new(Cursor::new(text)), 100, |_| Ok(()), reject).unwrap();
         assert_eq!(rejected, ["2 conversation", "4 id", "5 customer", "9 from", "10 at_ms"]);
         let order: Vec<u64> = index.threads().into_iter().flatten().map(|message| message.place.number).collect();
         assert_eq!(order, [8, 11, 7]);
+        assert_eq!(index.gaps, HashMap::from([(0, 2)]));
+    }
+
+    #[test]
+    fn every_kind_of_rejected_message_is_a_gap_in_its_conversation() {
+        let mut file = vec![r#"{"type":"header","format":1,"source":"crm"}"#.to_owned()];
+        let ends = [
+            r#""id":2,"text":"a"}"#,
+            r#""id":1,"text":"a"}"#,
+            r#""id":2,"text":5}"#,
+            r#""id":2,"text":"cut"#,
+            r#""id":2,"files":[{"path":"files/a","name":"a"}]}"#,
+        ];
+        for (id, end) in ends.into_iter().enumerate() {
+            let start = format!(r#"{{"type":"message","conversation":{id},"at_ms":1,"from":"customer","#);
+            file.extend([
+                json!({ "type": "conversation", "id": id }).to_string(),
+                start.clone() + ends[1],
+                start + end,
+            ]);
+        }
+        let mut lines = Lines::new(Cursor::new(file.join("\n")));
+        let index = Index::read(&mut lines, 100, |_| Err("missing".to_owned()), |_, _, _| {}).unwrap();
+        assert_eq!(index.gaps, HashMap::from([(1, 7), (2, 10), (3, 13), (4, 16)]));
+        assert_eq!(index.messages.len(), 6);
     }
 }

@@ -25,11 +25,11 @@ impl Lane {
         thread.join().map_err(|_| anyhow!("sending a batch failed"))?
     }
 
-    /// Runs `send` after the batch in flight has finished, and returns the result of that batch.
-    pub fn start(&mut self, send: impl FnOnce() -> anyhow::Result<Stored> + Send + 'static) -> anyhow::Result<Stored> {
-        let before = self.finish()?;
+    /// Runs `send` in the background. Call [`Lane::finish`] first.
+    pub fn start(&mut self, send: impl FnOnce() -> anyhow::Result<Stored> + Send + 'static) -> anyhow::Result<()> {
+        assert!(self.in_flight.is_none(), "a lane has one batch in flight");
         self.in_flight = Some(std::thread::Builder::new().spawn(send)?);
-        Ok(before)
+        Ok(())
     }
 }
 
@@ -58,11 +58,12 @@ mod tests {
     }
 
     #[test]
-    fn no_batch_follows_a_failed_one() {
+    fn result_of_each_batch_is_returned_once() {
         let mut lane = Lane::default();
-        lane.start(|| Ok(Stored { sessions: vec![None], rejected: Vec::new() })).unwrap();
-        assert_eq!(lane.start(|| Err(anyhow!("down"))).unwrap().sessions.len(), 1);
-        assert_eq!(lane.start(|| Err(anyhow!("sent"))).unwrap_err().to_string(), "down");
+        lane.start(|| Ok(Stored { sessions: vec![None], ..Stored::default() })).unwrap();
+        assert_eq!(lane.finish().unwrap().sessions.len(), 1);
+        lane.start(|| Err(anyhow!("down"))).unwrap();
+        assert_eq!(lane.finish().unwrap_err().to_string(), "down");
         assert!(lane.finish().is_ok());
     }
 }

@@ -3,6 +3,8 @@
 
 // The file format.
 mod check;
+mod fields;
+mod files;
 pub mod format;
 mod lines;
 
@@ -14,7 +16,9 @@ mod export;
 mod import;
 mod index;
 mod lanes;
+mod preflight;
 mod report;
+mod send;
 mod writer;
 
 // What the command sends to a node, and what the node does with it.

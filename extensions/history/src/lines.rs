@@ -1,11 +1,13 @@
 //! Reads the lines of a history file.
-//! Invariant: memory is bounded by `LINE_BYTES_MAX`, and an invalid line does not affect the next one.
+//! Invariant: a line needs at most `LINE_BYTES_MAX` of memory, and an invalid line does not affect the next one.
 
-use crate::check;
 use crate::format::{LINE_BYTES_MAX, Line};
+use crate::{check, fields};
+use serde_json::Value;
 use std::io::{self, BufRead, BufReader, Read, Seek};
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+const NAME_BYTES_MAX: usize = 300;
 
 /// The position of a line in the file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -15,16 +17,27 @@ pub struct Place {
     pub offset: u64,
 }
 
+/// What can be read of a line, even if it is invalid.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Identity {
+    /// Such as `message 9 of conversation 42`. Empty if the line has no ID.
+    pub name: String,
+    /// The conversation of a message.
+    pub conversation: Option<String>,
+}
+
 pub struct Lines<R> {
     input: BufReader<R>,
     /// The number of the last line, and the offset of the next.
     at: Place,
     bytes: Vec<u8>,
+    /// The offset of each line that was read so far.
+    offsets: Vec<u64>,
 }
 
 impl<R: Read + Seek> Lines<R> {
     pub fn new(input: R) -> Lines<R> {
-        Lines { input: BufReader::new(input), at: Place::default(), bytes: Vec::new() }
+        Lines { input: BufReader::new(input), at: Place::default(), bytes: Vec::new(), offsets: Vec::new() }
     }
 
     /// Reads the next line that is not empty, or returns the reason why it is invalid.
@@ -42,6 +55,9 @@ impl<R: Read + Seek> Lines<R> {
             }
             let place = Place { number: self.at.number + 1, offset: self.at.offset };
             self.at = Place { number: place.number, offset: place.offset + length as u64 };
+            if place.number > self.offsets.len() as u64 {
+                self.offsets.push(place.offset);
+            }
             let text = self.bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&self.bytes).trim_ascii();
             if is_cut || text.len() > LINE_BYTES_MAX {
                 return Ok(Some((place, Err("the line is longer than 1 MiB".to_owned()))));
@@ -54,9 +70,38 @@ impl<R: Read + Seek> Lines<R> {
 
     /// Reads a valid line again.
     pub fn read_at(&mut self, place: Place) -> io::Result<Line> {
+        self.seek(place)?;
+        self.read()?.and_then(|(_, line)| line.ok()).ok_or_else(changed)
+    }
+
+    /// Identifies the line that was read last.
+    pub fn identity(&self) -> Identity {
+        let text = String::from_utf8_lossy(&self.bytes);
+        let object = serde_json::from_str::<Value>(&text).ok();
+        let field = |name: &str| match &object {
+            Some(object) => fields::id_of(&object[name]),
+            None => fields::id_of(&find_field(&text, name)?),
+        };
+        let conversation = field("conversation");
+        let id = ["id", "name", "shortcut"].into_iter().find_map(field);
+        let own = field("type").zip(id).map(|(kind, id)| format!("{kind} {id}"));
+        let parts: Vec<String> =
+            own.into_iter().chain(conversation.iter().map(|id| format!("conversation {id}"))).collect();
+        Identity { name: check::one_line(&parts.join(" of "), NAME_BYTES_MAX), conversation }
+    }
+
+    /// Identifies a line that was read before.
+    pub fn identity_of(&mut self, number: u64) -> io::Result<Identity> {
+        let offset = number.checked_sub(1).and_then(|at| self.offsets.get(at as usize));
+        let Some(&offset) = offset else { return Ok(Identity::default()) };
+        self.seek(Place { number, offset })?;
+        self.read().map(|_| self.identity())
+    }
+
+    fn seek(&mut self, place: Place) -> io::Result<()> {
         self.input.seek_relative(place.offset as i64 - self.at.offset as i64)?;
         self.at = Place { number: place.number - 1, offset: place.offset };
-        self.read()?.and_then(|(_, line)| line.ok()).ok_or_else(changed)
+        Ok(())
     }
 }
 
@@ -67,27 +112,23 @@ pub fn changed() -> io::Error {
 fn parse(text: &[u8]) -> Result<Line, String> {
     let text = std::str::from_utf8(text).map_err(|_| "the line is not UTF-8")?;
     check::require(text.starts_with('{'), "the line is not a JSON object")?;
-    let line: Line = serde_json::from_str(text).map_err(|error| cause_of(&error))?;
+    let line = fields::parse(text)?;
     check::line(&line).map(|()| line)
 }
 
-/// The parser's message, without the value that it quotes and without its own line number.
-fn cause_of(error: &serde_json::Error) -> String {
-    if !error.is_data() {
-        return format!("invalid JSON at column {}", error.column());
-    }
-    let text = error.to_string();
-    let text = text.rsplit_once(" at line ").filter(|_| error.line() > 0).map_or(text.as_str(), |(start, _)| start);
-    match text.rsplit_once(", expected ") {
-        Some((_, expected)) if !text.starts_with("unknown field") => format!("a value is invalid: expected {expected}"),
-        _ => check::one_line(text, 200),
-    }
+/// The first value of a field in a text that is not valid JSON. Quotation marks inside strings are escaped, so they do
+/// not match.
+fn find_field(text: &str, name: &str) -> Option<Value> {
+    text.match_indices(&format!("\"{name}\"")).find_map(|(at, key)| {
+        let rest = text[at + key.len()..].trim_start().strip_prefix(':')?;
+        serde_json::Deserializer::from_str(rest).into_iter().next()?.ok()
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::{Value, json};
+    use serde_json::json;
     use std::io::Cursor;
 
     const LABEL: &str = r#"{"type":"label","name":"vip"}"#;
@@ -131,8 +172,8 @@ mod tests {
             (b"[\"secret\"]".to_vec(), "not a JSON object"),
             (b"{\xff}".to_vec(), "not UTF-8"),
             (br#"{"type":"label"}"#.to_vec(), "missing field `name`"),
-            (message("type", json!("secret")), "expected one of"),
-            (message("at_ms", json!("secret")), "expected u64"),
+            (message("type", json!("secret")), "type: expected one of"),
+            (message("at_ms", json!("secret")), "at_ms: expected a whole number"),
             (message("at_ms", json!(1_700_000_000)), "not seconds"),
             (message("txet", json!("secret")), "unknown field `txet`"),
             (message("from", json!("secret")), "from: must be"),
@@ -142,6 +183,28 @@ mod tests {
         ] {
             let cause = parse(&line).unwrap_err();
             assert!(cause.contains(expected) && !cause.contains("secret"), "{cause}");
+        }
+    }
+
+    #[test]
+    fn invalid_lines_are_identified_as_far_as_possible() {
+        let file = [
+            &br#"{"type":"message","id":9,"conversation":42,"at_ms":"now"}"#[..],
+            br#"{"type":"message","text":"\"conversation\": 1","conversation" : "a","id":"b"#,
+            b"{\"type\":\"label\",\"name\":\"vip\",\"color\":\"\xff\"}",
+            b"oops",
+        ];
+        let mut lines = Lines::new(Cursor::new(file.join(&b'\n')));
+        while lines.read().unwrap().is_some() {}
+        for (number, name, conversation) in [
+            (3, "label vip", None),
+            (1, "message 9 of conversation 42", Some("42")),
+            (2, "conversation a", Some("a")),
+            (4, "", None),
+            (5, "", None),
+        ] {
+            let expected = Identity { name: name.to_owned(), conversation: conversation.map(str::to_owned) };
+            assert_eq!(lines.identity_of(number).unwrap(), expected);
         }
     }
 

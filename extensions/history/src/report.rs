@@ -15,12 +15,14 @@ pub struct Report {
 }
 
 impl Report {
-    pub fn reject(&mut self, line: u64, cause: &str) {
+    /// The name is printed but not stored, because an ID can be an email address.
+    pub fn reject(&mut self, line: u64, name: &str, cause: &str) {
         if !self.rejected.insert(line) {
             return;
         }
         let cause = one_line(cause, CAUSE_BYTES_MAX);
-        eprintln!("line {line}: {cause}");
+        let name = if name.is_empty() { String::new() } else { format!(" ({name})") };
+        eprintln!("line {line}: {cause}{name}");
         self.progress.rejected_count += 1;
         if self.progress.rejected.len() < REJECTED_KEPT_MAX {
             self.progress.rejected.push(Rejected { line, cause });

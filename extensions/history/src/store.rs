@@ -35,7 +35,11 @@ pub struct Destination<'a, H> {
     /// The site's agents by their addresses and by their usernames, both in lower case.
     pub agent_emails: HashMap<String, AgentId>,
     pub agent_names: HashMap<String, AgentId>,
+    /// All mailboxes of the site, and the one for conversations that have none of their addresses.
+    pub mailboxes: Vec<Mailbox<'a>>,
     pub mailbox: Option<Mailbox<'a>>,
+    /// Returns the pin of an author's email with a Message-ID, for a conversation without a mailbox.
+    pub import_pin: fn(&str, &str) -> u128,
 }
 
 pub type EmailPin<'a> = Box<dyn Fn(&str, &str) -> u128 + 'a>;
@@ -83,6 +87,43 @@ impl<H: Host> Destination<'_, H> {
             }
         }
         Ok(stored)
+    }
+
+    /// Warns about the batch's owners whose reopened conversations would be queued. `keepers` are the agents to whom a
+    /// ticket returns, or `None` while ticket ownership is off.
+    pub fn owner_warnings(&self, batch: &Batch, keepers: Option<&[AgentId]>) -> Vec<String> {
+        let warning = |(agent, count): &(Agent, u64)| {
+            let reason = match (self.agent(agent), keepers) {
+                (None, _) => "no agent of the site has their email address or username",
+                (_, None) => "the setting \"Agents keep their tickets\" is off",
+                (Some(id), Some(keepers)) if keepers.contains(&id) => return None,
+                _ => "they have never been online, or are absent; they must go online before the import",
+            };
+            let name = one_line(&agent.name, ATTRIBUTE_BYTES_MAX);
+            Some(format!(
+                "--reopen puts the unresolved emails of {name} into the queue ({count} in the file): {reason}"
+            ))
+        };
+        batch.owners.iter().filter_map(warning).collect()
+    }
+
+    /// Warns about the batch's addresses that no mailbox has.
+    pub fn address_warnings(&self, batch: &Batch) -> Vec<String> {
+        let outcome = match &self.mailbox {
+            Some(mailbox) => format!("are answered from {}", mailbox.address),
+            None => "cannot be continued until you add the mailbox and run the import again".to_owned(),
+        };
+        let warning = |(address, count): &(String, u64)| {
+            let address = one_line(address, ATTRIBUTE_BYTES_MAX);
+            format!("no mailbox has the address {address}, so its conversations ({count} in the file) {outcome}")
+        };
+        batch.addresses.iter().filter(|(address, _)| self.mailbox_at(address).is_none()).map(warning).collect()
+    }
+
+    /// If several mailboxes have the address, the batch's own comes first.
+    fn mailbox_at(&self, address: &str) -> Option<&Mailbox<'_>> {
+        let mut all = self.mailbox.iter().chain(&self.mailboxes);
+        all.find(|mailbox| !address.is_empty() && mailbox.address.eq_ignore_ascii_case(address))
     }
 
     /// An error comes with the customer's line if the customer was refused too.
@@ -139,10 +180,14 @@ impl<H: Host> Destination<'_, H> {
                 Err(error) => rejected.push(Rejected { line: piece.line, cause: cause_of(error)? }),
             }
         }
+        if let Some(first) = rejected.first().filter(|_| batch.avoids_gaps) {
+            rejected.push(Rejected::waiting(item.line, first.line));
+            return Ok((visitor.session, rejected));
+        }
         let subject = self.filtered(visitor, &conversation.subject).await?;
         let about = about_of(item, conversation);
         let mailbox = self.thread(batch, item, parent, &subject, &messages).filter(|_| about.channel == Channel::EMAIL);
-        let pins = mailbox.as_ref().map(|mailbox| mailbox.pins.clone()).unwrap_or_default();
+        let pins = mailbox.as_ref().map_or_else(|| self.import_pins(item, &messages), |mailbox| mailbox.pins.clone());
         let link = ImportLink {
             thread: visitor.session,
             parent,
@@ -155,12 +200,20 @@ impl<H: Host> Destination<'_, H> {
         linked.map_err(|error| if error.status == 409 { invalid("the customer is being erased") } else { error })?;
         let end = item.is_last.then(|| self.end(batch, item, conversation, &subject));
         let part = ImportPart { visitor: visitor.id, about, uploader: self.uploader, messages, mailbox, end };
-        rejected.extend(self.append(visitor.session, part, lines).await?);
+        let waiting_line = batch.avoids_gaps.then_some(item.line);
+        rejected.extend(self.append(visitor.session, part, lines, waiting_line).await?);
         Ok((visitor.session, rejected))
     }
 
     /// If the session refuses the part, stores the messages one by one, so that only those at fault are rejected.
-    async fn append(&self, session: SessionId, mut part: ImportPart, lines: Vec<u64>) -> Result<Vec<Rejected>, Error> {
+    /// With the conversation's `waiting_line`, it stops at the first message that a correction could still insert.
+    async fn append(
+        &self,
+        session: SessionId,
+        mut part: ImportPart,
+        lines: Vec<u64>,
+        waiting_line: Option<u64>,
+    ) -> Result<Vec<Rejected>, Error> {
         match self.import(session, ImportChange::Part(Box::new(part.clone()))).await {
             Err(error) if !error.is_temporary() && error.status != 404 => {}
             result => return result.map(|()| Vec::new()),
@@ -169,7 +222,12 @@ impl<H: Host> Destination<'_, H> {
         for (line, message) in lines.into_iter().zip(std::mem::take(&mut part.messages)) {
             let single = ImportPart { messages: vec![message], end: None, ..part.clone() };
             if let Err(error) = self.import(session, ImportChange::Part(Box::new(single))).await {
+                let is_final = error.status == 409 || is_too_late(&error);
                 rejected.push(Rejected { line, cause: cause_of(error)? });
+                if let Some(waiting_line) = waiting_line.filter(|_| !is_final) {
+                    rejected.push(Rejected::waiting(waiting_line, line));
+                    return Ok(rejected);
+                }
             }
         }
         self.import(session, ImportChange::Part(Box::new(part))).await.map(|()| rejected)
@@ -210,9 +268,8 @@ impl<H: Host> Destination<'_, H> {
         subject: &str,
         messages: &[ImportMessage],
     ) -> Option<ImportMailbox> {
-        let mailbox = self.mailbox.as_ref()?;
-        let reply_to = item.conversation.as_ref().map(|one| &one.reply_to).filter(|address| !address.is_empty());
-        let contact = reply_to.or(item.customer.as_ref()?.emails.first())?.to_ascii_lowercase();
+        let mailbox = self.mailbox_at(&item.conversation.as_ref()?.mailbox).or(self.mailbox.as_ref())?;
+        let contact = contact_of(item)?;
         let (mut ids, mut pins) = (Vec::new(), Vec::new());
         for message in messages {
             let Some(headers) = message.headers.as_ref().filter(|one| !one.message_id.is_empty()) else { continue };
@@ -241,6 +298,16 @@ impl<H: Host> Destination<'_, H> {
             pins,
             aliases,
         })
+    }
+
+    /// The pins by which any mailbox recognizes the customer's emails in a conversation that is no thread.
+    fn import_pins(&self, item: &Item, messages: &[ImportMessage]) -> Vec<u128> {
+        let contact = contact_of(item).unwrap_or_default();
+        let emails = messages.iter().filter(|one| one.from == Party::Visitor).filter_map(|one| one.headers.as_ref());
+        let pin = |email: &EmailHeaders| {
+            (self.import_pin)(if email.author.is_empty() { &contact } else { &email.author }, &email.message_id)
+        };
+        emails.filter(|email| !email.message_id.is_empty()).map(pin).collect()
     }
 
     fn end(&self, batch: &Batch, item: &Item, conversation: &Conversation, subject: &str) -> ImportEnd {
@@ -288,6 +355,12 @@ impl<H: Host> Destination<'_, H> {
     }
 }
 
+/// The address that gets the replies of an email conversation.
+fn contact_of(item: &Item) -> Option<String> {
+    let reply_to = item.conversation.as_ref().map(|one| &one.reply_to).filter(|address| !address.is_empty());
+    Some(reply_to.or(item.customer.as_ref()?.emails.first())?.to_ascii_lowercase())
+}
+
 fn about_of(item: &Item, conversation: &Conversation) -> About {
     let mut facts = item.customer.as_ref().map(|customer| customer.details()).unwrap_or_default();
     facts.retain(|(name, _)| matches!(name.as_str(), "name" | "email" | "phone"));
@@ -321,15 +394,17 @@ fn invalid(cause: impl Into<String>) -> Error {
     Error::new(422, cause)
 }
 
+fn is_too_late(error: &Error) -> bool {
+    error.detail == Refused::TooLate.error_parts().2
+}
+
 /// Converts a permanent refusal into an explanation, and propagates a temporary error.
 fn cause_of(error: Error) -> Result<String, Error> {
     Ok(match error.status {
         _ if error.is_temporary() => return Err(error),
         404 => "the customer or the conversation was erased from this site".to_owned(),
         409 => "the conversation has continued on this site".to_owned(),
-        _ if error.detail == Refused::TooLate.error_parts().2 => {
-            "at_ms: is in the future, or before a message that is already imported".to_owned()
-        }
+        _ if is_too_late(&error) => "at_ms: is in the future, or before a message that is already imported".to_owned(),
         _ => error.detail,
     })
 }
@@ -343,7 +418,16 @@ mod tests {
 
     fn destination(host: &FakeHost) -> Destination<'_, FakeHost> {
         let (agent_emails, agent_names) = (HashMap::new(), HashMap::new());
-        Destination { host, site: SiteId(1), uploader: Party::System, agent_emails, agent_names, mailbox: None }
+        Destination {
+            host,
+            site: SiteId(1),
+            uploader: Party::System,
+            agent_emails,
+            agent_names,
+            mailboxes: Vec::new(),
+            mailbox: None,
+            import_pin: |_, id| hash(id),
+        }
     }
 
     #[test]
@@ -422,6 +506,45 @@ mod tests {
     }
 
     #[test]
+    fn conversation_continues_in_the_mailbox_with_its_address() {
+        let host = FakeHost::default();
+        let mailbox = |name: &str| Mailbox {
+            account: name.into(),
+            address: format!("{name}@shop.example"),
+            pin: Box::new(hash),
+            email_pin: Box::new(|_: &str, id: &str| hash(id)),
+            can_reach: |_| true,
+        };
+        let addresses = ["Billing@shop.example", "sales@shop.example", ""];
+        let batch =
+            Batch { addresses: addresses[..2].iter().map(|one| (one.to_string(), 1)).collect(), ..Batch::default() };
+        for (default, outcome) in [(None, "cannot be continued"), (Some("help"), "answered from help@")] {
+            let mailboxes = vec![mailbox("help"), mailbox("billing")];
+            let destination = Destination { mailboxes, mailbox: default.map(mailbox), ..destination(&host) };
+            for (address, expected) in addresses.into_iter().zip([Some("billing"), default, default]) {
+                let one = Conversation { mailbox: address.into(), reply_to: "mia@a.org".into(), ..Default::default() };
+                let item = Item { conversation: Some(one), ..Item::default() };
+                let account = destination.thread(&batch, &item, None, "", &[]).map(|thread| thread.account);
+                assert_eq!(account.as_deref(), expected);
+            }
+            let [warning] = destination.address_warnings(&batch).try_into().unwrap();
+            assert!(warning.contains("sales@") && warning.contains(outcome), "{warning}");
+        }
+    }
+
+    #[test]
+    fn each_owner_who_loses_reopened_conversations_gets_a_warning() {
+        let host = FakeHost::default();
+        let agent_names = HashMap::from([("ann".to_owned(), AgentId(1)), ("bo".to_owned(), AgentId(2))]);
+        let destination = Destination { agent_names, ..destination(&host) };
+        let owner = |name: &str| (Agent { name: name.into(), username: name.into(), ..Agent::default() }, 2);
+        let batch = Batch { owners: ["Ann", "Bo", "Fred"].map(owner).to_vec(), ..Batch::default() };
+        let [bo, fred] = destination.owner_warnings(&batch, Some(&[AgentId(1)])).try_into().unwrap();
+        assert!(bo.contains("of Bo") && bo.contains("never been online") && fred.contains("no agent"), "{bo} {fred}");
+        assert!(destination.owner_warnings(&batch, None)[0].ends_with("is off"));
+    }
+
+    #[test]
     fn texts_are_filtered_and_a_rejected_one_loses_no_other() {
         let (host, (sender, parts)) = (FakeHost::default(), std::sync::mpsc::sync_channel(8));
         host.state().filter = Some(|text| match text {
@@ -447,6 +570,9 @@ mod tests {
         let destination = destination(&host);
         let oversized = Batch { number_max: IMPORT_NUMBER_MAX + 1, ..batch.clone() };
         assert_eq!(destination.store(&oversized).now_or_never().unwrap().unwrap_err().status, 422);
+        let waited = destination.store(&Batch { avoids_gaps: true, ..batch.clone() }).now_or_never().unwrap().unwrap();
+        assert_eq!(waited.rejected[1..], [Rejected::waiting(0, 3)]);
+        assert!(parts.try_recv().is_err(), "a waiting conversation stores nothing");
         let stored = destination.store(&batch).now_or_never().unwrap().unwrap();
         assert_eq!(stored.rejected, [Rejected { line: 3, cause: "a filter rejected it".into() }]);
         let part: ImportPart = parts.try_recv().unwrap();

@@ -9,12 +9,13 @@ use crate::report::Ticker;
 use anyhow::{Context, ensure};
 use std::collections::HashSet;
 use std::fs::{DirBuilder, OpenOptions};
-use std::io::{BufRead, BufReader, BufWriter, Write};
+use std::io::{BufRead, BufReader, BufWriter, Read, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 const PARTIAL_LINES: &str = "history.partial";
 const PARTIAL_FILE: &str = "file.partial";
+const BUFFER_BYTES: usize = 64 << 10;
 
 pub struct Writer {
     dir: PathBuf,
@@ -26,6 +27,12 @@ pub struct Writer {
     ticker: Ticker,
     /// How many things are missing or shortened.
     warnings: u64,
+}
+
+/// Why a server did not deliver a file.
+enum Failure {
+    Refused(String),
+    Interrupted(String),
 }
 
 impl Writer {
@@ -95,25 +102,44 @@ impl Writer {
         }
     }
 
-    /// Downloads a file, unless an earlier run did. Returns `None` with a warning if the server no longer has it.
+    /// Downloads a file, unless an earlier run did. Returns `None` with a warning if that fails.
     pub fn download(&mut self, api: &Api, url_path: &str, id: &str, name: &str) -> anyhow::Result<Option<File>> {
         let path = format!("{FILES_DIR}/{:032x}", hash(id));
         if !self.dir.join(&path).exists() {
-            let mut body = match api.download(url_path)? {
-                Ok(body) => body,
-                Err(refusal) => {
-                    self.warn(&format!("the file {id} cannot be downloaded: {}", refusal.detail));
-                    return Ok(None);
-                }
-            };
-            let mut file = create(&self.dir.join(PARTIAL_FILE))?;
-            std::io::copy(&mut body, &mut file).with_context(|| format!("the download of the file {id} failed"))?;
-            file.sync_all()?;
+            // A download that breaks off is tried again.
+            let mut failure = self.fetch(api, url_path)?;
+            if matches!(failure, Some(Failure::Interrupted(_))) {
+                failure = self.fetch(api, url_path)?;
+            }
+            if let Some(Failure::Refused(cause) | Failure::Interrupted(cause)) = failure {
+                self.warn(&format!("the file {id} cannot be downloaded: {cause}"));
+                return Ok(None);
+            }
             std::fs::rename(self.dir.join(PARTIAL_FILE), self.dir.join(&path))?;
         }
         self.is_new("file", &path);
         let name = Some(one_line(name, HEADER_BYTES_MAX)).filter(|name| !name.is_empty());
         Ok(Some(File { path, name: name.unwrap_or_else(|| "file".to_owned()) }))
+    }
+
+    /// Downloads into the partial file. Only a failure of the disk is an error.
+    fn fetch(&self, api: &Api, url_path: &str) -> anyhow::Result<Option<Failure>> {
+        let mut body = match api.download(url_path) {
+            Ok(Ok(body)) => body,
+            Ok(Err(refusal)) => return Ok(Some(Failure::Refused(refusal.detail))),
+            Err(error) => return Ok(Some(Failure::Refused(error.root_cause().to_string()))),
+        };
+        let mut file = create(&self.dir.join(PARTIAL_FILE))?;
+        let mut buffer = vec![0; BUFFER_BYTES];
+        loop {
+            match body.read(&mut buffer) {
+                Ok(0) => break,
+                Ok(length) => file.write_all(&buffer[..length])?,
+                Err(error) => return Ok(Some(Failure::Interrupted(error.to_string()))),
+            }
+        }
+        file.sync_all()?;
+        Ok(None)
     }
 
     pub fn warn(&mut self, text: &str) {
@@ -177,6 +203,27 @@ mod tests {
         let lines = std::fs::read_to_string(dir.path().join(FILE_NAME)).unwrap();
         let lines: Vec<Line> = lines.lines().skip(1).map(|line| serde_json::from_str(line).unwrap()).collect();
         assert_eq!(lines, [customer("1"), customer("3")]);
+    }
+
+    #[test]
+    fn download_that_breaks_off_twice_is_a_warning_and_the_next_run_gets_it() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let agent = ureq::Agent::config_builder().proxy(None).build().into();
+        let api = Api::new(agent, &format!("http://{}", listener.local_addr().unwrap()), Vec::new());
+        std::thread::spawn(move || {
+            for body in ["te", "te", "te", "text"] {
+                let (mut socket, _) = listener.accept().unwrap();
+                BufReader::new(&socket).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+                write!(socket, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 4\r\n\r\n{body}").unwrap();
+            }
+        });
+        let dir = tempfile::tempdir().unwrap();
+        for expected in [None, Some("text")] {
+            let mut writer = Writer::create(dir.path(), "test").unwrap();
+            let file = writer.download(&api, "/a", "a", "a.txt").unwrap();
+            let text = file.map(|file| std::fs::read_to_string(dir.path().join(file.path)).unwrap());
+            assert_eq!((text.as_deref(), writer.finish().unwrap()), (expected, u64::from(expected.is_none())));
+        }
     }
 
     #[test]

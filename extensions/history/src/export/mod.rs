@@ -3,8 +3,9 @@
 
 mod events;
 mod progress;
+mod reader;
 
-use crate::api::{Api, items, text};
+use crate::api::{Api, Refusal, items, text};
 use crate::check::DETAILS;
 use crate::format::{Agent, Canned, Conversation, Customer, EXPORT_SOURCE, Headers, Label, Line, State};
 use crate::writer::Writer;
@@ -14,6 +15,7 @@ use events::Segment;
 use progress::Progress;
 use proto::model::directory::IdentifierKind;
 use proto::model::ticket::{PRIORITY, STATUS, UNDELIVERED, UNREAD};
+use reader::Reader;
 use serde_json::Value;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -24,6 +26,7 @@ const SESSIONS_PER_REQUEST: usize = 100;
 
 struct Exporter<'a> {
     api: &'a Api,
+    reader: Reader<'a>,
     out: Writer,
     progress: Progress,
 }
@@ -33,10 +36,7 @@ pub fn run(api: &Api, dir: &Path) -> anyhow::Result<()> {
     each_page(api, "/v1/conversations", &exporter.progress.after.clone(), |page| {
         let lines = items(&page["conversations"]).iter().filter(|line| line["head"] != 0);
         let sessions: Vec<String> = lines.map(|line| text(&line["session"])).collect();
-        for sessions in sessions.chunks(SESSIONS_PER_REQUEST) {
-            let found = api.get(&format!("/v1/export/sessions?sessions={}", sessions.join(",")))?;
-            items(&found["sessions"]).iter().try_for_each(|session| exporter.session(session))?;
-        }
+        sessions.chunks(SESSIONS_PER_REQUEST).try_for_each(|ids| exporter.sessions(ids))?;
         let Some(next) = page["next"].as_str() else { return Ok(()) };
         let progress = &mut exporter.progress;
         next.clone_into(&mut progress.after);
@@ -77,10 +77,11 @@ impl<'a> Exporter<'a> {
             && let Ok(out) = Writer::resume(dir, progress.bytes, progress.warnings)
         {
             eprintln!("continuing the interrupted export after {}", out.summary());
-            return Ok(Exporter { api, out, progress });
+            return Ok(Exporter { api, reader: Reader::new(api), out, progress });
         }
         Progress::remove(dir)?;
-        let mut exporter = Exporter { api, out: Writer::create(dir, EXPORT_SOURCE)?, progress: new };
+        let out = Writer::create(dir, EXPORT_SOURCE)?;
+        let mut exporter = Exporter { api, reader: Reader::new(api), out, progress: new };
         exporter.agents()?;
         exporter.settings()?;
         Ok(exporter)
@@ -126,15 +127,31 @@ impl<'a> Exporter<'a> {
         Ok(())
     }
 
+    /// If the sessions cannot be read together, reads each alone, so that only those at fault are missing.
+    fn sessions(&mut self, ids: &[String]) -> anyhow::Result<()> {
+        match (self.reader.sessions(ids)?, ids) {
+            (Ok(found), _) => items(&found["sessions"]).iter().try_for_each(|session| self.session(session))?,
+            (Err(refusal), [id]) => self.leave_out(id, &refusal),
+            (Err(_), _) => ids.chunks(1).try_for_each(|id| self.sessions(id))?,
+        }
+        Ok(())
+    }
+
+    fn leave_out(&mut self, session: &str, refusal: &Refusal) {
+        self.out.warn(&format!("the session {session} cannot be read: {}", refusal.detail));
+    }
+
     fn session(&mut self, found: &Value) -> anyhow::Result<()> {
         let view = &found["conversation"];
         let session = text(&view["session"]);
         let count = view["conversations"].as_u64().unwrap_or(0);
         let mut events = Cow::Borrowed(items(&found["events"]));
-        let last = events.last().and_then(|event| event["seq"].as_u64()).unwrap_or(0);
-        let is_long = Some(last) < view["head"].as_u64();
-        if is_long {
-            events.to_mut().extend(self.events(&session, last)?);
+        let Ok(rest) = self.reader.rest(&session, found)?.inspect_err(|refusal| self.leave_out(&session, refusal))
+        else {
+            return Ok(());
+        };
+        if !rest.events.is_empty() {
+            events.to_mut().extend(rest.events);
         }
         // An API key can send a message without opening a conversation.
         let has_history = count > 0 || events.iter().any(|event| event["kind"] == "message");
@@ -145,11 +162,7 @@ impl<'a> Exporter<'a> {
         if !has_history {
             return Ok(());
         }
-        let mut headers = if is_long && events.iter().any(|event| event["kind"] == "hidden") {
-            self.headers(&session)?
-        } else {
-            items(&found["emails"]).iter().map(headers_of).collect()
-        };
+        let mut headers = rest.headers.unwrap_or_else(|| items(&found["emails"]).iter().map(headers_of).collect());
         let mut segments = events::split(&events, count);
         if let Some(last) = segments.last_mut() {
             add_current_state(&mut last.conversation, view, &found["ticket"]);
@@ -170,7 +183,10 @@ impl<'a> Exporter<'a> {
                 self.former_agent(message.agent().unwrap_or_default())?;
                 for file in files {
                     let (file_id, name) = (format!("{session}/{}", text(&file["id"])), text(&file["name"]));
-                    message.files.extend(self.out.download(self.api, &text(&file["url"]), &file_id, &name)?);
+                    match self.out.download(self.api, &text(&file["url"]), &file_id, &name)? {
+                        Some(file) => message.files.push(file),
+                        None => self.reader.wait_for_cluster()?,
+                    }
                 }
                 message.conversation.clone_from(&id);
                 message.headers = headers.remove(&seq).map(Box::new);
@@ -190,29 +206,6 @@ impl<'a> Exporter<'a> {
             self.out.write(&Line::Customer(customer.clone()))?;
         }
         Ok(customer)
-    }
-
-    fn events(&self, session: &str, mut after: u64) -> anyhow::Result<Vec<Value>> {
-        let mut all = Vec::new();
-        loop {
-            let page = self.api.get(&format!("/v1/conversations/{session}/events?after={after}&limit=200"))?;
-            all.extend_from_slice(items(&page["events"]));
-            match items(&page["events"]).last().and_then(|last| last["seq"].as_u64()) {
-                Some(seq) if Some(seq) < page["head"].as_u64() => after = seq,
-                _ => return Ok(all),
-            }
-        }
-    }
-
-    /// The headers of the session's emails, by the seq of their first message.
-    fn headers(&self, session: &str) -> anyhow::Result<BTreeMap<u64, Headers>> {
-        let (mut all, mut query) = (BTreeMap::new(), String::new());
-        loop {
-            let page = self.api.get(&format!("/v1/conversations/{session}/emails{query}"))?;
-            all.extend(items(&page["emails"]).iter().map(headers_of));
-            let Some(next) = page["next"].as_u64() else { return Ok(all) };
-            query = format!("?before={next}");
-        }
     }
 }
 

@@ -8,7 +8,7 @@ use history::batch::{Batch, CAUSE_BYTES_MAX, Progress, REJECTED_KEPT_MAX, Reject
 use history::store::{Destination, Mailbox};
 use node_base::http::problem::Problem;
 use node_base::shedding::{self, Work};
-use node_channels::accounts;
+use node_channels::accounts::{self, LiveAccount};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
@@ -16,16 +16,20 @@ use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::resources;
+use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use node_sockets::calls::shards::call_shard;
+use node_sockets::site::desk::TicketOwnersRequest;
 use node_sockets::site::storage_quota;
-use proto::ids::{SiteId, WebhookId};
+use proto::ids::{AgentId, SiteId, WebhookId};
 use proto::log::command::AgentRole::Admin;
+use proto::log::command::Target;
 use proto::model::automation::RULES_CURSOR;
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 use utoipa::ToSchema;
 
 /// An import pauses while a reader of the feed is further behind than this. The rest of the feed is for live events.
@@ -72,6 +76,10 @@ pub struct ImportedBatch {
     /// The session of each item, or null if it was rejected.
     sessions: Vec<Option<String>>,
     rejected: Vec<RejectedLine>,
+    /// Texts that the command prints. Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    warnings: Vec<String>,
 }
 
 async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
@@ -107,15 +115,28 @@ async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<Imp
         uploader: caller.party(),
         agent_emails: addresses.iter().map(|(agent, address)| (address.email.to_lowercase(), *agent)).collect(),
         agent_names,
+        import_pin: channels::email::import_pin,
+        mailboxes: accounts::mailboxes(&app, site).into_iter().map(mailbox_of).collect(),
         mailbox: batch.mailbox.as_deref().map(|name| mailbox(&app, site, name)).transpose()?,
     };
     let stored = Box::pin(destination.store(&batch)).await?;
+    let keepers = if batch.owners.is_empty() { None } else { Box::pin(ticket_owners(&app, site)).await? };
+    let mut warnings = destination.owner_warnings(&batch, keepers.as_deref());
+    warnings.extend(destination.address_warnings(&batch));
     if let Some(Progress { messages, messages_done, rejected_count, rejected, finished }) = batch.progress {
         let (source, at_ms, rejected) = (batch.source, cluster::shard::now_ms(), lines(rejected, REJECTED_KEPT_MAX));
         let run = ImportRun { source, at_ms, messages, messages_done, finished, rejected_count, rejected };
         resources::put(&app, site, ItemKind::ImportRun, run.source.clone(), Some(&run)).await?;
     }
-    Ok(Json(ImportedBatch { sessions: stored.sessions, rejected: lines(stored.rejected, usize::MAX) }))
+    Ok(Json(ImportedBatch { sessions: stored.sessions, rejected: lines(stored.rejected, usize::MAX), warnings }))
+}
+
+async fn ticket_owners(app: &App, site: SiteId) -> Result<Option<Vec<AgentId>>, Problem> {
+    if !app.cluster.has(Feature::Ownership) {
+        return Ok(None);
+    }
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    ask(app, leader, &TicketOwnersRequest { site }).await
 }
 
 /// Keeps an import from pushing unread events out of a feed. Sites share the feeds, so every site's webhooks count.
@@ -151,15 +172,18 @@ fn check_reader(position: Option<u64>, head: u64) -> Result<(), Problem> {
 
 fn mailbox(app: &App, site: SiteId, name: &str) -> Result<Mailbox<'static>, Problem> {
     let found = accounts::mailboxes(app, site).into_iter().find(|account| chat::text::is_same(&account.name, name));
-    let account = found.ok_or_else(|| Problem::refused("--mailbox: the site has no such mailbox"))?;
+    found.map(mailbox_of).ok_or_else(|| Problem::refused("--mailbox: the site has no such mailbox"))
+}
+
+fn mailbox_of(account: Arc<LiveAccount>) -> Mailbox<'static> {
     let copy = account.clone();
-    Ok(Mailbox {
+    Mailbox {
         account: account.name.clone(),
         address: account.get("address").to_ascii_lowercase(),
         pin: Box::new(move |id: &str| channels::email::message_pin(&account, id)),
         email_pin: Box::new(move |author: &str, id: &str| channels::email::email_pin(&copy, author, id)),
         can_reach: |address| channels::email::address(address).is_some(),
-    })
+    }
 }
 
 fn lines(rejected: Vec<Rejected>, count_max: usize) -> Vec<RejectedLine> {

@@ -47,3 +47,40 @@ async fn imported_customers_fill_the_first_page_and_their_export_survives_a_fail
     ensure!(counts == [CUSTOMERS as usize; 3] && !copy.join("export.progress").exists(), "{counts:?}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn customer_with_over_10_000_sessions_has_a_timeline_and_an_export() -> anyhow::Result<()> {
+    const THREADS: usize = 10_001;
+    let cluster = Cluster::start(1).await?;
+    let site = Site::add(&cluster, "shop").await?;
+    let dir = tempfile::tempdir()?;
+    let mut lines = vec![
+        json!({ "type": "header", "format": 1, "source": "crm" }).to_string(),
+        json!({ "type": "customer", "id": 1, "emails": ["form@shop.example"] }).to_string(),
+    ];
+    for id in 0..THREADS {
+        let message = json!({ "type": "message", "id": 1, "conversation": id, "at_ms": 1_700_000_000_000 + id,
+            "from": "customer", "text": "Hi" });
+        lines.extend([json!({ "type": "conversation", "id": id, "customer": 1 }).to_string(), message.to_string()]);
+    }
+    std::fs::write(dir.path().join("history.jsonl"), lines.join("\n"))?;
+    site.succeed(&["import"], dir.path()).await?;
+    let listed = site.get("/v1/customers?limit=1").await?;
+    let path = format!("/v1/customers/{}", listed["customers"][0]["session"].as_str().context("no customer")?);
+    let timeline = site.get(&format!("{path}/timeline")).await?;
+    ensure!(timeline["sessions"][0]["at_ms"] == 1_700_000_000_000 + THREADS - 1, "{}", timeline["sessions"][0]);
+
+    let mut sessions = std::collections::BTreeSet::new();
+    let mut messages = 0;
+    let mut query = String::new();
+    loop {
+        let page = site.get(&format!("{path}/export{query}")).await?;
+        sessions
+            .extend(page["earlier"].as_array().context("no sessions")?.iter().map(|one| one["session"].to_string()));
+        messages += page["events"].as_array().context("no events")?.iter().filter(|one| one["text"] == "Hi").count();
+        let Some(next) = page["next"].as_str() else { break };
+        query = format!("?after={next}");
+    }
+    ensure!((sessions.len(), messages) == (THREADS, THREADS), "{} sessions, {messages} messages", sessions.len());
+    Ok(())
+}

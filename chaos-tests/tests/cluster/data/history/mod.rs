@@ -1,6 +1,7 @@
 //! Tests `everdesk export` and `everdesk import` against a node. The rules are tested in the crates `chat` and `history`.
 
 mod chatwoot;
+mod corrections;
 mod many;
 
 use crate::email::inbound_mail::{MAILBOX, add_mailbox, deliver};
@@ -130,7 +131,7 @@ async fn history_survives_export_and_a_killed_import_and_nothing_is_sent() -> an
     let (old, new, dir) = (Site::add(&cluster, "old").await?, Site::add(&cluster, "new").await?, tempfile::tempdir()?);
     let [source, first, second] = ["source", "first", "second"].map(|name| dir.path().join(name));
     write_history(&source)?;
-    for (args, sessions) in [(&["import", "--dry-run"][..], 0), (&["import"][..], 5)] {
+    for (args, sessions) in [(&["import", "--allow-gaps", "--dry-run"][..], 0), (&["import", "--allow-gaps"][..], 5)] {
         let output = old.run(args, &source).await?;
         let (out, errors) = (String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?);
         ensure!(!output.status.success() && errors.contains("line 8: from: must be"), "{errors}");
@@ -180,7 +181,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
     let [source, copy] = ["source", "copy"].map(|name| dir.path().join(name));
     write_history(&source)?;
     let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
-    let args = ["import", "--mailbox", "support"];
+    let args = ["import", "--allow-gaps", "--mailbox", "support"];
     let mut child = site.command(&args, &source).spawn()?;
     let has_begun = async || (site.sessions().await? >= 1).then_some(());
     wait::until("the import has begun", DEFAULT_TIMEOUT, has_begun).await?;

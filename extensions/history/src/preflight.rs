@@ -1,0 +1,53 @@
+//! Checks an import's options against the site before anything is stored, and warns about what would surprise.
+
+use crate::api::Api;
+use crate::batch::{Batch, Stored};
+use crate::cli::Options;
+use crate::index::{Index, IndexedMessage};
+use crate::send::try_post;
+use anyhow::bail;
+
+const DAY_MS: u64 = 86_400_000;
+const OWNERS_PER_REQUEST: usize = 100;
+const ADDRESSES_PER_REQUEST: usize = 100;
+
+/// Fails if the site lacks the mailbox.
+pub fn check_mailbox(api: &Api, source: &str, options: &Options) -> anyhow::Result<()> {
+    let batch = Batch { source: source.to_owned(), mailbox: options.mailbox.clone(), ..Batch::default() };
+    if batch.mailbox.is_some() { ask(api, &batch, options) } else { Ok(()) }
+}
+
+pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow::Result<()> {
+    let retention_days = api.get("/v1/settings")?["retention_days"].as_u64().unwrap_or(0);
+    let is_expired = |message: &&IndexedMessage| message.at_ms + retention_days * DAY_MS < now_ms;
+    let expired = index.messages.iter().filter(is_expired).count();
+    if retention_days > 0 && expired > 0 {
+        eprintln!("warning: the site erases messages after {retention_days} days, and {expired} of these are older");
+    }
+    if index.has_emails && options.mailbox.is_none() {
+        eprintln!("warning: without --mailbox, email conversations cannot be continued: a later run can add it");
+    }
+    let addresses: Vec<_> = index.mailboxes.clone().into_iter().collect();
+    for addresses in addresses.chunks(ADDRESSES_PER_REQUEST) {
+        let batch = Batch { source: index.source.clone(), mailbox: options.mailbox.clone(), ..Batch::default() };
+        ask(api, &Batch { addresses: addresses.to_vec(), ..batch }, options)?;
+    }
+    let owners = index.open_emails.iter().filter(|_| options.reopen);
+    let owners: Vec<_> = owners.filter_map(|(id, count)| Some((index.agents.get(id)?.clone(), *count))).collect();
+    owners.chunks(OWNERS_PER_REQUEST).try_for_each(|owners| {
+        ask(api, &Batch { source: index.source.clone(), owners: owners.to_vec(), ..Batch::default() }, options)
+    })
+}
+
+/// Sends a batch without items, which stores nothing, and prints the node's warnings.
+fn ask(api: &Api, batch: &Batch, options: &Options) -> anyhow::Result<()> {
+    let warnings = match try_post(api, batch)? {
+        Ok(answer) => serde_json::from_value::<Stored>(answer)?.warnings,
+        Err(refusal) if refusal.status == 403 && options.dry_run => {
+            vec![format!("--mailbox and --reopen were not checked: {}", refusal.detail)]
+        }
+        Err(refusal) => bail!("{}", refusal.detail),
+    };
+    warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    Ok(())
+}
