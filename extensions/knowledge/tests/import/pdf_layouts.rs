@@ -52,16 +52,12 @@ fn a_row_can_continue_on_the_next_page() {
 
 #[test]
 fn last_lines_that_differ_only_in_digits_are_not_footers() {
-    let rows = |[first, second]: [&'static str; 2], end| {
-        page(&[(72, 720, first), (250, 720, "Yes."), (72, 690, second), (250, 690, "It costs"), (250, 676, end)])
+    let rows = |[first, answer, second]: [&'static str; 3], end| {
+        page(&[(72, 720, first), (250, 720, answer), (72, 690, second), (250, 690, "It costs"), (250, 676, end)])
     };
-    let file = pdf(&[&rows(["Open?", "Tea?"], "3 euros."), &rows(["Late?", "Cake?"], "5 euros.")]);
-    let entries = [
-        "Open? [Open?] Yes.",
-        "Tea? [Tea?] It costs 3 euros.",
-        "Late? [Late?] Yes.",
-        "Cake? [Cake?] It costs 5 euros.",
-    ];
+    let file = pdf(&[&rows(["Open?", "Yes.", "Tea?"], "3 euros."), &rows(["Late?", "No.", "Cake?"], "5 euros.")]);
+    let entries =
+        ["Open? [Open?] Yes.", "Tea? [Tea?] It costs 3 euros.", "Late? [Late?] No.", "Cake? [Cake?] It costs 5 euros."];
     check("a.pdf", file, &entries, &[]);
     let text = |y, question, end| page(&[(72, y, question), (72, y - 14, end)]);
     let file = pdf(&[&text(720, "Tea?", "3 euros."), &text(500, "Cake?", "5 euros.")]);
