@@ -523,7 +523,7 @@ mod tests {
             let destination = Destination { mailboxes, mailbox: default.map(mailbox), ..destination(&host) };
             for (address, expected) in addresses.into_iter().zip([Some("billing"), default, default]) {
                 let one = Conversation { mailbox: address.into(), reply_to: "mia@a.org".into(), ..Default::default() };
-                let item = Item { conversation: Some(one), ..Item::default() };
+                let item = Item { customer: Some(Customer::default()), conversation: Some(one), ..Item::default() };
                 let account = destination.thread(&batch, &item, None, "", &[]).map(|thread| thread.account);
                 assert_eq!(account.as_deref(), expected);
             }
