@@ -101,6 +101,7 @@ export interface components {
         Begun: {
             id: string;
         };
+        Binary: string;
         Certificates: {
             authorities: components["schemas"]["AuthorityView"][];
             nodes: components["schemas"]["Certified"][];
@@ -287,12 +288,53 @@ export interface components {
             ts_ms: number;
             who: string;
         };
+        Envelope: {
+            data: components["schemas"]["Binary"];
+            key: number;
+            mentions?: string[];
+            note?: boolean;
+            wrapped?: components["schemas"]["Binary"];
+        };
+        EventAttachment: {
+            bytes: number;
+            height?: number | null;
+            id: string;
+            name: string;
+            thumbnail?: string | null;
+            type: string;
+            url: string;
+            width?: number | null;
+        };
+        EventAuthor: {
+            id?: string | null;
+            kind: string;
+        };
+        EventBot: {
+            id: string;
+            name: string;
+            record?: components["schemas"]["EventBotRecord"];
+        };
+        EventBotRecord: {
+            confidence?: number | null;
+            entries: string[];
+            handoff?: components["schemas"]["HandoffReason"] | null;
+            question_seq: number;
+            step?: components["schemas"]["Step"] | null;
+            steps: components["schemas"]["Step"][];
+        };
+        EventDelivery: {
+            detail?: string | null;
+            of: number;
+            platform_id?: string | null;
+            reason?: string | null;
+            state: string;
+        };
         Events: {
             events: components["schemas"]["EventView"][];
             next: string;
         };
         EventView: {
-            event: Record<string, unknown>;
+            event: components["schemas"]["SessionEvent"];
             id: string;
             visitor: string;
         };
@@ -306,6 +348,7 @@ export interface components {
         ForgottenLocation: {
             location: string;
         };
+        HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
         Health: "healthy" | "degraded" | "failing";
         HoursView: {
             days?: components["schemas"]["DayView"][];
@@ -632,6 +675,39 @@ export interface components {
             state: components["schemas"]["SeatState"];
             tickets?: number;
         };
+        SessionEvent: {
+            agent?: string | null;
+            attachments?: components["schemas"]["EventAttachment"][];
+            bot?: components["schemas"]["EventBot"];
+            by?: components["schemas"]["EventAuthor"];
+            choices?: string[];
+            cid?: string | null;
+            comment?: string | null;
+            conversation?: number | null;
+            delivery?: components["schemas"]["EventDelivery"];
+            earlier?: string | null;
+            emoji?: string | null;
+            encrypted?: components["schemas"]["Envelope"];
+            from?: components["schemas"]["EventAuthor"];
+            kind: string;
+            label?: string | null;
+            mentions?: string[];
+            name?: string | null;
+            of?: number | null;
+            on?: boolean | null;
+            reason?: string | null;
+            reply_to?: number | null;
+            score?: number | null;
+            seq: number;
+            session: string;
+            text?: string | null;
+            trigger?: string | null;
+            ts: number;
+            until?: number | null;
+            upto?: number | null;
+            value?: string | null;
+            whose?: string | null;
+        };
         SessionLine: {
             agent?: string | null;
             head: number;
@@ -738,6 +814,7 @@ export interface components {
             who?: string | null;
         };
         State: "active" | "draining" | "leaving" | "removed";
+        Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook" | "plugin";
         StepName: "accepted" | "committed" | "routed" | "acked" | "delivered" | "received" | "read";
         StepView: {
             at_ms: number;
@@ -935,8 +1012,9 @@ export interface components {
             text: string;
         };
         Webhook: {
+            details?: boolean;
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
             on?: boolean;
             url: string;
         };
@@ -955,9 +1033,16 @@ export interface components {
             missed: number;
             silent: string[];
         };
+        WebhookTest: {
+            delivered: boolean;
+            status?: number | null;
+            took_ms: number;
+            why?: string | null;
+        };
         WebhookView: {
+            details?: boolean;
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
             on?: boolean;
             url: string;
         } & {

@@ -236,8 +236,10 @@ export interface components {
         } | {
             readonly word: string;
         };
-        readonly BlockedView: components["schemas"]["Blocked"] & {
+        readonly BlockedView: {
             readonly name: string;
+            readonly network?: string;
+            readonly word?: string;
         };
         readonly BlocklistView: {
             readonly blocked: readonly components["schemas"]["BlockedView"][];
@@ -612,7 +614,9 @@ export interface components {
         readonly ConnectorBody: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, unknown>;
+            readonly extra?: {
+                readonly [key: string]: unknown;
+            };
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -631,7 +635,9 @@ export interface components {
         readonly ConnectorView: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, unknown>;
+            readonly extra?: {
+                readonly [key: string]: unknown;
+            };
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -751,7 +757,9 @@ export interface components {
             readonly visitor: string;
         };
         readonly CustomerBody: {
-            readonly attributes?: Record<string, unknown>;
+            readonly attributes?: {
+                readonly [key: string]: unknown;
+            };
             readonly email?: string | null;
             readonly name?: string | null;
             readonly phone?: string | null;
@@ -924,9 +932,7 @@ export interface components {
         } | {
             readonly note: string;
         } | {
-            readonly handoff: {
-                readonly team?: string | null;
-            };
+            readonly handoff: components["schemas"]["EntryHandoff"];
         } | {
             readonly close: string;
         };
@@ -941,6 +947,9 @@ export interface components {
             readonly names: readonly string[];
             readonly on?: boolean | null;
             readonly public?: boolean | null;
+        };
+        readonly EntryHandoff: {
+            readonly team?: string | null;
         };
         readonly EntryMatch: {
             readonly entry: string;
@@ -1020,12 +1029,46 @@ export interface components {
             readonly low: number;
             readonly value: number;
         };
+        readonly EventAttachment: {
+            readonly bytes: number;
+            readonly height?: number | null;
+            readonly id: string;
+            readonly name: string;
+            readonly thumbnail?: string | null;
+            readonly type: string;
+            readonly url: string;
+            readonly width?: number | null;
+        };
+        readonly EventAuthor: {
+            readonly id?: string | null;
+            readonly kind: string;
+        };
+        readonly EventBot: {
+            readonly id: string;
+            readonly name: string;
+            readonly record?: components["schemas"]["EventBotRecord"];
+        };
+        readonly EventBotRecord: {
+            readonly confidence?: number | null;
+            readonly entries: readonly string[];
+            readonly handoff?: components["schemas"]["HandoffReason"] | null;
+            readonly question_seq: number;
+            readonly step?: components["schemas"]["Step"] | null;
+            readonly steps: readonly components["schemas"]["Step"][];
+        };
+        readonly EventDelivery: {
+            readonly detail?: string | null;
+            readonly of: number;
+            readonly platform_id?: string | null;
+            readonly reason?: string | null;
+            readonly state: string;
+        };
         readonly Events: {
             readonly events: readonly components["schemas"]["EventView"][];
             readonly next: string;
         };
         readonly EventView: {
-            readonly event: Record<string, unknown>;
+            readonly event: components["schemas"]["SessionEvent"];
             readonly id: string;
             readonly visitor: string;
         };
@@ -1067,7 +1110,7 @@ export interface components {
         readonly Export: {
             readonly earlier: readonly components["schemas"]["Conversation"][];
             readonly emails?: readonly components["schemas"]["EmailHeadersView"][];
-            readonly events: readonly Record<string, unknown>[];
+            readonly events: readonly components["schemas"]["SessionEvent"][];
             readonly next?: string | null;
             readonly session: components["schemas"]["Conversation"];
         };
@@ -1080,7 +1123,7 @@ export interface components {
             readonly conversation: components["schemas"]["Conversation"];
             readonly customer?: components["schemas"]["ExportedCustomer"] | null;
             readonly emails: readonly components["schemas"]["EmailHeadersView"][];
-            readonly events: readonly Record<string, unknown>[];
+            readonly events: readonly components["schemas"]["SessionEvent"][];
             readonly ticket?: components["schemas"]["TicketView"] | null;
         };
         readonly ExportedSessions: {
@@ -1136,7 +1179,7 @@ export interface components {
         };
         readonly HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
         readonly HistoryView: {
-            readonly events: readonly Record<string, unknown>[];
+            readonly events: readonly components["schemas"]["SessionEvent"][];
             readonly head: number;
         };
         readonly HitView: {
@@ -1151,6 +1194,10 @@ export interface components {
             readonly ts: number;
             readonly visitor: string;
         };
+        readonly HmacProof: {
+            readonly hash: string;
+            readonly user: string;
+        };
         readonly HoursView: {
             readonly days?: readonly components["schemas"]["DayView"][];
             readonly week?: readonly components["schemas"]["OpenOn"][];
@@ -1161,15 +1208,13 @@ export interface components {
         readonly IdentityProof: {
             readonly token: string;
         } | {
-            readonly hmac: {
-                readonly hash: string;
-                readonly user: string;
-            };
+            readonly hmac: components["schemas"]["HmacProof"];
         };
         readonly IdentitySource: "user" | "added" | "channel" | "anonymous";
         readonly ImportedBatch: {
             readonly rejected: readonly components["schemas"]["RejectedLine"][];
             readonly sessions: readonly (string | null)[];
+            readonly warnings?: readonly string[];
         };
         readonly ImportedCustomers: {
             readonly imported: number;
@@ -1324,7 +1369,9 @@ export interface components {
         readonly LlmSettings: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: Record<string, unknown>;
+            readonly extra?: {
+                readonly [key: string]: unknown;
+            };
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
@@ -1519,7 +1566,10 @@ export interface components {
             readonly name: string;
         };
         readonly NewCustomer: {
-            readonly attributes?: Record<string, unknown>;
+            readonly attributes?: {
+                readonly [key: string]: unknown;
+            };
+            readonly clear?: readonly string[] | null;
             readonly email?: string | null;
             readonly name?: string | null;
             readonly phone?: string | null;
@@ -1559,8 +1609,17 @@ export interface components {
             readonly signing_key: components["schemas"]["Binary"];
             readonly suite: components["schemas"]["Suite"];
         };
+        readonly NewTicket: {
+            readonly customer: components["schemas"]["TicketCustomer"];
+            readonly files?: readonly components["schemas"]["TicketFile"][] | null;
+            readonly mailbox?: string | null;
+            readonly subject: string;
+            readonly text?: string | null;
+        };
         readonly NewVisitor: {
-            readonly altcha?: Record<string, unknown> | null;
+            readonly altcha?: {
+                readonly [key: string]: unknown;
+            } | null;
             readonly identity?: components["schemas"]["IdentityProof"] | null;
             readonly was?: string | null;
         };
@@ -1586,7 +1645,9 @@ export interface components {
         readonly OnFilterError: "pass" | "reject";
         readonly Online: {
             readonly browser?: string | null;
-            readonly campaign: Record<string, unknown>;
+            readonly campaign: {
+                readonly [key: string]: unknown;
+            };
             readonly city?: string | null;
             readonly country?: string | null;
             readonly device?: string | null;
@@ -1787,6 +1848,19 @@ export interface components {
         readonly PushView: {
             readonly key: string;
             readonly on: boolean;
+        };
+        readonly QuestionBot: {
+            readonly id: string;
+            readonly name: string;
+        };
+        readonly QuestionPayload: {
+            readonly id: string;
+            readonly identity?: components["schemas"]["SignedIdentity"] | null;
+            readonly question: components["schemas"]["WebhookQuestion"];
+            readonly site: string;
+            readonly timestamp: number;
+            readonly type: string;
+            readonly visitor: string;
         };
         readonly Queue: {
             readonly emails: readonly components["schemas"]["Queued"][];
@@ -2040,6 +2114,39 @@ export interface components {
             readonly seq: number;
             readonly text?: string | null;
             readonly ts: number;
+        };
+        readonly SessionEvent: {
+            readonly agent?: string | null;
+            readonly attachments?: readonly components["schemas"]["EventAttachment"][];
+            readonly bot?: components["schemas"]["EventBot"];
+            readonly by?: components["schemas"]["EventAuthor"];
+            readonly choices?: readonly string[];
+            readonly cid?: string | null;
+            readonly comment?: string | null;
+            readonly conversation?: number | null;
+            readonly delivery?: components["schemas"]["EventDelivery"];
+            readonly earlier?: string | null;
+            readonly emoji?: string | null;
+            readonly encrypted?: components["schemas"]["Envelope"];
+            readonly from?: components["schemas"]["EventAuthor"];
+            readonly kind: string;
+            readonly label?: string | null;
+            readonly mentions?: readonly string[];
+            readonly name?: string | null;
+            readonly of?: number | null;
+            readonly on?: boolean | null;
+            readonly reason?: string | null;
+            readonly reply_to?: number | null;
+            readonly score?: number | null;
+            readonly seq: number;
+            readonly session: string;
+            readonly text?: string | null;
+            readonly trigger?: string | null;
+            readonly ts: number;
+            readonly until?: number | null;
+            readonly upto?: number | null;
+            readonly value?: string | null;
+            readonly whose?: string | null;
         };
         readonly SessionState: "open" | "waiting" | "snoozed" | "closed" | "bot";
         readonly SettingsBody: {
@@ -2304,9 +2411,18 @@ export interface components {
         readonly TicketBody: {
             readonly ticket: string;
         };
+        readonly TicketCustomer: {
+            readonly email?: string | null;
+            readonly name?: string | null;
+            readonly user?: string | null;
+        };
         readonly TicketCustomerBody: {
             readonly address: string;
             readonly name?: string;
+        };
+        readonly TicketFile: {
+            readonly content: string;
+            readonly name: string;
         };
         readonly TicketLimits: {
             readonly absence_days: number;
@@ -2316,11 +2432,14 @@ export interface components {
         };
         readonly TicketPriority: "normal" | "high" | "urgent";
         readonly Tickets: {
+            readonly next?: string | null;
             readonly partial: boolean;
             readonly tickets: readonly components["schemas"]["TicketView"][];
         };
         readonly TicketTurn: "owed" | "review" | "theirs";
         readonly TicketView: {
+            readonly agent?: string;
+            readonly at_ms?: number;
             readonly awaiting?: readonly string[];
             readonly conversation: number;
             readonly customer?: string | null;
@@ -2334,6 +2453,7 @@ export interface components {
             readonly session: string;
             readonly side?: boolean;
             readonly spam: boolean;
+            readonly state?: components["schemas"]["SessionState"];
             readonly subject?: string | null;
             readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly undelivered?: string | null;
@@ -2410,8 +2530,12 @@ export interface components {
             readonly width?: number;
         };
         readonly ValuesBody: {
-            readonly conversation?: Record<string, unknown>;
-            readonly visitor?: Record<string, unknown>;
+            readonly conversation?: {
+                readonly [key: string]: unknown;
+            };
+            readonly visitor?: {
+                readonly [key: string]: unknown;
+            };
         };
         readonly VariantMetrics: {
             readonly chatted?: components["schemas"]["Estimate"] | null;
@@ -2470,6 +2594,37 @@ export interface components {
             readonly on?: boolean;
             readonly url: string;
         };
+        readonly WebhookCustomer: {
+            readonly email?: string | null;
+            readonly id: string;
+            readonly name?: string | null;
+            readonly phone?: string | null;
+            readonly trust: components["schemas"]["Trust"];
+            readonly user?: string | null;
+        };
+        readonly WebhookMissed: {
+            readonly unread: number;
+            readonly user?: string | null;
+        };
+        readonly WebhookPayload: {
+            readonly customer?: components["schemas"]["WebhookCustomer"];
+            readonly event: components["schemas"]["SessionEvent"];
+            readonly id: string;
+            readonly missed?: components["schemas"]["WebhookMissed"];
+            readonly site: string;
+            readonly ticket?: components["schemas"]["WebhookTicket"];
+            readonly ticket_number?: number | null;
+            readonly timestamp: number;
+            readonly type: string;
+            readonly visitor: string;
+        };
+        readonly WebhookQuestion: {
+            readonly bot: components["schemas"]["QuestionBot"];
+            readonly deadline: number;
+            readonly question_seq: number;
+            readonly session: string;
+            readonly text: string;
+        };
         readonly Webhooks: {
             readonly webhooks: readonly components["schemas"]["WebhookView"][];
         };
@@ -2490,6 +2645,17 @@ export interface components {
             readonly status?: number | null;
             readonly took_ms: number;
             readonly why?: string | null;
+        };
+        readonly WebhookTicket: {
+            readonly agent?: string | null;
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly labels: readonly string[];
+            readonly mailbox?: string | null;
+            readonly number?: number | null;
+            readonly priority: components["schemas"]["TicketPriority"];
+            readonly state: components["schemas"]["SessionState"];
+            readonly subject?: string | null;
+            readonly team?: string | null;
         };
         readonly WebhookView: {
             readonly details?: boolean;
@@ -2537,8 +2703,12 @@ export interface components {
             readonly templates: readonly components["schemas"]["WhatsappTemplate"][];
         };
         readonly When: {
-            readonly attributes?: Record<string, unknown>;
-            readonly campaign?: Record<string, unknown>;
+            readonly attributes?: {
+                readonly [key: string]: unknown;
+            };
+            readonly campaign?: {
+                readonly [key: string]: unknown;
+            };
             readonly country?: readonly string[];
             readonly identified?: boolean | null;
             readonly language?: readonly string[];
