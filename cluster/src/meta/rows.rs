@@ -472,7 +472,7 @@ proto::frozen!(
     AgentProfileRow = 170,
     SiteExpiryRow = 185,
     SiteFilesRow = 239,
-    WechatFilesRow = 241,
+    WechatFilesRow = 235,
     ConnectorRow = 193,
     ConnectorSecretRow = 194,
     AcmeRow = 220,
