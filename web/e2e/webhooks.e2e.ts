@@ -26,11 +26,11 @@ afterAll(async () => {
 test('an admin chooses the events and details, and sees the status of a test', async () => {
   const admin = await site.logIn('/desk/admin/#webhooks')
   await admin.getByRole('button', { name: 'New webhook' }).first().click()
-  await admin.getByLabel('Name').fill('crm')
+  await admin.getByRole('textbox', { name: 'Name' }).fill('crm')
   await admin.getByLabel('Endpoint URL').fill(`http://127.0.0.1:${(endpoint.address() as AddressInfo).port}/hook`)
   await admin.getByLabel('opened (a conversation began)').check()
   await admin.getByLabel('missed (a reply').check()
-  await admin.getByText('Include the customer and the ticket').click()
+  await admin.getByRole('switch', { name: 'Include the customer and the ticket' }).click()
   await admin.getByRole('button', { name: 'Save' }).click()
   await admin.getByRole('dialog', { name: 'Signing secret' }).waitFor()
   await admin.reload()

@@ -11,7 +11,8 @@ import { EVENT_KINDS } from './event-kinds.ts'
 import { Secret } from './secret.tsx'
 import { WebhookTest } from './webhook-test.tsx'
 
-export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'>
+export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'> &
+  Partial<SiteResponse<'WebhookView', 'details'>>
 
 type WebhookStatus = SiteResponse<'WebhookStanding'>
 

@@ -198,7 +198,7 @@ mod tests {
     fn openapi_lists_all_scopes_and_event_kinds() {
         let document = crate::document();
         let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
-        let kinds = [&proto::client::EVENT_KINDS[..], &[node_bots::QUESTION_KIND]].concat();
+        let kinds = [&proto::client::EVENT_KINDS[..], &[node_bots::QUESTION_KIND, "opened", "missed"]].concat();
         for (schema, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
             let list = &document["components"]["schemas"][schema]["properties"][field];
             assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");
