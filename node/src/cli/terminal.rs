@@ -5,7 +5,7 @@
 use anyhow::{Context, anyhow, bail};
 use everdesk_client::{ChatClient, Config, Item, PendingAck, Via, http};
 use node_base::util::saved_text::{Lines, password_hint};
-use proto::client::{Act, Event, EventKind, Party};
+use proto::client::{Act, ErrorCode, Event, EventKind, Party};
 use proto::ids::SessionId;
 use std::fs::File;
 use std::io::{BufReader, Write};
@@ -34,7 +34,7 @@ pub struct ChatArgs {
     /// Whether to chat as a visitor or as an agent.
     #[arg(long = "as", value_enum)]
     pub side: Side,
-    /// HOST:PORT of a node. Repeat the flag to allow failover to other nodes.
+    /// A node's HOST:PORT, or its https:// URL. Repeat the flag to allow failover to other nodes.
     #[arg(long = "node", default_value = "127.0.0.1:8080")]
     pub nodes: Vec<String>,
     /// The site's name.
@@ -66,7 +66,7 @@ pub async fn run(args: ChatArgs) -> anyhow::Result<()> {
     let me = config.me;
     let (client, items) = ChatClient::start(Config { raw: args.json, via: args.via, ..config });
     let (acks, acks_in) = mpsc::channel(LINES_MAX);
-    let mut screen = Screen { json: args.json, me, session, stopped: false };
+    let mut screen = Screen { json: args.json, me, session, stop_reason: None };
     let chat = ChatHandle { client, acks };
     chat_loop(chat, items, acks_in, &mut input, &mut screen).await
 }
@@ -112,8 +112,8 @@ async fn chat_loop(
             }
             _ = waits.join_next() => break,
         }
-        if screen.stopped {
-            bail!("the token is no longer valid: start the chat again");
+        if let Some(reason) = &screen.stop_reason {
+            bail!("{reason}");
         }
     }
     // Before exiting, show the events that arrived with the last ack.
@@ -155,6 +155,10 @@ async fn handle_line(chat: &ChatHandle, line: &str, screen: &mut Screen) -> anyh
 }
 
 async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::Result<(Config, Option<SessionId>)> {
+    let https_nodes = args.nodes.iter().filter(|node| node.to_ascii_lowercase().starts_with("https://")).count();
+    if (1..args.nodes.len()).contains(&https_nodes) {
+        bail!("--node: if one address starts with https://, all of them must");
+    }
     let password = match (args.side, &args.name, &args.password_file) {
         (Side::Visitor, ..) => String::new(),
         (Side::Agent, None, _) => bail!("--as agent requires --name"),
@@ -178,7 +182,7 @@ async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow:
             Ok(signed_in) => return Ok(signed_in),
             // A node that is cut off from the cluster refuses, but the next one may work.
             Err(http::HttpError::Refused(refusal))
-                if refusal.code == proto::client::ErrorCode::Unavailable && Some(node) != args.nodes.last() => {}
+                if refusal.code == ErrorCode::Unavailable && Some(node) != args.nodes.last() => {}
             Err(refused @ http::HttpError::Refused(_)) => return Err(refused.into()),
             Err(error) => last = Some((node, error)),
         }
@@ -223,12 +227,17 @@ struct Screen {
     me: Party,
     /// The session to which lines are sent: a visitor's own, or the one with the latest message.
     session: Option<SessionId>,
-    stopped: bool,
+    stop_reason: Option<String>,
 }
 
 impl Screen {
     fn show(&mut self, item: Item) -> anyhow::Result<()> {
-        self.stopped |= matches!(item, Item::Stopped(_));
+        if let Item::Stopped(error) = &item {
+            self.stop_reason = Some(match error.code {
+                ErrorCode::BadRequest => error.message.to_string(),
+                _ => "the token is no longer valid: start the chat again".to_owned(),
+            });
+        }
         if let Item::Event(event) = &item {
             match (&event.kind, self.me) {
                 // Another agent has the conversation now, so lines for it would be refused.
