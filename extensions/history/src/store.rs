@@ -358,7 +358,7 @@ impl<H: Host> Destination<'_, H> {
 /// The address that gets the replies of an email conversation.
 fn contact_of(item: &Item) -> Option<String> {
     let reply_to = item.conversation.as_ref().map(|one| &one.reply_to).filter(|address| !address.is_empty());
-    Some(reply_to.or(item.customer.as_ref()?.emails.first())?.to_ascii_lowercase())
+    Some(reply_to.or_else(|| item.customer.as_ref()?.emails.first())?.to_ascii_lowercase())
 }
 
 fn about_of(item: &Item, conversation: &Conversation) -> About {
