@@ -1,8 +1,7 @@
-import type { SessionEvent } from '../protocol/frames.ts'
 import type { SiteSchema } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
 
-type ExportedEvent = Partial<SessionEvent>
+type ExportedEvent = SiteSchema<'SessionEvent'>
 
 /** Fetches all stored data of a customer page by page, and combines it into one JSON document. */
 export async function fetchCustomerExport(

@@ -2,9 +2,8 @@
 //! The routes for conversations, customers, routing, content, bots and reports are in `node/helpdesk`.
 //! Invariant: the site is always that of the credential, and a route runs only if the credential allows it.
 
-// The route table, its access check and its OpenAPI document.
+// The route table and its access check.
 mod guard;
-mod openapi;
 mod routes;
 
 // The routes that need no agent's token or API key.
@@ -16,6 +15,7 @@ pub mod integrations;
 pub mod members;
 pub mod settings;
 
+pub use gateway::openapi::document;
 pub use guard::SiteGuard;
 pub use members::accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
 pub(crate) use members::accounts::{
@@ -37,7 +37,6 @@ pub use node_helpdesk::customers::visitors::erase_all_sessions as erase_visitor;
 pub use node_helpdesk::reports::median_response_ms;
 pub use node_helpdesk::routing::dry_run::{DryRunBody, local_dry_run};
 pub use node_helpdesk::routing::seat::{OwnSeat, local_seat};
-pub use openapi::document;
 pub use routes::table;
 pub use settings::logo::LOGO_OWNER;
 

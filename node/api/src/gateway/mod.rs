@@ -5,6 +5,7 @@
 
 mod login;
 mod open_routes;
+pub(crate) mod openapi;
 pub(crate) mod visitors;
 
 pub(crate) mod emails;

@@ -1,6 +1,6 @@
 //! The OpenAPI document of a site's API.
 
-use crate::gateway::open_routes;
+use super::open_routes;
 use crate::routes::table;
 use node_bots::QuestionPayload;
 use node_services::http::openapi::build_document;
