@@ -9,6 +9,7 @@ use node_services::http::route::Route;
 /// Collects the routes, which are declared beside their handlers.
 pub fn table() -> Vec<Route<Access>> {
     let subjects = [
+        settings::audit::routes(),
         node_helpdesk::routes(),
         node_services::attachments::agent_routes(),
         members::people::routes(),
@@ -25,7 +26,6 @@ pub fn table() -> Vec<Route<Access>> {
         settings::embedding_pages::routes(),
         settings::wechat_files::routes(),
         settings::storage_quota::routes(),
-        settings::audit::routes(),
         settings::imports::routes(),
         integrations::keys::routes(),
         integrations::webhooks::routes(),
