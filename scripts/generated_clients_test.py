@@ -1,7 +1,7 @@
 """Validates a new node's OpenAPI documents, and runs the samples of docs/guides/generated-clients.md against it.
 
-The node's binary comes from EVERDESK_BIN. Maven downloads the Java client's libraries, unless JAVA_JARS names a folder
-that has them. Arguments select languages: ts, python or java.
+The node's binary comes from EVERDESK_BIN, and the Python tools are installed in EVERDESK_CACHE. Maven downloads the
+Java client's libraries, unless JAVA_JARS names a folder that has them. Arguments select languages: ts, python or java.
 """
 
 import json
@@ -19,6 +19,7 @@ from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 GUIDE = Path(__file__).resolve().parent.parent / "docs/guides/generated-clients.md"
+VENV = Path(os.environ["EVERDESK_CACHE"], "tools/venv-clients")
 PYTHON_TOOLS = "openapi-generator-cli==7.26.0 openapi-spec-validator==0.9.0"
 NODE_TOOLS = "@hey-api/openapi-ts@0.95.0 typescript@5.9.3 tsx@4.23.18 @types/node@20"
 PASSWORD = "correct horse battery staple"
@@ -27,7 +28,11 @@ TS_OPTIONS = "--noEmit --strict --skipLibCheck --target es2022 --module esnext -
 
 # For each language: the sample's file, the commands before the guide's own, and those that run the sample.
 LANGUAGES = {
-    "ts": ("sample.mts", f"npm install --prefix . {NODE_TOOLS}", f"npx tsc {TS_OPTIONS} sample.mts; npx tsx sample.mts"),
+    "ts": (
+        "sample.ts",
+        f"npm init --yes; npm pkg set type=module; npm install {NODE_TOOLS}",
+        f"npx tsc {TS_OPTIONS} sample.ts; npx tsx sample.ts",
+    ),
     "python": ("sample.py", "", "python sample.py"),
     "java": (
         "Sample.java",
@@ -43,7 +48,8 @@ LANGUAGES = {
 
 
 def shell(folder: Path, commands: str) -> str:
-    result = subprocess.run(["bash", "-euc", commands], cwd=folder, capture_output=True, text=True, timeout=1800)
+    command = ["bash", "-euo", "pipefail", "-c", commands]
+    result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=1800)
     assert result.returncode == 0, f"{commands}\n{result.stdout[-4000:]}\n{result.stderr[-4000:]}"
     return result.stdout
 
@@ -123,9 +129,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="everdesk-clients-") as name, running_node(Path(name)):
         folder = Path(name)
         prepare_site(folder)
-        shell(folder, f"python3 -m venv venv; venv/bin/pip install {PYTHON_TOOLS}")
-        os.environ["PATH"] = f"{folder}/venv/bin:{os.environ['PATH']}"
-        shell(folder, 'openapi-spec-validator "$EVERDESK_URL/v1/openapi.json" "$ADMIN_URL/openapi.json"')
+        os.environ["PATH"] = f"{VENV}/bin:{os.environ['PATH']}"
+        shell(folder, f"[ -d '{VENV}' ] || python3 -m venv '{VENV}'; '{VENV}/bin/pip' install {PYTHON_TOOLS}")
+        shell(folder, 'curl -sSf "$EVERDESK_URL/v1/openapi.json" | openapi-spec-validator -')
+        shell(folder, 'curl -sSf "$ADMIN_URL/openapi.json" | openapi-spec-validator -')
         print("ok: both documents are valid", flush=True)
         for language in sys.argv[1:] or LANGUAGES:
             check_sample(folder / language, language)

@@ -102,10 +102,9 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
         operation = operation.parameter(key_parameter());
     }
     if route.has_file {
-        let form = ObjectBuilder::new().property("file", body_schema("application/octet-stream")).required("file");
-        let body = RequestBodyBuilder::new()
-            .content("application/octet-stream", Content::new(Some(body_schema("application/octet-stream"))))
-            .content("multipart/form-data", Content::new(Some(form.build())));
+        // Some routes also accept a form, but generated Java clients do not compile if a body has both types.
+        let content = Content::new(Some(body_schema("application/octet-stream")));
+        let body = RequestBodyBuilder::new().content("application/octet-stream", content);
         operation = operation.request_body(Some(body.build()));
     }
     if let Some(body) = &route.body {
