@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SiteSchema } from '../api/schemas.ts'
 import { Chat } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
+import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { freePort } from './ports.ts'
 import { SmtpServer } from './smtp.ts'
@@ -22,6 +23,7 @@ const smtp = new SmtpServer()
 const folder = mkdtempSync(join(tmpdir(), 'everdesk-guide-'))
 let samples: ChildProcess | undefined
 let chat: Chat | undefined
+let agent: TestAgent | undefined
 let output = ''
 
 beforeAll(async () => {
@@ -30,6 +32,7 @@ beforeAll(async () => {
 afterAll(async () => {
   samples?.kill()
   chat?.stop()
+  agent?.stop()
   await site.stop()
   smtp.stop()
   rmSync(folder, { recursive: true, force: true })
@@ -73,6 +76,8 @@ test("the guide's samples do its jobs", async () => {
   await Promise.all([chat.identify({ token }), chat.start()])
   chat.send('Where is my parcel?')
   await printed(/^Mia wrote in #2$/m)
-  await site.api('POST', `conversations/${chat.state.visitor?.session}/events`, { text: 'It ships today.' })
+  agent = new TestAgent([site.base], site.token)
+  await expect.poll(() => agent?.texts).toContain('Where is my parcel?')
+  await agent.post('events', { text: 'It ships today.' }, chat.state.visitor?.session)
   await printed(/^Push to 17: It ships today\. \(1 unread\)$/m, MISSED_AFTER_MS + WITHIN_MS)
 })
