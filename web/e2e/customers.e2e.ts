@@ -44,26 +44,6 @@ async function edit(control: string, text: string, on = page) {
   await on.keyboard.press('Enter')
 }
 
-test("an integration's order link is clickable, and adds no line to the conversation", async () => {
-  const { session } = await site.customer('Noa')
-  const order = 'https://shop.example/orders/17'
-  await site.api('PUT', 'attributes/visitor/last_order', { type: 'text' })
-  const { key } = await site.api<{ key: string }>('POST', 'keys', { name: 'shop', scopes: ['conversations:write'] })
-  await fetch(`${site.base}v1/customers/${session}`, {
-    method: 'PUT',
-    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${key}` },
-    body: JSON.stringify({ attributes: { last_order: order } }),
-  })
-  await site.api('POST', `conversations/${session}/events`, { note: { text: 'The order has shipped' } })
-  await goTo(`#all/${session}`)
-  await page.getByText('The order has shipped', { exact: true }).waitFor()
-  const link = page.getByRole('complementary', { name: 'Visitor' }).getByRole('link', { name: order })
-  expect(await link.getAttribute('href')).toBe(order)
-  expect(await page.getByText(order).count()).toBe(1)
-  await site.api('DELETE', `customers/${session}`)
-  await site.api('DELETE', 'attributes/visitor/last_order')
-})
-
 test('contact details are corrected beside a conversation, and a block takes effect', async () => {
   const { chat, session } = await site.customer('Mia')
   chat.about({ email: 'mia@hme.example', topic: 'ret' })
@@ -251,4 +231,22 @@ test("an agent corrects an email address, but is not offered a supervisor's acti
   await agent.getByRole('button', { name: 'All customers' }).click()
   await agent.getByRole('button', { name: 'Add customer' }).waitFor()
   expect(await agent.getByRole('button', { name: /^(Import|Export|Team overview)$/ }).count()).toBe(0)
+})
+
+test("an integration's order link is clickable, and adds no line to the conversation", async () => {
+  const { session } = await site.customer('Noa')
+  const order = 'https://shop.example/orders/17'
+  await site.api('PUT', 'attributes/visitor/last_order', { type: 'text' })
+  const { key } = await site.api<{ key: string }>('POST', 'keys', { name: 'shop', scopes: ['conversations:write'] })
+  await fetch(`${site.base}v1/customers/${session}`, {
+    method: 'PUT',
+    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${key}` },
+    body: JSON.stringify({ attributes: { last_order: order } }),
+  })
+  await site.api('POST', `conversations/${session}/events`, { note: { text: 'The order has shipped' } })
+  await goTo(`#all/${session}`)
+  await page.getByText('The order has shipped', { exact: true }).waitFor()
+  const link = page.getByRole('complementary', { name: 'Visitor' }).getByRole('link', { name: order })
+  expect(await link.getAttribute('href')).toBe(order)
+  expect(await page.getByText(order).count()).toBe(1)
 })

@@ -90,6 +90,8 @@ async fn upsert_clears_values_and_search_finds_a_visitors_label() -> anyhow::Res
     let path = format!("/v1/customers?q=Visitor%20{}", session[..4].to_uppercase());
     let found = desk.call_ok(&desk.ann_token, "GET", &path, None).await?;
     ensure!(found["customers"][0]["session"] == session, "{found}");
+    desk.call_ok(&desk.owner, "DELETE", &format!("/v1/customers/{session}"), None).await?;
+    ensure!(desk.call_ok(&desk.ann_token, "GET", &path, None).await?["customers"] == json!([]));
     Ok(())
 }
 

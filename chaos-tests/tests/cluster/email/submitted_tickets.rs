@@ -131,6 +131,7 @@ async fn submitted_tickets_are_listed_by_user_state_and_time() -> anyhow::Result
     }
     mail.call_ok("DELETE", &format!("/v1/customers/{session}"), None).await?;
     ensure!(mail.call_ok("GET", "/v1/customers?user=17", None).await?["customers"] == json!([]));
-    ensure!(numbers(&mail, "").await? == [3]);
+    let listed = mail.call_ok("GET", "/v1/tickets", None).await?.to_string();
+    ensure!(listed.matches("Broken zipper").count() == 1, "{listed}");
     Ok(())
 }

@@ -144,13 +144,16 @@ pub fn local_with_prefix(node: &ClusterNode, request: &SessionPrefixRequest) -> 
     let shift = u128::BITS - u16::BITS;
     let prefix = u128::from(request.prefix);
     let after = (prefix << shift).checked_sub(1).map(SessionId);
-    let is_wanted = |one: &chat::SessionSummary| {
-        one.site == request.site && one.session.0 >> shift == prefix && one.head > one.erased
-    };
+    let is_wanted = |one: &chat::SessionSummary| one.session.0 >> shift == prefix;
     let mut found = Vec::new();
     for shard in node.router.led() {
         let page = peek(&shard, |state, rows| state.find_sessions(rows, after, PREFIX_SCAN_MAX, is_wanted))?;
-        found.extend(page.sessions.iter().map(|one| one.session));
+        for session in page.sessions.iter().map(|one| one.session) {
+            let customer = peek(&shard, |state, rows| state.customer(rows, request.site, session))?;
+            if customer.is_some_and(|customer| customer.conversations > 0 && !customer.is_erased) {
+                found.push(session);
+            }
+        }
     }
     Ok(found)
 }
