@@ -216,3 +216,23 @@ test('a reply that Change customer has stopped is edited and sent to the new cus
   expect(await replyField(agent).inputValue()).toBe('It is 90.')
   await agent.context().close()
 })
+
+test("a ticket shows its customer's updated order when the agent returns to the console", async () => {
+  await site.api('PUT', 'channel-accounts/help', {
+    platform: 'email',
+    fields: { address: MAILBOX, threading: 'threads' },
+  })
+  await site.api('PUT', 'attributes/visitor/last_order', { type: 'text' })
+  const sync = (last_order: string) =>
+    site.api('POST', 'customers', { user: '17', email: 'noa@home.example', attributes: { last_order } })
+  await sync('500, paid')
+  const ticket = { customer: { user: '17' }, mailbox: 'help', subject: 'Refund', text: 'It is too small.' }
+  const { session } = await site.api<{ session: string }>('POST', 'tickets', ticket)
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const panel = agent.getByRole('complementary')
+  await panel.getByText('500, paid').waitFor()
+  await sync('500, refunded')
+  await agent.evaluate(() => window.dispatchEvent(new Event('focus')))
+  await panel.getByText('500, refunded').waitFor()
+  await agent.context().close()
+})

@@ -84,7 +84,13 @@ export function ConversationPane({ session, target = null }: { session: string; 
   usePreload()
   useEffect(() => void conversation.refresh().then(() => setCached(false)), [conversation])
   const sender = senderKey(state)
-  useEffect(() => void (sender && conversation.loadCustomer()), [conversation, sender])
+  useEffect(() => {
+    const load = () => void (sender && conversation.loadCustomer())
+    load()
+    // A change to a linked customer sends no event here, and the agent may have just made one in the shop or CRM.
+    window.addEventListener('focus', load)
+    return () => window.removeEventListener('focus', load)
+  }, [conversation, sender])
   useEffect(() => {
     const read = () => {
       if (!document.hidden) conversation.markRead()
