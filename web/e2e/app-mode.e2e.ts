@@ -184,6 +184,36 @@ test('opening the chat 17 times keeps one login, and the other device', async ()
   for (const app of [tablet, phone]) await app.page.context().close()
 })
 
+test('a double tap on the close button closes once', async () => {
+  const app = await FakeApp.start('react native', 'emil')
+  await app.page.getByRole('button', { name: 'Send us a message' }).waitFor()
+  await app.page.getByRole('button', { name: 'Close' }).dblclick()
+  await app.command('open')
+  await expect.poll(() => app.count('open')).toBe(1)
+  expect(app.count('close')).toBe(1)
+  await app.page.context().close()
+})
+
+test('a sign-out while offline reloads later, and a late token does not undo it', async () => {
+  const app = await FakeApp.start('react native', 'finn')
+  await app.startConversation('Only from Finn')
+  app.user = undefined
+  await app.page.context().setOffline(true)
+  await app.command('shutdown')
+  await expect.poll(() => app.count('shutdown'), { timeout: WITHIN_MS }).toBe(1)
+  await app.page.context().setOffline(false)
+  await expect.poll(() => app.count('identity:requested'), { timeout: WITHIN_MS }).toBe(2)
+
+  await app.command('identify', { token: tokenOf('finn') })
+  await expect.poll(() => app.count('identity:requested')).toBeGreaterThan(2)
+  expect(app.logins).toHaveLength(1)
+  app.user = 'gail'
+  await app.identify()
+  await app.startConversation('From Gail')
+  expect(app.logins).toHaveLength(2)
+  await app.page.context().close()
+})
+
 test('the chat takes no message without a bridge or a valid token', async () => {
   const page = await site.open(`/desk/widget/?site=demo&app=1#token=${tokenOf('dora')}`)
   await page.getByRole('alert').getByText('This chat link has expired').waitFor()

@@ -14,6 +14,7 @@ import { AppLogins } from './logins.ts'
 
 /** The commands that the panel runs in the same way as for a host page. */
 const PANEL_COMMANDS = ['send', 'prefill', 'setLocale', 'setTheme', 'setTeam', 'track', 'label', 'conversion']
+const DOUBLE_TAP_MS = 500
 
 type Started = ReturnType<StartChat>
 
@@ -29,6 +30,9 @@ class AppPage {
   #logins: AppLogins
   /** Identifies the user's data on this device. Undefined until the app has answered. */
   #user: string | undefined
+  /** The user in the app's last answer since a sign-out. */
+  #unconfirmedUser: string | undefined
+  #closeTappedAt = Number.NEGATIVE_INFINITY
   #isOpen = true
   #isLeaving = false
 
@@ -74,12 +78,22 @@ class AppPage {
     // Only null is a guest, so that a mistake in the app cannot make its user anonymous.
     const identity = typeof given === 'object' ? (given as AppIdentity) : { token: '' }
     const user = keyOf(identity)
+    if (!this.#confirm(user)) return emit('identity:requested')
     // The app may still show the count of an earlier page or user.
     if (user !== this.#user) emit('unread', { count: 0 })
     this.#user ??= user
     if (user !== this.#user) return void this.#reload()
     const wasRequested = this.#requests.answer(identity)
     if (!wasRequested && this.started.chat.state.refused) void this.#reload()
+  }
+
+  /** A token that the app requested before a sign-out can arrive after it, so two answers in a row must agree. */
+  #confirm(user: string): boolean {
+    if (!history.state?.isSignedOut) return true
+    const isConfirmed = user === keyOf(null) || user === this.#unconfirmedUser
+    this.#unconfirmedUser = user
+    if (isConfirmed) history.replaceState(null, '')
+    return isConfirmed
   }
 
   #update({ identity, ...others }: Partial<BootOptions>) {
@@ -89,10 +103,11 @@ class AppPage {
 
   async #shutDown() {
     this.#leave()
+    history.replaceState({ isSignedOut: true }, '')
     await this.#logins.endAll()
     emit('unread', { count: 0 })
     emit('shutdown')
-    location.reload()
+    reloadWhenOnline()
   }
 
   /** Messages are marked as read only while the chat is open. */
@@ -106,9 +121,14 @@ class AppPage {
   #handleMessage(message: ToLoader) {
     if (this.#isLeaving) return
     if (message[0] === 'event') emit(message[1], message[2])
-    // The close button must also work if the app has shown the web view again without sending `open`.
-    else if (message[0] === 'close' && !this.#isOpen) emit('close')
-    else if (message[0] === 'close') this.#show(false)
+    else if (message[0] === 'close') this.#handleCloseButton()
+  }
+
+  #handleCloseButton() {
+    if (this.#isOpen) this.#show(false)
+    // The app may have shown the web view again without sending `open`. A double tap must not close two screens.
+    else if (performance.now() - this.#closeTappedAt > DOUBLE_TAP_MS) emit('close')
+    this.#closeTappedAt = performance.now()
   }
 
   #toPanel(...message: ToPanel) {
@@ -118,7 +138,7 @@ class AppPage {
   async #reload() {
     this.#leave()
     await this.#logins.close()
-    location.reload()
+    reloadWhenOnline()
   }
 
   #leave() {
@@ -126,6 +146,12 @@ class AppPage {
     this.started.chat.stop()
     document.body.style.display = 'none'
   }
+}
+
+/** Offline, a reload would leave the web view on its error page. */
+function reloadWhenOnline() {
+  if (navigator.onLine) location.reload()
+  else addEventListener('online', () => location.reload(), { once: true })
 }
 
 /** An identity that names no user gets a key that no login has, and the node refuses it. */
