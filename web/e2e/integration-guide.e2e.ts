@@ -48,7 +48,7 @@ async function runSamples(): Promise<void> {
   writeFileSync(join(folder, 'samples.mjs'), blocks.join('\n'))
   copyFileSync(join(DOCS, 'images/en/appearance.png'), join(folder, 'photo.png'))
   const env = {
-    EVERDESK_URL: site.base.slice(0, -1),
+    EVERDESK_URL: site.base,
     EVERDESK_KEY: key,
     IDENTITY_SECRET: secret,
     WEBHOOK_URL: `http://127.0.0.1:${port}/`,

@@ -135,3 +135,24 @@ async fn submitted_tickets_are_listed_by_user_state_and_time() -> anyhow::Result
     ensure!(listed.matches("Broken zipper").count() == 1, "{listed}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn submitted_ticket_stays_with_its_user_whose_address_is_shared_or_changes() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    for user in ["17", "18"] {
+        mail.call_ok("POST", "/v1/tickets", Some(ticket(json!({ "user": user, "email": MIA })))).await?;
+    }
+    ensure!(numbers(&mail, "&user=18").await? == [2]);
+    let moved = ticket(json!({ "user": "17", "email": "mia@new.example" }));
+    let moved = mail.call_ok("POST", "/v1/tickets", Some(moved)).await?;
+    let mut own = numbers(&mail, "&user=17").await?;
+    own.sort_unstable();
+    ensure!(own == [1, 3], "{own:?}");
+
+    let customer = moved["customer"].as_str().context("no customer")?;
+    mail.call_ok("DELETE", &format!("/v1/customers/{customer}"), None).await?;
+    let listed = mail.call_ok("GET", "/v1/tickets", None).await?.to_string();
+    ensure!(listed.matches("Broken zipper").count() == 1, "{listed}");
+    Ok(())
+}

@@ -30,6 +30,8 @@ const ID: &str = "submitted ticket";
 #[derive(Debug, Clone)]
 pub struct Submission {
     pub contact: EmailAddress,
+    /// The session of the user who wrote. The ticket stays theirs if their address changes, or another user has it too.
+    pub user: Option<SessionId>,
     pub subject: String,
     pub text: String,
     pub files: Vec<File>,
@@ -73,18 +75,20 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         }
     }
 
-    /// Stores the message, which opens a conversation for agents. Returns the session of the contact's address.
+    /// Stores the message, which opens a conversation for agents. Returns the user's session, or else the address's.
     /// # Errors
     /// The site's moderation refuses it, or a file cannot be stored. After a temporary error, repeat the request.
     pub async fn store(&self, submission: Submission) -> Result<SessionId, Error> {
         let (host, Visitor { site, session, .. }) = (self.host, self.thread);
         let sender = visitor_of(self.account, &submission.contact.address);
         let state = host.find_message(sender.session, "").await?;
-        let Submission { contact, subject, text, files } = Box::pin(self.admit(sender, &state, submission)).await?;
+        let submission = Box::pin(self.admit(sender, &state, submission)).await?;
+        let Submission { contact, user, subject, text, files } = submission;
+        let parent = user.unwrap_or(sender.session);
         put_site_pin(host, site, self.key_pin.clone()).await?;
         // Another request with this key may have been first.
         self.check_key().await?;
-        Box::pin(self.open(sender, state.is_linked, &contact, &subject)).await?;
+        Box::pin(self.open(parent, user.is_some() || state.is_linked, &contact, &subject)).await?;
 
         let mut part = EmailPart { cid: message_cid(ID, 0), text, attachments: Vec::new() };
         for (at, file) in files.into_iter().enumerate() {
@@ -94,7 +98,7 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         Box::pin(customer::route_email(host, self.thread, &InboundState::default(), Trust::Unverified)).await?;
         let email = Box::new(self.email(contact, subject.clone(), part));
         propose(host, session, Command::SendEmail { session, site, email }).await?;
-        self.set_subject(&subject).await.map(|()| sender.session)
+        self.set_subject(&subject).await.map(|()| parent)
     }
 
     async fn check_key(&self) -> Result<(), Error> {
@@ -108,7 +112,7 @@ impl<'a, H: Host> TicketIntake<'a, H> {
 
     /// Applies the blocks, rate limits and message filters of an email from this sender.
     async fn admit(&self, sender: Visitor, state: &InboundState, submission: Submission) -> Result<Submission, Error> {
-        let Submission { contact, subject, text, files } = submission;
+        let Submission { contact, user, subject, text, files } = submission;
         let address = SenderAddress::Email(contact.address.clone());
         let customer_ms = Box::pin(customer::blocked_until_ms(self.host, sender, address)).await?;
         let blocked_until_ms = state.blocked_until_ms.max(customer_ms);
@@ -120,13 +124,13 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         let mut content = Content { text, ..Content::default() };
         mask(self.host, sender, &mut content).await?;
         let contact = EmailAddress { name: one_line(&contact.name), ..contact };
-        Ok(Submission { contact, subject, text: content.text + &content.overflow, files })
+        Ok(Submission { contact, user, subject, text: content.text + &content.overflow, files })
     }
 
-    /// Creates the thread and the session of its sender, in the order of an incoming email.
-    async fn open(&self, sender: Visitor, is_known: bool, from: &EmailAddress, subject: &str) -> Result<(), Error> {
+    /// Creates the thread, and the session of its sender if it is not known, in the order of an incoming email.
+    async fn open(&self, sender: SessionId, is_known: bool, from: &EmailAddress, subject: &str) -> Result<(), Error> {
         let contact = Contact { address: from.address.clone(), name: from.name.clone() };
-        let parent = Some(sender.session);
+        let parent = Some(sender);
         let email = self.thread_pin;
         let pin = Pin { email, message_id: Some(email), thread: self.session(), parent, quota: None };
         put_pin(self.host, self.account, pin).await?;
@@ -136,8 +140,8 @@ impl<'a, H: Host> TicketIntake<'a, H> {
         relink(self.host, self.account, self.session(), parent, false).await?;
         if is_known {
             // Otherwise the sender would expire as an inactive customer.
-            let used = Command::RecordUse { session: sender.session, at_ms: self.host.now_ms() };
-            return propose(self.host, sender.session, used).await.map(drop);
+            let used = Command::RecordUse { session: sender, at_ms: self.host.now_ms() };
+            return propose(self.host, sender, used).await.map(drop);
         }
         inbound::open(self.host, self.account, &sender_of(contact)).await.map(drop)
     }

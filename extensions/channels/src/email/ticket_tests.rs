@@ -16,7 +16,7 @@ fn submit(desk: &Desk, key: &str, text: &str) -> Result<SessionId, Error> {
     if !ready(intake.resume())? {
         let contact = EmailAddress { address: MIA.into(), name: "Mia".into() };
         let files = vec![File { name: "order.bin".into(), bytes: vec![0, 255] }];
-        ready(intake.store(Submission { contact, subject: "Order 7".into(), text: text.into(), files }))?;
+        ready(intake.store(Submission { contact, user: None, subject: "Order 7".into(), text: text.into(), files }))?;
     }
     Ok(intake.session())
 }

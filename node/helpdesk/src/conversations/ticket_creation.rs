@@ -63,13 +63,16 @@ async fn create(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, p
         if !files.is_empty() {
             storage_quota::check_quota(&app.hub, &app.cluster, caller.site)?;
         }
-        let contact = Box::pin(contact_of(&app, &caller, &mailboxes, ticket.customer)).await?;
+        let (contact, user) = Box::pin(contact_of(&app, &caller, &mailboxes, ticket.customer)).await?;
         let details = vec![("email".to_owned(), Some(contact.address.clone()))];
         let files = files.into_iter().map(|TicketFile { name, content }| File { name, bytes: content }).collect();
-        let submission = Submission { contact, subject: ticket.subject, text: ticket.text.unwrap_or_default(), files };
+        let submission =
+            Submission { contact, user, subject: ticket.subject, text: ticket.text.unwrap_or_default(), files };
         let sender = Box::pin(intake.store(submission)).await?;
-        // The response names the customer to whom the directory links this address.
-        lookup::wait_for_reports(&app, caller.site, vec![(sender, details)]).await;
+        if user.is_none() {
+            // The response names the customer to whom the directory links this address.
+            lookup::wait_for_reports(&app, caller.site, vec![(sender, details)]).await;
+        }
     }
     let view = Box::pin(numbered_ticket(&app, caller.site, intake.session())).await?;
     if caller.can_read_conversations() {
@@ -120,13 +123,13 @@ fn choose_mailbox<'a>(mailboxes: &'a [Arc<LiveAccount>], name: Option<&str>) -> 
     })
 }
 
-/// Returns who gets the replies. If that is a user, their details are stored, which links the ticket to them.
+/// Returns who gets the replies. If that is a user, this stores their details and also returns their session.
 async fn contact_of(
     app: &App,
     caller: &Caller,
     mailboxes: &[Arc<LiveAccount>],
     customer: TicketCustomer,
-) -> Result<EmailAddress, Problem> {
+) -> Result<(EmailAddress, Option<SessionId>), Problem> {
     let TicketCustomer { email, user, name } = customer;
     let known = match (&email, &user) {
         (None, Some(user)) => lookup::by_user(app, caller.site, user).await?.and_then(|known| known.email),
@@ -141,10 +144,11 @@ async fn contact_of(
     if mailboxes.iter().any(|mailbox| mailbox.get("address").eq_ignore_ascii_case(&to)) {
         return Err(Problem::refused("customer.email: this is one of your mailboxes: send the customer's address"));
     }
-    if let Some(user) = user {
-        Box::pin(upsert_user(app, caller, user, name.clone(), email)).await?;
-    }
-    Ok(EmailAddress { address: to, name: name.unwrap_or_default() })
+    let session = match user {
+        Some(user) => Some(Box::pin(upsert_user(app, caller, user, name.clone(), email)).await?),
+        None => None,
+    };
+    Ok((EmailAddress { address: to, name: name.unwrap_or_default() }, session))
 }
 
 /// The desk would number the ticket a moment later, when it reaches the queue.

@@ -345,19 +345,19 @@ async fn upsert_values(
     Ok(Upserted { session, values, is_unreported: true })
 }
 
-/// Adds or updates the customer who has this user ID.
+/// Adds or updates the customer who has this user ID, and returns their session.
 pub(crate) async fn upsert_user(
     app: &App,
     caller: &Caller,
     user: String,
     name: Option<String>,
     email: Option<String>,
-) -> Result<(), Problem> {
+) -> Result<SessionId, Problem> {
     let details = [("user", Some(user)), ("name", name), ("email", email)];
     let values = details.into_iter().filter(|(_, text)| text.is_some()).map(|(name, text)| (name.to_owned(), text));
     let Upserted { session, values, .. } = upsert_values(app, caller, None, values.collect()).await?;
     lookup::wait_for_reports(app, caller.site, vec![(session, values)]).await;
-    Ok(())
+    Ok(session)
 }
 
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
