@@ -46,6 +46,10 @@ fn fields(document: &Value, schema: &Value, at: &str, depth: usize, out: &mut BT
         let referenced = document.pointer(path.trim_start_matches('#')).unwrap_or(&Value::Null);
         return fields(document, referenced, at, depth + 1, out);
     }
+    if let Some([reference]) = schema["allOf"].as_array().map(Vec::as_slice) {
+        // Releases have this list or map inline, so the reference must add no depth.
+        return fields(document, reference, at, depth.saturating_sub(1), out);
+    }
     for part in ["allOf", "oneOf", "anyOf"].iter().flat_map(|name| schema[*name].as_array().into_iter().flatten()) {
         fields(document, part, at, depth + 1, out);
     }

@@ -2,6 +2,7 @@
 //! Invariant: the rewritten document accepts the same requests and responses.
 
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use utoipa::openapi::OpenApi;
 
 /// The document as nodes serve it.
@@ -9,7 +10,49 @@ pub fn portable(document: &OpenApi) -> Value {
     let mut document = serde_json::to_value(document).expect("a document is plain data");
     values_of(&mut document["components"]["schemas"]).for_each(rewrite);
     rewrite_inline_schemas(&mut document["paths"]);
+    for name in request_only_schemas(&document["paths"]) {
+        let schemas = &mut document["components"]["schemas"];
+        for (name, collection) in extract_optional_collections(&name, &mut schemas[&name]) {
+            schemas[name] = collection;
+        }
+    }
     document
+}
+
+/// The names of the schemas that are the body of a request, but not of a response.
+fn request_only_schemas(paths: &Value) -> BTreeSet<String> {
+    let name_of = |body: &Value| {
+        let reference = body["content"]["application/json"]["schema"]["$ref"].as_str()?;
+        reference.strip_prefix("#/components/schemas/").map(str::to_owned)
+    };
+    let mut requests = BTreeSet::new();
+    let mut responses = BTreeSet::new();
+    for operation in fields_of(paths).flat_map(fields_of) {
+        requests.extend(name_of(&operation["requestBody"]));
+        responses.extend(fields_of(&operation["responses"]).filter_map(name_of));
+    }
+    &requests - &responses
+}
+
+/// Replaces each optional list or map with a reference inside `allOf`, and returns the schemas that these refer to.
+/// Java clients otherwise send an empty one when the caller omits it, which empties the stored one in an update.
+/// Simpler forms break Python clients: they send `null` if it is allowed, and take an inline `allOf` for an object.
+fn extract_optional_collections(owner: &str, schema: &mut Value) -> Vec<(String, Value)> {
+    let parts = schema.get_mut("allOf").into_iter().flat_map(values_of);
+    let mut extracted: Vec<_> = parts.flat_map(|part| extract_optional_collections(owner, part)).collect();
+    let required = schema["required"].as_array().cloned().unwrap_or_default();
+    for (key, field) in schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+        let is_collection = field["type"] == "array" || (field["type"] == "object" && field["properties"].is_null());
+        if is_collection && !required.contains(&json!(key)) {
+            let name = format!("{owner}_{key}");
+            let mut reference = json!({ "allOf": [{ "$ref": format!("#/components/schemas/{name}") }] });
+            if let Some(description) = field.as_object_mut().and_then(|field| field.shift_remove("description")) {
+                reference["description"] = description;
+            }
+            extracted.push((name, std::mem::replace(field, reference)));
+        }
+    }
+    extracted
 }
 
 fn rewrite_inline_schemas(value: &mut Value) {
@@ -57,6 +100,10 @@ fn has_type(schema: &Map<String, Value>, name: &str) -> bool {
     schema.get("type").is_some_and(|kind| kind == name || kind.get(0).is_some_and(|first| first == name))
 }
 
+fn fields_of(object: &Value) -> impl Iterator<Item = &Value> {
+    object.as_object().into_iter().flat_map(Map::values)
+}
+
 fn values_of(value: &mut Value) -> Box<dyn Iterator<Item = &mut Value> + '_> {
     match value {
         Value::Object(fields) => Box::new(fields.values_mut()),
@@ -90,6 +137,37 @@ mod tests {
         let object = rewritten(json!({ "type": "object", "properties": { "default": field }, "default": null }));
         let field = json!({ "type": "boolean", "description": "Whether it is on. Default: true." });
         assert_eq!(object, json!({ "type": "object", "properties": { "default": field } }));
+    }
+
+    #[test]
+    fn optional_collections_of_a_request_become_references() {
+        let list = json!({ "type": "array", "items": { "type": "string" } });
+        let map = json!({ "type": "object", "additionalProperties": true });
+        let described_map = json!({ "type": "object", "additionalProperties": true, "description": "Headers." });
+        let fields = json!({ "to": list, "cc": list, "headers": described_map, "on": { "type": "boolean" } });
+        let mut schema = json!({ "allOf": [{ "type": "object", "required": ["to"], "properties": fields }] });
+        let extracted: Map<_, _> = extract_optional_collections("Email", &mut schema).into_iter().collect();
+        assert_eq!(json!(extracted), json!({ "Email_cc": list, "Email_headers": map }));
+        let expected = json!({
+            "to": list,
+            "cc": { "allOf": [{ "$ref": "#/components/schemas/Email_cc" }] },
+            "headers": { "allOf": [{ "$ref": "#/components/schemas/Email_headers" }], "description": "Headers." },
+            "on": { "type": "boolean" },
+        });
+        assert_eq!(schema["allOf"][0]["properties"], expected);
+    }
+
+    #[test]
+    fn a_schema_that_is_also_returned_is_not_request_only() {
+        let body = |name: &str| {
+            let schema = json!({ "$ref": format!("#/components/schemas/{name}") });
+            json!({ "content": { "application/json": { "schema": schema } } })
+        };
+        let paths = json!({
+            "/seat": { "put": { "requestBody": body("SeatChange"), "responses": { "200": body("Seat") } } },
+            "/sla": { "put": { "requestBody": body("Sla") }, "get": { "responses": { "200": body("Sla") } } },
+        });
+        assert_eq!(request_only_schemas(&paths), BTreeSet::from(["SeatChange".to_owned()]));
     }
 
     #[test]
