@@ -1,5 +1,5 @@
 //! Converts a JSON object into a line. It accepts what database exports write: `null` for an absent value, numbers as
-//! IDs, and numbers and booleans as attributes.
+//! IDs, times with a fraction, and numbers and booleans as attributes.
 //! Invariant: an error names the field, and quotes no value.
 
 use crate::batch::CAUSE_BYTES_MAX;
@@ -55,6 +55,9 @@ fn convert_numbers(object: &mut Value) {
         if let Some(id) = id_of(&object[name]) {
             object[name] = id.into();
         }
+    }
+    if let Some(at_ms) = object["at_ms"].as_f64().filter(|at_ms| (0.0..EXACT_MAX).contains(at_ms)) {
+        object["at_ms"] = (at_ms as u64).into();
     }
     let Some(Value::Object(attributes)) = object.get_mut("attributes") else { return };
     for value in attributes.values_mut() {
@@ -137,6 +140,17 @@ mod tests {
         ] {
             assert_eq!(parse(exported), Ok(serde_json::from_str(plain).unwrap()));
         }
+    }
+
+    #[test]
+    fn a_time_loses_its_fraction() {
+        let line = |at_ms: &str| {
+            format!(r#"{{"type":"message","id":"9","conversation":"4","at_ms":{at_ms},"from":"system"}}"#)
+        };
+        for exported in ["1700000000123.000000", "1700000000123.456", "1.700000000123e12"] {
+            assert_eq!(parse(&line(exported)), Ok(serde_json::from_str(&line("1700000000123")).unwrap()));
+        }
+        assert_eq!(parse(&line("-1.5")).unwrap_err(), "at_ms: expected a whole number");
     }
 
     #[test]
