@@ -15,6 +15,9 @@ use utoipa::ToSchema;
 
 /// The maximum size of the body, in bytes. In Base64, it holds 25 MiB of files.
 pub const BODY_BYTES_MAX: usize = 36 << 20;
+/// The maximum size of the body without the files' contents. It is checked before parsing, because the parser's values
+/// and errors can take 35 times the memory of their JSON.
+const FIELDS_BYTES_MAX: usize = 256 << 10;
 const SUBJECT_BYTES_MAX: usize = 1_024;
 /// A parser's error can quote a whole value, so it is cut after this many bytes.
 const ERROR_BYTES_MAX: usize = 1_024;
@@ -68,6 +71,13 @@ impl NewTicket {
     /// # Errors
     /// 400 or 422, with the name of the wrong field.
     pub fn parse(json: &[u8]) -> Result<NewTicket, Problem> {
+        if json.len() - content_bytes(json) > FIELDS_BYTES_MAX {
+            let detail = format!(
+                "the body must have at most {FIELDS_BYTES_MAX} bytes besides the files: send a long text as a \
+                file"
+            );
+            return Err(Problem::refused(detail));
+        }
         let mut ticket: NewTicket = json_errors::from_slice(json).map_err(|mut problem| {
             problem.detail.truncate(problem.detail.floor_char_boundary(ERROR_BYTES_MAX));
             problem
@@ -110,6 +120,30 @@ impl TicketFile {
     }
 }
 
+/// The total length of the strings that are the value of a field named `content`.
+fn content_bytes(json: &[u8]) -> usize {
+    let mut total = 0;
+    let mut last_string = &json[..0];
+    let mut is_content = false;
+    let mut bytes = json.iter().enumerate();
+    while let Some((start, byte)) = bytes.next() {
+        if *byte == b'"' {
+            let mut is_escaped = false;
+            let end = bytes.find(|(_, byte)| {
+                let is_end = **byte == b'"' && !is_escaped;
+                is_escaped = **byte == b'\\' && !is_escaped;
+                is_end
+            });
+            last_string = &json[start + 1..end.map_or(json.len(), |(end, _)| end)];
+            total += if is_content { last_string.len() } else { 0 };
+        }
+        if !byte.is_ascii_whitespace() {
+            is_content = *byte == b':' && last_string == b"content";
+        }
+    }
+    total
+}
+
 /// Skips line breaks, which the `base64` command and MIME encoders insert.
 fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let mut bytes = String::deserialize(deserializer)?.into_bytes();
@@ -137,6 +171,18 @@ mod tests {
         assert_eq!(ticket.files.unwrap()[0].content, [0, 255, 254, 128]);
         let ticket = parse("customer", json!({ "email": " ", "user": " 17 ", "name": null })).unwrap();
         assert_eq!((ticket.customer.email, ticket.customer.user.as_deref()), (None, Some("17")));
+    }
+
+    #[test]
+    fn only_the_content_of_files_may_be_large() {
+        let long = "A".repeat(FIELDS_BYTES_MAX);
+        let spaced = format!(r#"{{"name": "a\"\\", "content" : "{long}"}}"#);
+        assert_eq!(content_bytes(spaced.as_bytes()), long.len());
+        assert!(parse("files", json!([{ "name": "a\"\\", "content": long }])).is_ok());
+        for files in [json!(long), json!(["content", long]), json!(vec![["", ""]; FIELDS_BYTES_MAX / 8])] {
+            let detail = parse("files", files).map(drop).unwrap_err().detail;
+            assert!(detail.starts_with("the body must have at most"), "{detail}");
+        }
     }
 
     #[test]
