@@ -166,3 +166,25 @@ async fn channels_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
     ensure!(lines.to_string().contains("hello"), "{lines}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn key_links_a_channels_users_only_if_it_can_read_customers() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let client = &cluster.node(1).client;
+    let narrow = create_key(client, &owner, "narrow", &["channels:write"]).await?;
+    let reader = create_key(client, &owner, "reader", &["channels:write", "conversations:read"]).await?;
+    let secret = format!("whsec_{}", "abcd".repeat(8));
+    let url = format!("http://{client}/replies");
+    for (key, fields, status) in [
+        (&narrow, json!({ "url": url, "secret": secret }), 200),
+        (&narrow, json!({ "link_users": "on" }), 403),
+        (&reader, json!({ "link_users": "on" }), 200),
+        (&narrow, json!({ "url": url, "secret": secret }), 403),
+    ] {
+        let body = json!({ "platform": "api", "fields": fields });
+        let answer = call_any(&cluster, key, "PUT", "/v1/channel-accounts/app", Some(body)).await?;
+        ensure!(answer.status == status, "{fields}: {}", answer.text());
+    }
+    Ok(())
+}

@@ -3,7 +3,8 @@
 
 use super::channel_setup::{self, ChannelFinding, ChannelMenuItem};
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path};
+use actix_web::http::StatusCode;
+use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email::oauth::{self, Provider, REFRESH_TOKEN};
 use channels::{Account, Findings, Settings, platforms};
 use chat::text::is_same;
@@ -18,7 +19,7 @@ use node_channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, 
 use node_helpdesk::bots::{NamePath, change_connector};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Access, Scope};
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
@@ -255,6 +256,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<ChannelAccounts> {
 
 async fn set(
     app: Data<App>,
+    caller: ReqData<Caller>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
     Json(body): Json<ChannelAccountBody>,
@@ -265,6 +267,10 @@ async fn set(
     account.settings.allows_timed_keys |= old.is_none() && app.cluster.has(Feature::TimedKeys);
     let backlog_since_ms = body.backlog_since_ms;
     update(&mut account, body)?;
+    // Whoever has the secret can write as any user, and get their stored details in the texts of bots and rules.
+    if account.get("link_users") == "on" && !caller.can_read_conversations() {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "link_users also requires the scope conversations:read"));
+    }
     validate(&app, &account)?;
     if let Some(since_ms) = backlog_since_ms {
         account.settings.backlog = Some(backlog::request(&app, &account, since_ms)?);
