@@ -13,6 +13,8 @@ const RELEASES: [u16; 4] = [1, 3, 4, 5];
 /// The files of a release, with one name per line. From version 4 on, they omit the names of earlier releases.
 const FILES: [&str; 6] =
     ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt", "variables.txt", "socket.txt"];
+/// Releases up to version 5 were recorded to a depth of 6. A schema that has since been given a name adds a level.
+const DEPTH_MAX: usize = 12;
 
 /// Returns routes, parameters, fields and successful statuses of an OpenAPI document, one per entry.
 fn routes(document: &Value) -> BTreeSet<String> {
@@ -39,16 +41,12 @@ fn routes(document: &Value) -> BTreeSet<String> {
 
 /// Collects the names and enum values of a schema's fields, through references and compositions.
 fn fields(document: &Value, schema: &Value, at: &str, depth: usize, out: &mut BTreeSet<String>) {
-    if depth > 6 {
+    if depth > DEPTH_MAX {
         return;
     }
     if let Some(path) = schema["$ref"].as_str() {
         let referenced = document.pointer(path.trim_start_matches('#')).unwrap_or(&Value::Null);
         return fields(document, referenced, at, depth + 1, out);
-    }
-    if let Some([reference]) = schema["allOf"].as_array().map(Vec::as_slice) {
-        // Releases have this list or map inline, so the reference must add no depth.
-        return fields(document, reference, at, depth.saturating_sub(1), out);
     }
     for part in ["allOf", "oneOf", "anyOf"].iter().flat_map(|name| schema[*name].as_array().into_iter().flatten()) {
         fields(document, part, at, depth + 1, out);
