@@ -32,7 +32,16 @@ pub struct Writer {
 /// Why a server did not deliver a file.
 enum Failure {
     Refused(String),
+    Unavailable(String),
     Interrupted(String),
+}
+
+/// The result of a download.
+pub enum Downloaded {
+    Stored(File),
+    /// A later run may get the file. Until then, a message that lists it is not imported.
+    Postponed(File),
+    Refused,
 }
 
 impl Writer {
@@ -102,32 +111,39 @@ impl Writer {
         }
     }
 
-    /// Downloads a file, unless an earlier run did. Returns `None` with a warning if that fails.
-    pub fn download(&mut self, api: &Api, url_path: &str, id: &str, name: &str) -> anyhow::Result<Option<File>> {
-        let path = format!("{FILES_DIR}/{:032x}", hash(id));
-        if !self.dir.join(&path).exists() {
+    /// Downloads a file, unless an earlier run did. A failure is a warning.
+    pub fn download(&mut self, api: &Api, url_path: &str, id: &str, name: &str) -> anyhow::Result<Downloaded> {
+        let name = Some(one_line(name, HEADER_BYTES_MAX)).filter(|name| !name.is_empty());
+        let file = File { path: format!("{FILES_DIR}/{:032x}", hash(id)), name: name.unwrap_or_else(|| "file".into()) };
+        if !self.dir.join(&file.path).exists() {
             // A download that breaks off is tried again.
             let mut failure = self.fetch(api, url_path)?;
             if matches!(failure, Some(Failure::Interrupted(_))) {
                 failure = self.fetch(api, url_path)?;
             }
-            if let Some(Failure::Refused(cause) | Failure::Interrupted(cause)) = failure {
+            if let Some(failure) = failure {
+                let (cause, result) = match failure {
+                    Failure::Refused(cause) => (cause, Downloaded::Refused),
+                    Failure::Unavailable(cause) | Failure::Interrupted(cause) => (cause, Downloaded::Postponed(file)),
+                };
                 self.warn(&format!("the file {id} cannot be downloaded: {cause}"));
-                return Ok(None);
+                return Ok(result);
             }
-            std::fs::rename(self.dir.join(PARTIAL_FILE), self.dir.join(&path))?;
+            std::fs::rename(self.dir.join(PARTIAL_FILE), self.dir.join(&file.path))?;
         }
-        self.is_new("file", &path);
-        let name = Some(one_line(name, HEADER_BYTES_MAX)).filter(|name| !name.is_empty());
-        Ok(Some(File { path, name: name.unwrap_or_else(|| "file".to_owned()) }))
+        self.is_new("file", &file.path);
+        Ok(Downloaded::Stored(file))
     }
 
     /// Downloads into the partial file. Only a failure of the disk is an error.
     fn fetch(&self, api: &Api, url_path: &str) -> anyhow::Result<Option<Failure>> {
         let mut body = match api.download(url_path) {
             Ok(Ok(body)) => body,
+            Ok(Err(refusal)) if matches!(refusal.status, 408 | 429 | 500..) => {
+                return Ok(Some(Failure::Unavailable(refusal.detail)));
+            }
             Ok(Err(refusal)) => return Ok(Some(Failure::Refused(refusal.detail))),
-            Err(error) => return Ok(Some(Failure::Refused(error.root_cause().to_string()))),
+            Err(error) => return Ok(Some(Failure::Unavailable(error.root_cause().to_string()))),
         };
         let mut file = create(&self.dir.join(PARTIAL_FILE))?;
         let mut buffer = vec![0; BUFFER_BYTES];
@@ -220,8 +236,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         for expected in [None, Some("text")] {
             let mut writer = Writer::create(dir.path(), "test").unwrap();
-            let file = writer.download(&api, "/a", "a", "a.txt").unwrap();
-            let text = file.map(|file| std::fs::read_to_string(dir.path().join(file.path)).unwrap());
+            let text = match writer.download(&api, "/a", "a", "a.txt").unwrap() {
+                Downloaded::Stored(file) => Some(std::fs::read_to_string(dir.path().join(file.path)).unwrap()),
+                Downloaded::Postponed(file) => std::fs::read_to_string(dir.path().join(file.path)).ok(),
+                Downloaded::Refused => panic!("the message would be imported without its file"),
+            };
             assert_eq!((text.as_deref(), writer.finish().unwrap()), (expected, u64::from(expected.is_none())));
         }
     }

@@ -10,7 +10,7 @@ mod variables;
 
 use crate::api::{Answer, Api, Refusal, items, text};
 use crate::format::{Line, Message};
-use crate::writer::Writer;
+use crate::writer::{Downloaded, Writer};
 use anyhow::{Context, anyhow};
 use lists::{CONTACTS, CONVERSATIONS, List};
 use percent_encoding::percent_decode_str;
@@ -221,7 +221,8 @@ impl Download<'_> {
             let name = path.split('?').next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
             let name = percent_decode_str(name).decode_utf8_lossy();
             let id = format!("{} of {}/app/accounts/{}", file["id"], self.account.api.base, self.account.id);
-            if let Some(file) = self.out.download(self.account.api, path, &id, &name)? {
+            let downloaded = self.out.download(self.account.api, path, &id, &name)?;
+            if let Downloaded::Stored(file) | Downloaded::Postponed(file) = downloaded {
                 message.files.push(file);
                 return Ok(());
             }

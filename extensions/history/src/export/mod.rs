@@ -8,7 +8,7 @@ mod reader;
 use crate::api::{Api, Refusal, items, text};
 use crate::check::DETAILS;
 use crate::format::{Agent, Canned, Conversation, Customer, EXPORT_SOURCE, Headers, Label, Line, State};
-use crate::writer::Writer;
+use crate::writer::{Downloaded, Writer};
 use anyhow::ensure;
 use chat::RESERVED_ATTRIBUTES;
 use events::Segment;
@@ -184,8 +184,8 @@ impl<'a> Exporter<'a> {
                 for file in files {
                     let (file_id, name) = (format!("{session}/{}", text(&file["id"])), text(&file["name"]));
                     match self.out.download(self.api, &text(&file["url"]), &file_id, &name)? {
-                        Some(file) => message.files.push(file),
-                        None => self.reader.wait_for_cluster()?,
+                        Downloaded::Stored(file) => message.files.push(file),
+                        Downloaded::Postponed(_) | Downloaded::Refused => self.reader.wait_for_cluster()?,
                     }
                 }
                 message.conversation.clone_from(&id);
