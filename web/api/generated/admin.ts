@@ -1014,10 +1014,11 @@ export interface components {
         Webhook: {
             details?: boolean;
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+            kinds?: components["schemas"]["Webhook_kinds"];
             on?: boolean;
             url: string;
         };
+        Webhook_kinds: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
         Webhooks: {
             webhooks: components["schemas"]["WebhookView"][];
         };

@@ -129,10 +129,11 @@ export interface components {
         };
         readonly AssistTask: "draft" | "rewrite" | "summary" | "translate";
         readonly AttributeBody: {
-            readonly options?: readonly string[];
+            readonly options?: components["schemas"]["AttributeBody_options"];
             readonly title?: string;
             readonly type: components["schemas"]["Kind"];
         };
+        readonly AttributeBody_options: readonly string[];
         readonly Attributes: {
             readonly attributes: readonly components["schemas"]["AttributeView"][];
         };
@@ -205,8 +206,9 @@ export interface components {
             readonly on?: boolean;
             readonly order?: number;
             readonly trigger: components["schemas"]["AutomationTrigger"];
-            readonly when?: readonly components["schemas"]["AutomationCondition"][];
+            readonly when?: components["schemas"]["AutomationSettings_when"];
         };
+        readonly AutomationSettings_when: readonly components["schemas"]["AutomationCondition"][];
         readonly AutomationTarget: {
             readonly agent?: string | null;
             readonly team?: string | null;
@@ -248,13 +250,15 @@ export interface components {
             readonly body?: string;
             readonly method?: components["schemas"]["BotActionMethod"];
             readonly not_found?: string;
-            readonly results?: readonly components["schemas"]["BotActionResult"][];
+            readonly results?: components["schemas"]["BotActionBody_results"];
             readonly url?: string;
         } & {
-            readonly headers?: {
-                readonly [key: string]: string;
-            };
+            readonly headers?: components["schemas"]["BotActionBody_headers"];
         };
+        readonly BotActionBody_headers: {
+            readonly [key: string]: string;
+        };
+        readonly BotActionBody_results: readonly components["schemas"]["BotActionResult"][];
         readonly BotActionList: {
             readonly actions: readonly components["schemas"]["BotActionView"][];
         };
@@ -296,12 +300,13 @@ export interface components {
             readonly name: string;
         };
         readonly BotAnswerBody: {
-            readonly choices?: readonly string[];
+            readonly choices?: components["schemas"]["BotAnswerBody_choices"];
             readonly handoff?: boolean;
             readonly question_seq: number;
             readonly team?: string | null;
             readonly text?: string;
         };
+        readonly BotAnswerBody_choices: readonly string[];
         readonly BotConfusion: {
             readonly count: number;
             readonly example: string;
@@ -352,20 +357,26 @@ export interface components {
             readonly instructions?: string;
             readonly llm?: string | null;
             readonly llm_decides?: boolean;
-            readonly menu?: readonly string[];
+            readonly menu?: components["schemas"]["BotSettings_menu"];
             readonly on?: boolean;
-            readonly patterns?: readonly components["schemas"]["EntityPattern"][];
-            readonly phrases?: readonly components["schemas"]["BotPhrase"][];
-            readonly plugins?: readonly string[];
+            readonly patterns?: components["schemas"]["BotSettings_patterns"];
+            readonly phrases?: components["schemas"]["BotSettings_phrases"];
+            readonly plugins?: components["schemas"]["BotSettings_plugins"];
             readonly priority?: number;
             readonly source_links?: boolean;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
-            readonly texts?: readonly components["schemas"]["BotText"][];
+            readonly texts?: components["schemas"]["BotSettings_texts"];
             readonly threshold?: number;
             readonly webhook?: boolean;
-            readonly when?: readonly components["schemas"]["ConditionView"][];
+            readonly when?: components["schemas"]["BotSettings_when"];
         };
+        readonly BotSettings_menu: readonly string[];
+        readonly BotSettings_patterns: readonly components["schemas"]["EntityPattern"][];
+        readonly BotSettings_phrases: readonly components["schemas"]["BotPhrase"][];
+        readonly BotSettings_plugins: readonly string[];
+        readonly BotSettings_texts: readonly components["schemas"]["BotText"][];
+        readonly BotSettings_when: readonly components["schemas"]["ConditionView"][];
         readonly BotSteps: {
             readonly entities?: boolean;
             readonly knowledge?: boolean;
@@ -480,9 +491,7 @@ export interface components {
             readonly backlog_since_ms?: number | null;
             readonly base_url?: string | null;
             readonly display_name?: string | null;
-            readonly fields?: {
-                readonly [key: string]: string;
-            };
+            readonly fields?: components["schemas"]["ChannelAccountBody_fields"];
             readonly handoff_text?: string | null;
             readonly menu?: readonly components["schemas"]["ChannelMenuItem"][] | null;
             readonly on?: boolean | null;
@@ -490,6 +499,9 @@ export interface components {
             readonly rating_text?: string | null;
             readonly use_proxy?: boolean | null;
             readonly welcome_text?: string | null;
+        };
+        readonly ChannelAccountBody_fields: {
+            readonly [key: string]: string;
         };
         readonly ChannelAccounts: {
             readonly accounts: readonly components["schemas"]["ChannelAccount"][];
@@ -614,15 +626,16 @@ export interface components {
         readonly ConnectorBody: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: {
-                readonly [key: string]: unknown;
-            };
+            readonly extra?: components["schemas"]["ConnectorBody_extra"];
             readonly format?: components["schemas"]["LlmFormat"];
             readonly model?: string;
             readonly on?: boolean;
             readonly url?: string;
         } & {
             readonly key?: string;
+        };
+        readonly ConnectorBody_extra: {
+            readonly [key: string]: unknown;
         };
         readonly ConnectorList: {
             readonly connectors: readonly components["schemas"]["ConnectorView"][];
@@ -757,12 +770,13 @@ export interface components {
             readonly visitor: string;
         };
         readonly CustomerBody: {
-            readonly attributes?: {
-                readonly [key: string]: unknown;
-            };
+            readonly attributes?: components["schemas"]["CustomerBody_attributes"];
             readonly email?: string | null;
             readonly name?: string | null;
             readonly phone?: string | null;
+        };
+        readonly CustomerBody_attributes: {
+            readonly [key: string]: unknown;
         };
         readonly CustomerIdentity: {
             readonly details: components["schemas"]["Customer"];
@@ -847,10 +861,11 @@ export interface components {
         };
         readonly DryRunBody: {
             readonly channel?: components["schemas"]["ChannelName"] | null;
-            readonly facts?: {
-                readonly [key: string]: string;
-            };
+            readonly facts?: components["schemas"]["DryRunBody_facts"];
             readonly team?: string | null;
+        };
+        readonly DryRunBody_facts: {
+            readonly [key: string]: string;
         };
         readonly DryRunView: {
             readonly closed_until_ms?: number | null;
@@ -893,10 +908,12 @@ export interface components {
             readonly verified: boolean;
         };
         readonly EmailRecipients: {
-            readonly bcc?: readonly string[];
-            readonly cc?: readonly string[];
+            readonly bcc?: components["schemas"]["EmailRecipients_bcc"];
+            readonly cc?: components["schemas"]["EmailRecipients_cc"];
             readonly to: readonly string[];
         };
+        readonly EmailRecipients_bcc: readonly string[];
+        readonly EmailRecipients_cc: readonly string[];
         readonly EmailThreadView: {
             readonly always_allowed: boolean;
             readonly cc: readonly string[];
@@ -1084,9 +1101,11 @@ export interface components {
         readonly ExperimentSettings: {
             readonly goal?: string | null;
             readonly on?: boolean;
-            readonly variants?: readonly components["schemas"]["ExperimentVariant"][];
-            readonly when?: readonly components["schemas"]["ConditionView"][];
+            readonly variants?: components["schemas"]["ExperimentSettings_variants"];
+            readonly when?: components["schemas"]["ExperimentSettings_when"];
         };
+        readonly ExperimentSettings_variants: readonly components["schemas"]["ExperimentVariant"][];
+        readonly ExperimentSettings_when: readonly components["schemas"]["ConditionView"][];
         readonly ExperimentVariant: {
             readonly bot?: string | null;
             readonly greeting?: {
@@ -1317,19 +1336,24 @@ export interface components {
         };
         readonly Kind: "text" | "number" | "boolean" | "date" | "choice";
         readonly KnowledgeEntry: {
-            readonly actions?: readonly components["schemas"]["EntryAction"][];
+            readonly actions?: components["schemas"]["KnowledgeEntry_actions"];
             readonly agents_only?: boolean;
             readonly answer: string;
-            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
-            readonly bots?: readonly string[];
-            readonly buttons?: readonly components["schemas"]["EntryButton"][];
+            readonly ask?: components["schemas"]["KnowledgeEntry_ask"];
+            readonly bots?: components["schemas"]["KnowledgeEntry_bots"];
+            readonly buttons?: components["schemas"]["KnowledgeEntry_buttons"];
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
             readonly public?: boolean;
-            readonly questions?: readonly string[];
+            readonly questions?: components["schemas"]["KnowledgeEntry_questions"];
             readonly source?: components["schemas"]["EntrySource"] | null;
         };
+        readonly KnowledgeEntry_actions: readonly components["schemas"]["EntryAction"][];
+        readonly KnowledgeEntry_ask: readonly components["schemas"]["EntryPrompt"][];
+        readonly KnowledgeEntry_bots: readonly string[];
+        readonly KnowledgeEntry_buttons: readonly components["schemas"]["EntryButton"][];
+        readonly KnowledgeEntry_questions: readonly string[];
         readonly LabelBody: {
             readonly label: string;
             readonly on?: boolean;
@@ -1566,15 +1590,16 @@ export interface components {
             readonly name: string;
         };
         readonly NewCustomer: {
-            readonly attributes?: {
-                readonly [key: string]: unknown;
-            };
+            readonly attributes?: components["schemas"]["NewCustomer_attributes"];
             readonly clear?: readonly string[] | null;
             readonly email?: string | null;
             readonly name?: string | null;
             readonly phone?: string | null;
             readonly session?: string | null;
             readonly user?: string | null;
+        };
+        readonly NewCustomer_attributes: {
+            readonly [key: string]: unknown;
         };
         readonly NewDevice: {
             readonly name: string;
@@ -1728,19 +1753,23 @@ export interface components {
             readonly old: string;
         };
         readonly PluginBody: {
-            readonly config?: {
-                readonly [key: string]: string;
-            };
-            readonly events?: readonly string[];
+            readonly config?: components["schemas"]["PluginBody_config"];
+            readonly events?: components["schemas"]["PluginBody_events"];
             readonly filter?: boolean;
             readonly give_up_s?: number;
-            readonly hosts?: readonly string[];
+            readonly hosts?: components["schemas"]["PluginBody_hosts"];
             readonly on?: boolean;
             readonly on_filter_error?: components["schemas"]["OnFilterError"];
         } & {
-            readonly secrets?: {
-                readonly [key: string]: components["schemas"]["PluginSecret"];
-            };
+            readonly secrets?: components["schemas"]["PluginBody_secrets"];
+        };
+        readonly PluginBody_config: {
+            readonly [key: string]: string;
+        };
+        readonly PluginBody_events: readonly string[];
+        readonly PluginBody_hosts: readonly string[];
+        readonly PluginBody_secrets: {
+            readonly [key: string]: components["schemas"]["PluginSecret"];
         };
         readonly PluginError: {
             readonly at_ms: number;
@@ -2042,10 +2071,13 @@ export interface components {
         };
         readonly SeatChange: {
             readonly capacity?: number;
-            readonly channels?: readonly components["schemas"]["ChannelLimit"][];
-            readonly skills?: readonly string[];
-            readonly teams?: readonly string[];
+            readonly channels?: components["schemas"]["SeatChange_channels"];
+            readonly skills?: components["schemas"]["SeatChange_skills"];
+            readonly teams?: components["schemas"]["SeatChange_teams"];
         };
+        readonly SeatChange_channels: readonly components["schemas"]["ChannelLimit"][];
+        readonly SeatChange_skills: readonly string[];
+        readonly SeatChange_teams: readonly string[];
         readonly SeatOfMine: {
             readonly agent: string;
             readonly connected: boolean;
@@ -2080,8 +2112,8 @@ export interface components {
             readonly url: string;
         };
         readonly SendBody: {
-            readonly attachments?: readonly string[];
-            readonly choices?: readonly string[];
+            readonly attachments?: components["schemas"]["SendBody_attachments"];
+            readonly choices?: components["schemas"]["SendBody_choices"];
             readonly edit?: components["schemas"]["EditBody"] | null;
             readonly encrypted?: components["schemas"]["Envelope"] | null;
             readonly label?: components["schemas"]["LabelBody"] | null;
@@ -2093,9 +2125,11 @@ export interface components {
             readonly snooze?: components["schemas"]["SnoozeBody"] | null;
             readonly text?: string | null;
         };
+        readonly SendBody_attachments: readonly string[];
+        readonly SendBody_choices: readonly string[];
         readonly SendEmailBody: {
-            readonly attachments?: readonly string[];
-            readonly bcc?: readonly string[];
+            readonly attachments?: components["schemas"]["SendEmailBody_attachments"];
+            readonly bcc?: components["schemas"]["SendEmailBody_bcc"];
             readonly cc?: readonly string[] | null;
             readonly quote?: boolean | null;
             readonly reply_to?: number | null;
@@ -2104,6 +2138,8 @@ export interface components {
             readonly text?: string;
             readonly to?: readonly string[] | null;
         };
+        readonly SendEmailBody_attachments: readonly string[];
+        readonly SendEmailBody_bcc: readonly string[];
         readonly SenderTest: {
             readonly arrived: boolean;
             readonly authserv?: string | null;
@@ -2292,12 +2328,13 @@ export interface components {
             readonly discover?: boolean;
             readonly headings?: boolean;
             readonly on?: boolean;
-            readonly prefixes?: readonly string[];
+            readonly prefixes?: components["schemas"]["SourceSettings_prefixes"];
             readonly refresh_h?: number;
             readonly robots?: boolean;
             readonly url?: string;
             readonly visibility?: components["schemas"]["EntryVisibility"];
         };
+        readonly SourceSettings_prefixes: readonly string[];
         readonly SourceView: {
             readonly discover?: boolean;
             readonly headings?: boolean;
@@ -2530,12 +2567,14 @@ export interface components {
             readonly width?: number;
         };
         readonly ValuesBody: {
-            readonly conversation?: {
-                readonly [key: string]: unknown;
-            };
-            readonly visitor?: {
-                readonly [key: string]: unknown;
-            };
+            readonly conversation?: components["schemas"]["ValuesBody_conversation"];
+            readonly visitor?: components["schemas"]["ValuesBody_visitor"];
+        };
+        readonly ValuesBody_conversation: {
+            readonly [key: string]: unknown;
+        };
+        readonly ValuesBody_visitor: {
+            readonly [key: string]: unknown;
         };
         readonly VariantMetrics: {
             readonly chatted?: components["schemas"]["Estimate"] | null;
@@ -2590,10 +2629,11 @@ export interface components {
         readonly Webhook: {
             readonly details?: boolean;
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+            readonly kinds?: components["schemas"]["Webhook_kinds"];
             readonly on?: boolean;
             readonly url: string;
         };
+        readonly Webhook_kinds: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
         readonly WebhookCustomer: {
             readonly email?: string | null;
             readonly id: string;
@@ -2695,9 +2735,10 @@ export interface components {
         readonly WhatsappTemplateBody: {
             readonly language: string;
             readonly name: string;
-            readonly variables?: {
-                readonly [key: string]: string;
-            };
+            readonly variables?: components["schemas"]["WhatsappTemplateBody_variables"];
+        };
+        readonly WhatsappTemplateBody_variables: {
+            readonly [key: string]: string;
         };
         readonly WhatsappTemplates: {
             readonly templates: readonly components["schemas"]["WhatsappTemplate"][];
