@@ -27,9 +27,9 @@ pub mod rating;
 mod recall;
 mod review;
 mod successor;
-mod user_link;
 /// Approved messages with variables.
 pub mod templates;
+mod user_link;
 pub mod window;
 
 mod check;

@@ -37,12 +37,12 @@ pub mod verdict;
 pub(crate) use guard::OperatorGuard;
 pub use routes::table;
 
-use node_services::http::portable_openapi::portable;
 use actix_web::ResponseError;
 use actix_web::web::{self, Json, ServiceConfig};
 use node_base::http::problem::Problem;
 use node_services::http::extractors::limits;
 use node_services::http::openapi::build_document;
+use node_services::http::portable_openapi::portable;
 use node_services::http::registry::{authenticated, register, register_authenticated, register_public};
 use node_services::http::route::{Route, role_name};
 use std::sync::LazyLock;
