@@ -1,8 +1,17 @@
 //! Finds the JSON examples in the guides in `docs`, and pairs each with the route that precedes it.
 
-/// The guides that document the site API.
-pub const GUIDES: [&str; 6] = [
+/// The guides that document the site API. The examples run in this order, and later ones depend on earlier ones.
+pub const GUIDES: [&str; 15] = [
     "REST.md",
+    "api/accounts.md",
+    "api/conversations.md",
+    "api/tickets.md",
+    "api/routing.md",
+    "api/automation.md",
+    "api/customers.md",
+    "api/widget.md",
+    "api/retention.md",
+    "api/search.md",
     "operate/email.md",
     "reference/attachments.md",
     "reference/reports.md",
