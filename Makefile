@@ -173,6 +173,7 @@ verify: setup ## check formatting, lints, licenses and project rules without cha
 	cargo fmt --all --check
 	python3 scripts/tidy.py
 	python3 scripts/limits_tables.py --check
+	python3 scripts/metrics_reference.py --check
 	scripts/lint-scripts.sh
 	python3 -B scripts/test_source_times.py
 	cargo deny --locked --log-level error check -D unmatched-skip -D unnecessary-skip -D license-exception-not-encountered licenses bans sources
@@ -202,10 +203,11 @@ screenshots: build setup ## regenerate the screenshots in docs/images, in Englis
 	@cd web && npx vitest run --config screenshots/vitest.config.ts $(ARGS)
 
 .PHONY: fix
-fix: setup ## format the code, generate the tables of limits and lower the numbers in scripts/tidy-exceptions.txt
+fix: setup ## format the code, generate the tables of limits and metrics, and lower the numbers in scripts/tidy-exceptions.txt
 	cargo fmt --all
 	cd web && npx biome check --write .
 	python3 scripts/limits_tables.py
+	python3 scripts/metrics_reference.py
 	python3 scripts/tidy.py --fix
 
 SEED ?= 1
