@@ -56,7 +56,6 @@ BESIDE = {
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")
 MAY_USE_ALL = ["bench", "chaos-tests", "harness", "in-process", "week"]
 
-FEATURE_STATES = ["works", "partly", "not yet"]
 ADR_SECTIONS = ["Context", "Decision", "Consequences"]
 
 
@@ -350,17 +349,13 @@ def table_rows(text):
 
 
 def check_features():
-    """Every feature that is listed as working must link to its documentation."""
+    """Every feature must link to its documentation."""
     path = "docs/FEATURES.md"
     for number, cells in table_rows(read(path)):
-        if len(cells) != 3 or cells[0] == "Feature":
-            if len(cells) != 3:
-                yield f"{path}:{number}: a row must have three cells: feature, state, page"
-            continue
-        if cells[1] not in FEATURE_STATES:
-            yield f"{path}:{number}: state `{cells[1]}` must be one of {', '.join(FEATURE_STATES)}"
-        elif cells[1] == "works" and "](" not in cells[2]:
-            yield f"{path}:{number}: a working feature must link to its documentation"
+        if len(cells) != 2:
+            yield f"{path}:{number}: a row must have two cells: feature, page"
+        elif cells[0] != "Feature" and "](" not in cells[1]:
+            yield f"{path}:{number}: a feature must link to its documentation"
 
 
 def check_adrs():
