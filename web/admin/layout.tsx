@@ -8,6 +8,7 @@ import { MenuItem, MenuRoot } from '../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
 import { EmptyState } from './components/section.tsx'
+import { HelpContext } from './help.ts'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
 import { groupsFor, sections } from './sections.ts'
@@ -70,7 +71,9 @@ export function Layout() {
       <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
         {SECTIONS_WITH_OFFERS.includes(sectionId) && <OfferBanner />}
-        <section.View key={section.id} failed={<LoadFailure />} />
+        <HelpContext.Provider value={section.help}>
+          <section.View key={section.id} failed={<LoadFailure />} />
+        </HelpContext.Provider>
       </main>
       <SettingSearch isOpen={isSearchOpen} setOpen={setSearchOpen} />
       <ConfirmDialog page={sectionId} />

@@ -5,6 +5,8 @@ import { bubble } from '../ui/action-icons.ts'
 import { bolt, chart, inbox, shield, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { findLast } from '../ui/list.ts'
+import type { HelpTarget } from '../ui/manual.ts'
+import { helpBySection } from './help.ts'
 import { link, robot } from './icons.ts'
 import type { AdminKey } from './words.ts'
 
@@ -14,6 +16,7 @@ export interface Section {
   name: AdminKey
   /** The roles that can open the section. */
   roles: readonly Role[]
+  help: HelpTarget
   View: ReturnType<typeof lazy<object>>
 }
 
@@ -28,10 +31,16 @@ export const ADMINS: readonly Role[] = ['admin', 'owner']
 const SUPERVISORS: readonly Role[] = ['supervisor', ...ADMINS]
 const REPORT_READERS: readonly Role[] = ['viewer', ...SUPERVISORS]
 
-const section = (id: string, name: AdminKey, load: Parameters<typeof lazy<object>>[0], roles = ADMINS): Section => ({
+const section = (
+  id: keyof typeof helpBySection,
+  name: AdminKey,
+  load: Parameters<typeof lazy<object>>[0],
+  roles = ADMINS,
+): Section => ({
   id,
   name,
   roles,
+  help: helpBySection[id],
   View: lazy<object>(load),
 })
 

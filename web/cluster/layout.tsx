@@ -3,6 +3,8 @@ import { logout, menu, theme } from '../ui/console-icons.ts'
 import { Icon } from '../ui/icon.tsx'
 import { close, desk } from '../ui/icons.ts'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
+import { SectionHelp } from './components/section-help.tsx'
+import { HelpContext, helpBySection } from './help.ts'
 import { sections } from './sections.ts'
 import { roleIncludes, useClusterSession } from './use-cluster.ts'
 import { useWords } from './words.ts'
@@ -28,24 +30,27 @@ export function Layout() {
     }
   }, [])
   return (
-    <div class={`cluster ${isMenuOpen ? 'has-menu' : ''}`}>
-      <header class="topbar">
-        <button
-          type="button"
-          class="icon-button"
-          aria-label={t(isMenuOpen ? 'close' : 'cluster.menu')}
-          aria-expanded={isMenuOpen}
-          onClick={() => setMenuOpen(!isMenuOpen)}
-        >
-          <Icon path={isMenuOpen ? close : menu} />
-        </button>
-        <span class="truncate">{t(section.name)}</span>
-      </header>
-      <Navigation currentId={section.id} />
-      <main class="pane" aria-label={t(section.name)}>
-        <section.View />
-      </main>
-    </div>
+    <HelpContext.Provider value={helpBySection[section.id]}>
+      <div class={`cluster ${isMenuOpen ? 'has-menu' : ''}`}>
+        <header class="topbar">
+          <button
+            type="button"
+            class="icon-button"
+            aria-label={t(isMenuOpen ? 'close' : 'cluster.menu')}
+            aria-expanded={isMenuOpen}
+            onClick={() => setMenuOpen(!isMenuOpen)}
+          >
+            <Icon path={isMenuOpen ? close : menu} />
+          </button>
+          <span class="truncate">{t(section.name)}</span>
+          <SectionHelp />
+        </header>
+        <Navigation currentId={section.id} />
+        <main class="pane" aria-label={t(section.name)}>
+          <section.View />
+        </main>
+      </div>
+    </HelpContext.Provider>
   )
 }
 

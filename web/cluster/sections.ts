@@ -8,6 +8,7 @@ import { Audit } from './audit/audit.tsx'
 import { Backups } from './backups/backups.tsx'
 import { Certificates } from './certificates/certificates.tsx'
 import { Drills } from './drills/drills.tsx'
+import type { helpBySection } from './help.ts'
 import { braces, gauge, key, lines, play, server, settings, trace, upgrade } from './icons.ts'
 import { Load } from './load/load.tsx'
 import { Overview } from './overview/overview.tsx'
@@ -20,7 +21,7 @@ import { Upgrade } from './upgrade/upgrade.tsx'
 import type { ClusterKey } from './words.ts'
 
 interface Section {
-  id: string
+  id: keyof typeof helpBySection
   name: ClusterKey
   icon: string
   /** The lowest role that may open the section. */

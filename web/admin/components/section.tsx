@@ -1,10 +1,13 @@
 import type { ComponentChildren } from 'preact'
+import { useContext } from 'preact/hooks'
+import { HelpLink } from '../../ui/help-link.tsx'
+import { HelpContext } from '../help.ts'
 import type { Resource } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
 
-/** The title of a section. `children` are its action buttons. */
+/** The title of a section, with a link to the manual at level 1. `children` are its action buttons. */
 export function SectionTitle({
   children,
   text,
@@ -14,10 +17,13 @@ export function SectionTitle({
   level?: 1 | 2
   children?: ComponentChildren
 }) {
+  const t = useWords()
+  const help = useContext(HelpContext)
   const Heading = level === 1 ? 'h1' : 'h2'
   return (
     <header class="title">
       <Heading>{text}</Heading>
+      {level === 1 && help && <HelpLink target={help} label={t('manual.help')} />}
       <span class="spacer" />
       {children}
     </header>

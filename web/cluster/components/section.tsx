@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useWords } from '../words.ts'
 import { ErrorMessage } from './error-message.tsx'
+import { SectionHelp } from './section-help.tsx'
 import type { Resource } from './use-resource.ts'
 
 interface SectionProps {
@@ -17,6 +18,7 @@ export function Section({ title, description, actions, children }: SectionProps)
     <>
       <header class="title">
         <h1>{title}</h1>
+        <SectionHelp />
         <span class="spacer" />
         {actions}
       </header>

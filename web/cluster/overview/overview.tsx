@@ -1,4 +1,5 @@
 import { AddNode } from '../actions/add-node.tsx'
+import { SectionHelp } from '../components/section-help.tsx'
 import { useCluster } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { EncryptionCard } from './encryption-card.tsx'
@@ -16,6 +17,7 @@ export function Overview() {
     <>
       <header class="title">
         <h1>{t('cluster.nodes')}</h1>
+        <SectionHelp />
         <span class="spacer" />
         <AddNode />
       </header>

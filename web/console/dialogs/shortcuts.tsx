@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks'
 import { FORMATS } from '../../ui/format/formatting.ts'
+import { HelpLink } from '../../ui/help-link.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { keyLabels } from '../../ui/keys.ts'
 import { COMMANDS, type Command } from '../commands.ts'
+import { consoleHelp } from '../help.ts'
 import { useScreen } from '../use-screen.ts'
 import { hasSingleKeyShortcuts, setSingleKeyShortcuts } from '../use-shortcuts.ts'
 import { Modal } from './picker.tsx'
@@ -31,8 +33,9 @@ export function ShortcutsDialog() {
     <Modal label={t('shortcuts.title')} class="sheet">
       <header class="bar">
         <h2>{t('shortcuts.title')}</h2>
+        <HelpLink target={consoleHelp} label={t('shortcuts.help')} />
         <span class="spacer" />
-        <button type="button" class="icon-button" aria-label={t('close')} onClick={() => screen.open(null)}>
+        <button type="button" class="icon-button" aria-label={t('close')} data-first onClick={() => screen.open(null)}>
           <Icon path={close} />
         </button>
       </header>

@@ -83,6 +83,7 @@ export const dialogsEn = {
     'Notifications are blocked for this page. Allow them in your browser settings, then try again.',
   'notifications.failed': "Couldn't turn on notifications. Try again in a moment.",
 
+  'shortcuts.help': 'Help',
   'shortcuts.title': 'Keyboard shortcuts',
   'shortcuts.inbox': 'Inbox',
   'shortcuts.conversation': 'Conversation',

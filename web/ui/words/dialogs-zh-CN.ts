@@ -80,6 +80,7 @@ export const dialogsZhCN: Record<keyof typeof dialogsEn, Word> = {
   'notifications.blocked': '浏览器已屏蔽此页面的通知，请在浏览器设置中允许后重试',
   'notifications.failed': '通知开启失败，请稍后重试',
 
+  'shortcuts.help': '帮助',
   'shortcuts.title': '快捷键',
   'shortcuts.inbox': '对话列表',
   'shortcuts.conversation': '对话',

@@ -2,6 +2,7 @@
 import type { Word } from '../words.ts'
 
 export const sharedEn = {
+  'manual.help': 'Help',
   'api.title': 'API',
   'api.description': 'Use the API to automate anything you can do on these pages.',
   'api.search': 'Search endpoints',

@@ -2,6 +2,7 @@ import type { Word } from '../words.ts'
 import type { sharedEn } from './shared-en.ts'
 
 export const sharedZhCN: Readonly<Record<keyof typeof sharedEn, Word>> = {
+  'manual.help': '帮助',
   'api.title': 'API',
   'api.description': '这些页面上的所有操作都可以通过 API 完成',
   'api.search': '搜索接口',
