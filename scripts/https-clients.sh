@@ -39,7 +39,7 @@ poll() {
 }
 
 for version in 1.1 2; do
-  for page in /widget.js /console/ /admin/ /demo/ /v1/openapi.json /health/ready; do
+  for page in /widget.js /console/ /admin/ /demo/ /manual/ /v1/openapi.json /health/ready; do
     [ "$(call $page --compressed -o /dev/null -w '%{http_version}')" = $version ] || fail "$page did not use HTTP/$version"
   done
 

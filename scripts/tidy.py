@@ -32,6 +32,7 @@ PACKED_LET = re.compile(r"\blet \([\w\s]+(?:,[\w\s]*)+\)(?::[^=;]*)?\s*=\s*\(")
 LADDER = ["proto", "chat", "storage", "cluster", "node"]
 BESIDE = {
     "web": [],
+    "manual": [],
     "aeads": [],
     "at-rest": ["aeads"],
     "end-to-end": ["proto", "aeads"],
@@ -50,7 +51,7 @@ BESIDE = {
     "plugins": ["proto", "host"],
     "grpc": [],
     "history": ["proto", "chat", "host"],
-    "node": ["at-rest", "sm-tls", "web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc", "history"],
+    "node": ["at-rest", "sm-tls", "web", "manual", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc", "history"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

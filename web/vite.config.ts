@@ -36,7 +36,7 @@ export default defineConfig({
     proxy: { '/v1': { target: process.env.EVERDESK_URL ?? 'http://127.0.0.1:8080', ws: true } },
   },
   test: {
-    include: ['{api,protocol,loader,scripts,ui,widget,console,admin,cluster}/**/*.test.{ts,tsx}'],
+    include: ['{api,protocol,loader,scripts,ui,widget,console,admin,cluster,manual}/**/*.test.{ts,tsx}'],
     environment: 'node',
   },
 })

@@ -48,7 +48,7 @@ async function buildInto(outDir) {
     const input = { [page.replace('/', '-')]: join(WEB, page, 'index.html') }
     await build({ ...quiet, configFile: join(WEB, 'vite.config.ts'), build: { outDir, rolldownOptions: { input } } })
   }
-  for (const script of ['loader', 'loader/launcher', 'console/notifications']) {
+  for (const script of ['loader', 'loader/launcher', 'console/notifications', 'manual']) {
     await build({ ...quiet, configFile: join(WEB, script, 'vite.config.ts'), build: { outDir } })
   }
   // Installed apps keep the URLs of the manifest and its icons, so their names have no hash.

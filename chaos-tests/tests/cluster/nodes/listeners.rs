@@ -101,7 +101,7 @@ async fn too_many_tabs_close_the_oldest_and_reject_the_next() -> anyhow::Result<
 }
 
 /// Paths that the OpenAPI documents do not list.
-pub const OTHER_PATHS: [&str; 12] = [
+pub const OTHER_PATHS: [&str; 13] = [
     "/",
     "/demo",
     "/demo/link.js",
@@ -112,6 +112,7 @@ pub const OTHER_PATHS: [&str; 12] = [
     "/v1/openapi.json",
     "/openapi.json",
     "/docs",
+    "/manual",
     "/v1/unsubscribe/00000000000000000000000000000001?key=00",
     "/no/such/path",
 ];

@@ -1,5 +1,5 @@
-//! Serves the browser assets: the loader that sites include, the widget, the console, the admin pages and the demo.
-//! Their URLs are relative, so that they work behind a proxy with a path prefix.
+//! Serves the browser assets: the loader that sites include, the widget, the console, the admin pages, the demo and
+//! the manual. Their URLs are relative, so that they work behind a proxy with a path prefix.
 //! Invariant: a page runs only the node's own scripts, and is embedded only where its site allows it.
 //! A link can make a page connect only to members of the cluster.
 
@@ -42,6 +42,9 @@ const CLUSTER_PAGES_PATH: &str = "/cluster";
 /// The admin API reference, on the same listener.
 const API_VIEWER: &str = "/docs";
 
+/// Both listeners serve the manual.
+const MANUAL: [&str; 2] = ["/manual", "/manual/{file:.*}"];
+
 const PAGES: [&str; 8] = [
     "/widget",
     "/widget/{file:.*}",
@@ -83,15 +86,16 @@ pub fn configure(config: &mut ServiceConfig) {
             web::resource(path).get(move |request: HttpRequest| async move { redirect(&request, console) }),
         );
     }
-    for path in ["/widget.js", "/assets/{file:.*}"].into_iter().chain(PAGES) {
+    for path in ["/widget.js", "/assets/{file:.*}"].into_iter().chain(PAGES).chain(MANUAL) {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
     register_public(config, web::resource("/").route(web::get().to(home)).default_service(super::only("GET")));
 }
 
-/// Registers the cluster pages on the operators' listener.
+/// Registers the cluster pages, the API reference and the manual on the operators' listener.
 pub fn configure_for_operators(config: &mut ServiceConfig) {
-    for path in [CLUSTER_PAGES_PATH, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"] {
+    let paths = [CLUSTER_PAGES_PATH, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"];
+    for path in paths.into_iter().chain(MANUAL) {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
 }

@@ -72,6 +72,7 @@ fn requests(text: &str, session: &str, visitor_token: &str) -> Vec<(&'static str
             get(format!("/v1/files/{session}/0a1b2c3d4e5f60718293a4b5c6d7e8f9?until={part}&sign=x"), ""),
         ),
         ("a file of the demo", get(format!("/demo/{part}"), "")),
+        ("a file of the manual", get(format!("/manual/{part}"), "")),
         ("a path", get(format!("/{part}"), "")),
         (
             "an unsubscribe key",
