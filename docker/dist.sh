@@ -32,7 +32,10 @@ name=everdesk-${version##* }-linux-$(uname -m)
 install -D -m 755 "$work/everdesk" "$work/$name/everdesk"
 # The binary embeds a list of common passwords and an AMR decoder, whose licenses must ship with it.
 install -m 644 docker/systemd/everdesk.service docker/systemd/https.conf docker/everdesk.toml LICENSE \
-  node/services/src/passwords/common.LICENSE web/ui/amr.LICENSE docs/operate/install.md docs/CONFIGURATION.md "$work/$name/"
+  node/services/src/passwords/common.LICENSE web/ui/amr.LICENSE "$work/$name/"
+# A running node serves the whole manual. These guides are needed when none is running.
+install -m 644 docs/guides/deploy.md docs/operate/{install,backup,upgrade}.md docs/CONFIGURATION.md "$work/$name/"
+install -m 644 docs/zh-CN/deploy.md "$work/$name/deploy.zh-CN.md"
 
 # With the commit's date and a fixed owner, the same binary gives the same tarball.
 date=$(git log -1 --format=%ct 2>/dev/null || date +%s)
