@@ -1,4 +1,4 @@
-//! Lets a fuzz target pass arbitrary frames to a client, without a connection.
+//! Lets a fuzz target pass arbitrary frames and addresses to a client, without a connection.
 //! Invariant: the item channel never fills up, so nothing blocks.
 
 use super::*;
@@ -41,6 +41,20 @@ pub fn feed_frames(frames: &str) {
             Some(Disconnect::Finished) | None => {}
         }
         let _ = (driver.outbox.next_due(), driver.requests.next_due());
+    }
+}
+
+/// Parses the addresses of nodes, one per line.
+/// # Panics
+/// A request or a socket would reach another host than the address names, or lose its encryption.
+pub fn parse_addresses(text: &str) {
+    let nodes: Vec<String> = text.lines().map(str::to_owned).collect();
+    for address in crate::address::Address::parse_all(&nodes).unwrap_or_default() {
+        assert_eq!(address.websocket_url().starts_with("wss://"), address.is_https());
+        if address.original.contains("://") {
+            let again = crate::address::Address::parse(&address.base_url).expect("the base URL is an address");
+            assert_eq!((again.host_and_port, again.tls_name), (address.host_and_port, address.tls_name));
+        }
     }
 }
 

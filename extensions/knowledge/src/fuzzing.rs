@@ -1,7 +1,9 @@
 //! The bodies and seeds of the fuzz targets `knowledge_import` and `knowledge_workbook`. The seeded mutation test uses
 //! the same checks.
 
+pub mod articles;
 pub mod documents;
+pub mod flows;
 
 use crate::{check_name, detect, import, markdown};
 use std::collections::HashSet;

@@ -2,6 +2,7 @@
 //! Invariant: nothing here stores or sends anything. The node does that.
 
 pub mod factors;
+pub mod fuzzing;
 pub mod oidc;
 pub mod passkey;
 pub mod signer;

@@ -13,6 +13,8 @@ mod sent_copy;
 mod smtp;
 mod tokens;
 
+pub use imap::fuzzing as imap_fuzzing;
+
 pub use check::{MailboxCheck, MailboxCheckState, test};
 pub(super) use in_flight::{is_sending, wait_for_earlier_leader};
 pub(super) use polling::poll;

@@ -3,6 +3,7 @@
 
 mod color;
 pub mod file_type;
+pub mod fuzzing;
 pub mod name;
 pub mod picture;
 pub mod shrink;

@@ -10,7 +10,7 @@ use std::ops::Range;
 const TIFF_HEADERS: [&[u8]; 2] = [b"II*\0", b"MM\0*"];
 /// Brands of HEIF and AVIF. Type detection does not know all of them as images.
 const IMAGE_BRANDS: [&[u8]; 9] = [b"heic", b"heix", b"heim", b"heis", b"hevc", b"mif1", b"msf1", b"avif", b"avis"];
-const PNG_HEADER: &[u8] = b"\x89PNG\r\n\x1a\n";
+pub const PNG_HEADER: &[u8] = b"\x89PNG\r\n\x1a\n";
 /// The tag of the entry that points to the GPS directory.
 const GPS: u16 = 0x8825;
 /// The size of a value in bytes, indexed by its type. Type 0 does not exist.
@@ -75,7 +75,7 @@ fn find_offsets(bytes: &[u8], part: &[u8], limit: usize) -> Vec<usize> {
 }
 
 /// The Exif and XMP chunks of a PNG that have a valid checksum. The checksum follows each range.
-fn png_metadata(bytes: &[u8]) -> Vec<Range<usize>> {
+pub fn png_metadata(bytes: &[u8]) -> Vec<Range<usize>> {
     let number = |at: usize| Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
     let (mut chunks, mut at) = (Vec::new(), PNG_HEADER.len());
     while let Some(length) = number(at).filter(|_| bytes.starts_with(PNG_HEADER)) {

@@ -2,10 +2,15 @@
 //! Invariant: the bytes go through the same functions that a node or command calls.
 
 pub use channels::email::fuzz as email;
+pub use channels::email::fuzzing as email_container;
 pub use channels::fuzzing as channel;
+pub use everdesk_client::fuzzing::parse_addresses;
 pub use matcher::cli::{fuzz_questions, question_seeds};
 
 pub use node_admin::api::fuzzing::text as admin_text;
+pub use node_bots::sources::fuzzing as crawl;
+pub use node_channels::email::imap_fuzzing as imap;
+pub use node_helpdesk::conversations::fuzzing as ticket;
 
 use crate::peer_requests::reencode;
 use crate::startup::config::Config;

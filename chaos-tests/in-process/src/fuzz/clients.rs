@@ -107,6 +107,11 @@ pub fn rust_client(bytes: &[u8]) {
     }
 }
 
+/// The addresses of nodes, one per line, as the Rust client parses them.
+pub fn client_address(bytes: &[u8]) {
+    node::testing::fuzzing::parse_addresses(&String::from_utf8_lossy(bytes));
+}
+
 /// Frames and HTTP answers from a node, as the Rust client parses them.
 pub fn server_frame(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };

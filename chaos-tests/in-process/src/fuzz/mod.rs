@@ -18,6 +18,8 @@ pub use memory::CountingAllocator;
 pub use mutate::Mutations;
 pub use seeds::{golden_tags, write_seeds};
 
+use node::testing::fuzzing;
+
 /// Memory that any body may use in addition to that for its input: small buffers, errors, and the maps of a test state.
 const BASE_MEMORY_BYTES: usize = 512 << 10;
 /// Memory allowed for each byte of input.
@@ -45,8 +47,12 @@ pub const TARGETS: &[Target] = &[
     target("server_frame", clients::server_frame, seeds::server_frames),
     target("protobuf_frame", protobuf::frame, seeds::protobuf_frames),
     target("rust_client", clients::rust_client, seeds::server_frame_sequences),
+    target("client_address", clients::client_address, seeds::client_addresses),
     target("websocket_heads", nodes::websocket_heads, seeds::websocket_frames),
     target("token", nodes::token, seeds::tokens),
+    target("passkey", signin::fuzzing::run, signin::fuzzing::seeds),
+    target("image_gps", node_media::fuzzing::run, node_media::fuzzing::seeds),
+    target("ticket_body", fuzzing::ticket::run, fuzzing::ticket::seeds),
     target("proto_values", stored::proto_values, seeds::proto_values),
     target("chat_rows", stored::chat_rows, seeds::chat_rows),
     target("meta_rows", stored::meta_rows, seeds::meta_rows),
@@ -63,11 +69,14 @@ pub const TARGETS: &[Target] = &[
     target("chat_state", state::chat_state, seeds::chat_states),
     target("chat_commands", state::chat_commands, seeds::batches),
     target("meta_state", state::meta_state, seeds::meta_states),
+    target("wechat_file", state::wechat_file, seeds::wechat_files),
     target("backup_manifest", nodes::backup_manifest, seeds::manifests),
     // A chunk gets as much memory as its header announces, up to the limit for chunks.
     Target { extra_bytes: 48 << 20, ..target("backup_chunk", nodes::backup_chunk, seeds::backup_chunks) },
-    target("inbound_email", node::testing::fuzzing::email, seeds::emails),
-    target("channel_callback", node::testing::fuzzing::channel::run, node::testing::fuzzing::channel::seeds),
+    target("inbound_email", fuzzing::email, seeds::emails),
+    target("email_container", fuzzing::email_container::run, fuzzing::email_container::seeds),
+    target("imap_response", fuzzing::imap::run, fuzzing::imap::seeds),
+    target("channel_callback", fuzzing::channel::run, fuzzing::channel::seeds),
     // Regular expressions are compiled on first use, and their caches grow.
     Target { extra_bytes: 32 << 20, ..target("knowledge_import", knowledge::fuzzing::run, knowledge::fuzzing::seeds) },
     Target {
@@ -78,11 +87,18 @@ pub const TARGETS: &[Target] = &[
         extra_bytes: 32 << 20,
         ..target("knowledge_document", knowledge::fuzzing::documents::run, knowledge::fuzzing::documents::seeds)
     },
+    Target { extra_bytes: 32 << 20, ..target("labeled_questions", fuzzing::fuzz_questions, fuzzing::question_seeds) },
+    Target { extra_bytes: 32 << 20, ..target("crawled_page", fuzzing::crawl::run, fuzzing::crawl::seeds) },
     Target {
         extra_bytes: 32 << 20,
-        ..target("labeled_questions", node::testing::fuzzing::fuzz_questions, node::testing::fuzzing::question_seeds)
+        ..target("article_markdown", knowledge::fuzzing::articles::run, knowledge::fuzzing::articles::seeds)
+    },
+    Target {
+        extra_bytes: 32 << 20,
+        ..target("flow_value", knowledge::fuzzing::flows::run, knowledge::fuzzing::flows::seeds)
     },
     target("history_file", history::fuzzing::run, history::fuzzing::seeds),
+    target("chatwoot_text", history::fuzzing::chatwoot::run, history::fuzzing::chatwoot::seeds),
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),
     target("admin_text", nodes::admin_text, seeds::admin_texts),
     target("admin_json", nodes::admin_json, seeds::admin_jsons),

@@ -8,7 +8,8 @@ use chat::{ApplyError, HistoryRange, Reconciliation, Shard};
 use cluster::meta::{GroupPlan, MetaState, missing_replicas, next_move, preferred_leaders, replicas_on};
 use proto::codec::decode;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId};
-use proto::log::command::{Batch, Command, MetaBatch, Party};
+use proto::log::command::{Batch, Command, MetaBatch, MetaCommand, NodeAddress, Party, SiteChange};
+use proto::peer::MetaReply;
 
 /// The only data shard, so it holds every session and agent.
 const SHARD: ShardId = ShardId(1);
@@ -136,6 +137,27 @@ pub fn meta_state(bytes: &[u8]) {
             .expect("the rows that were just written can be loaded");
     }
     assert_eq!(reloaded.rows(), rows, "the state survives a reload");
+}
+
+/// Sets a file that WeChat fetches from the domain's root. The first line is its name, and the rest its content.
+pub fn wechat_file(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let (name, content) = text.split_once('\n').unwrap_or_default();
+    let mut state = MetaState::default();
+    let address = NodeAddress { peer: "h:1".into(), client: "h:2".into(), admin: "h:3".into() };
+    let admin_password = "x".into();
+    state.apply(1, MetaCommand::Bootstrap { cluster: 5, shards: 1, address, admin_token: [1; 32], admin_password });
+    let (site, _) = state.site_by_name("demo").expect("a new cluster has the demo site");
+    let change = SiteChange::WechatFiles { files: vec![(name.to_owned(), content.to_owned())] };
+    let is_stored = state.apply(2, MetaCommand::ConfigureSite { site, change }) == MetaReply::Done;
+    assert_eq!(state.wechat_file(name), is_stored.then_some(content));
+    if is_stored {
+        let stem = name.strip_suffix(".txt").expect("only text files are served");
+        assert!(
+            stem.chars().chain(content.chars()).all(|c| c.is_ascii_alphanumeric() || c == '_'),
+            "no path or markup"
+        );
+    }
 }
 
 fn plan(state: &MetaState) {

@@ -17,6 +17,7 @@ mod echo;
 mod envelope;
 mod erased_recipients;
 mod filtered;
+pub mod fuzzing;
 mod headers;
 mod html_text;
 mod identity;

@@ -39,7 +39,7 @@ pub(super) fn leaves<'a>(email: Part<'a>, buffer: &'a mut Vec<u8>) -> Result<Vec
 }
 
 /// `None`: the data is encrypted or damaged.
-fn signed_content(bytes: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn signed_content(bytes: &[u8]) -> Option<Vec<u8>> {
     let signed = enter(enter(enter(bytes, SEQUENCE)?.strip_prefix(SIGNED_DATA.as_slice())?, EXPLICIT)?, SEQUENCE)?;
     // The version and the digest algorithms come first, and then the content's type.
     let encapsulated = enter(split_value(split_value(signed)?.1)?.1, SEQUENCE)?;

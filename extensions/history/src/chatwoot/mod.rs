@@ -4,6 +4,7 @@
 
 mod convert;
 mod embedded;
+pub mod fuzzing;
 mod lists;
 mod markdown;
 mod variables;

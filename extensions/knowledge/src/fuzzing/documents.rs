@@ -28,6 +28,8 @@ const WORD_LISTS: &str = "<n><w:abstractNum w:abstractNumId='7'><w:lvl w:ilvl='0
 
 pub const SITEMAP: &str = "<?xml version='1.0'?><urlset><url><loc> https://a.example/?a=1&amp;b=2 </loc>\
     <image:image><image:loc>https://a.example/a.png</image:loc></image:image></url></urlset>";
+const SITEMAP_INDEX: &str = "<sitemapindex><sitemap><loc>https://a.example/a.xml.gz</loc></sitemap></sitemapindex>";
+const TEXT_SITEMAP: &str = "\u{feff}https://a.example/帮助\r\n\nhttp://a.example/b\n";
 
 /// The first byte selects a part of a PDF file, a part of a Word file or a sitemap, and the rest replaces it.
 #[expect(clippy::disallowed_methods, reason = "runs only in tests")]
@@ -48,7 +50,8 @@ pub fn run(bytes: &[u8]) {
 
 pub fn seeds() -> Vec<Vec<u8>> {
     let parts = [PAGE, UNICODE_MAP, FONTS, WORD_BODY, WORD_STYLES, WORD_LISTS, SITEMAP];
-    (0_u8..).zip(parts).map(|(number, text)| [&[number][..], text.as_bytes()].concat()).collect()
+    let sitemaps = [(6, SITEMAP_INDEX), (6, TEXT_SITEMAP)];
+    (0_u8..).zip(parts).chain(sitemaps).map(|(number, text)| [&[number][..], text.as_bytes()].concat()).collect()
 }
 
 /// Builds a PDF file from the content streams of its pages.

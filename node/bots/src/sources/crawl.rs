@@ -12,6 +12,7 @@ mod client;
 mod fetcher;
 mod report;
 
+pub mod fuzzing;
 #[cfg(test)]
 mod tests;
 

@@ -6,6 +6,8 @@ pub mod deletions;
 mod page_states;
 mod run;
 
+pub use crawl::fuzzing;
+
 pub use crawl::{Crawl, Read};
 
 use super::Bots;

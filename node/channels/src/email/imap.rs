@@ -2,6 +2,7 @@
 //! Invariant: a response is parsed only if it is within the limits on size and nesting, because `imap_proto` has none.
 
 mod folders;
+pub mod fuzzing;
 
 pub use folders::{Folders, Header};
 
@@ -32,6 +33,8 @@ const LISTS_MAX: usize = 16;
 /// The maximum number of emails that one listing returns.
 pub const LISTED_MAX: usize = 1_000;
 pub const INBOX: &str = "INBOX";
+/// The start of a response with a folder's annotations. Source: RFC 5464.
+const METADATA: &[u8] = b"* METADATA ";
 
 trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
@@ -328,6 +331,10 @@ impl Inbox {
         if response.starts_with(b"+") {
             return Ok(Some(Progress::Continue));
         }
+        // No command asks for metadata, and `imap_proto` panics if a value is not UTF-8.
+        if response.get(..METADATA.len()).is_some_and(|start| start.eq_ignore_ascii_case(METADATA)) {
+            return Ok(None);
+        }
         match Response::from_bytes(response) {
             Ok((_, Response::MailboxData(MailboxDatum::Exists(count)))) => {
                 (self.has_news, self.count) = (self.has_news || count != self.count, count);
@@ -377,10 +384,8 @@ async fn within<T>(time: Duration, work: impl Future<Output = Result<T, ImapErro
 mod tests {
     use super::*;
 
-    /// An inbox whose server sends these bytes, whatever it is asked.
     pub(super) fn inbox(responses: &str) -> Inbox {
-        let stream = tokio::io::join(std::io::Cursor::new(responses.as_bytes().to_vec()), tokio::io::sink());
-        Inbox { count: 1, ..Inbox::over(Box::new(stream)) }
+        fuzzing::inbox(responses.as_bytes())
     }
 
     #[tokio::test]

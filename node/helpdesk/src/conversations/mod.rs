@@ -6,6 +6,7 @@ pub mod end_to_end;
 mod event_writer;
 pub mod events;
 pub mod export;
+pub mod fuzzing;
 pub mod inbox;
 pub mod reads;
 pub mod search;

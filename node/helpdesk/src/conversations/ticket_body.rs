@@ -121,7 +121,7 @@ impl TicketFile {
 }
 
 /// The total length of the strings that are the value of a field named `content`.
-fn content_bytes(json: &[u8]) -> usize {
+pub(super) fn content_bytes(json: &[u8]) -> usize {
     let mut total = 0;
     let mut last_string = &json[..0];
     let mut is_content = false;

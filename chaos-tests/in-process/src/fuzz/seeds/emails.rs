@@ -5,6 +5,7 @@ const QUOTED: &str = "Blue.\n-- \nAda\n\nOn 3 Nov, Shop <\ndesk@shop.example> wr
 const OUTLOOK: &str = "好的&nbsp;\n_____\nVon: Shop <desk@shop.example>\nGesendet: Montag\n\nShop 3 November 2025 09:04\nRed or blue?\nRed\n";
 const HTML: &str = "<style>p{}</style><p>Hi &amp; <a href=\"https://a.example\">here</a></p><table><tr><td>1<td>2</table>\
 <blockquote><pre>Red or\nblue?</pre></blockquote><img alt=\"🙂\" src=\"data:image/png;base64,AA\"><!-- x -->";
+const AUTHENTICATION: &str = "Authentication-Results: mx.shop.example (a (b)); dmarc=pass header.from=example.org";
 
 pub fn emails() -> Vec<Vec<u8>> {
     let zero = "a".repeat(26);
@@ -25,5 +26,6 @@ pub fn emails() -> Vec<Vec<u8>> {
     let encoded: String = seeds[0].bytes().map(|byte| format!("%{byte:02X}")).collect();
     seeds.push(format!("recipient=r&body-mime={encoded}"));
     seeds.push(format!("--form\r\nContent-Disposition: form-data; name=\"email\"\r\n\r\n{}\r\n--form--\r\n", seeds[3]));
+    seeds.push(format!("{AUTHENTICATION}\r\n{}", seeds[0]));
     seeds.into_iter().map(String::into_bytes).collect()
 }

@@ -295,6 +295,14 @@ pub fn meta_states() -> Seeds {
     vec![commands, stored, both]
 }
 
+pub fn wechat_files() -> Seeds {
+    texts(&["a1B2c3D4e5.txt\n0123456789abcdef0123456789abcdef", "MP_verify_a1B2c3D4e5f6G7h8.txt\na1B2c3D4e5f6G7h8"])
+}
+
+pub fn client_addresses() -> Seeds {
+    texts(&["n1:8080\nhttp://chat.test", "HTTPS://Chat.test:8443/desk/\nhttps://[::1]", "https://a:b@chat.test/?c#d"])
+}
+
 pub fn manifests() -> Seeds {
     let empty_hash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
     let group = |shard: &str, chunks: &str, rows: u64| {
