@@ -5,6 +5,7 @@ use crate::support::*;
 use everdesk_client::Config;
 use harness::guide_examples::{GUIDES, examples};
 use harness::receiver::Receiver;
+use harness::smtp::SmtpServer;
 use proto::client::Party;
 use serde_json::Deserializer;
 
@@ -26,6 +27,10 @@ async fn node_accepts_every_example_in_the_guides() -> anyhow::Result<()> {
     call_ok(&cluster, &owner, "PUT", "/v1/teams/t2", Some(json!({ "name": "Sales" }))).await?;
     let order = json!({ "type": "number" });
     call_ok(&cluster, &owner, "PUT", "/v1/attributes/conversation/order", Some(order)).await?;
+    let smtp = SmtpServer::start().await?;
+    let fields = json!({ "address": "help@shop.example", "smtp_server": smtp.address.to_string() });
+    let mailbox = json!({ "platform": "email", "fields": fields });
+    call_ok(&cluster, &owner, "PUT", "/v1/channel-accounts/support", Some(mailbox)).await?;
 
     let ann = Person::start(Config::new(vec![cluster.node(1).client.clone()], ann_token.clone(), Party::Agent(id)));
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
