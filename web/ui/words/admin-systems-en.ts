@@ -126,7 +126,8 @@ export const adminSystemsEn = {
   'mail.kind_transcript': 'Transcript',
 
   'retention.erase_after': 'Erase conversations after (days)',
-  'retention.erase_after_hint': 'Counted from the end of the conversation. Enter 0 to keep conversations forever.',
+  'retention.erase_after_hint':
+    'Counted from each message, once its conversation has ended. Enter 0 to keep conversations forever.',
   'retention.expire_conversation_attributes': 'Erase conversation attributes',
   'retention.expire_conversation_attributes_hint':
     'Email subjects, and details such as order numbers, are erased with their conversation.',

@@ -119,7 +119,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'mail.kind_transcript': '聊天记录',
 
   'retention.erase_after': '对话保留时长（天）',
-  'retention.erase_after_hint': '从对话结束时算起，到期自动删除。0 表示永久保留',
+  'retention.erase_after_hint': '从每条消息的时间算起，对话结束后自动删除到期的消息。0 表示永久保留',
   'retention.expire_conversation_attributes': '删除对话属性',
   'retention.expire_conversation_attributes_hint': '邮件主题、订单号等信息随对话一并删除',
   'retention.expire_form_answers': '删除表单内容',
