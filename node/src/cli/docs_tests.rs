@@ -3,13 +3,14 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 18] = [
+const GUIDES: [&str; 19] = [
     "docs/guides/import.md",
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
     "docs/operate/backup.md",
     "docs/operate/install.md",
+    "docs/operate/upgrade.md",
     "docs/CONFIGURATION.md",
     "docs/MEASUREMENTS.md",
     "docs/operate/audit.md",
