@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-RHGDtRLg.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-SOBkvxIM.js";var t=()=>e();export{t};
