@@ -146,6 +146,8 @@ async fn submitted_ticket_stays_with_its_user_whose_address_is_shared_or_changes
     ensure!(numbers(&mail, "&user=18").await? == [2]);
     let moved = ticket(json!({ "user": "17", "email": "mia@new.example" }));
     let moved = mail.call_ok("POST", "/v1/tickets", Some(moved)).await?;
+    ensure!(mail.call_ok("GET", "/v1/customers?user=17", None).await?["customers"][0]["email"] == MIA);
+    mail.call_ok("POST", "/v1/customers", Some(json!({ "user": "17", "email": "mia@new.example" }))).await?;
     let mut own = numbers(&mail, "&user=17").await?;
     own.sort_unstable();
     ensure!(own == [1, 3], "{own:?}");

@@ -46,7 +46,7 @@ pub struct TicketCustomer {
     /// The address that receives the replies. Default: the address of `user`.
     #[schema(max_length = 254, example = "mia@example.org")]
     pub email: Option<String>,
-    /// The customer's user ID on your site. That customer is added, or gets this `email` and `name`. Requires the
+    /// The customer's user ID on your site. A new customer is added with this `email` and `name`. Requires the
     /// supervisor role.
     #[schema(max_length = 256)]
     pub user: Option<String>,

@@ -123,7 +123,7 @@ fn choose_mailbox<'a>(mailboxes: &'a [Arc<LiveAccount>], name: Option<&str>) -> 
     })
 }
 
-/// Returns who gets the replies. If that is a user, this stores their details and also returns their session.
+/// Returns who gets the replies. If that is a user, this adds them if they are new, and also returns their session.
 async fn contact_of(
     app: &App,
     caller: &Caller,
@@ -131,11 +131,11 @@ async fn contact_of(
     customer: TicketCustomer,
 ) -> Result<(EmailAddress, Option<SessionId>), Problem> {
     let TicketCustomer { email, user, name } = customer;
-    let known = match (&email, &user) {
-        (None, Some(user)) => lookup::by_user(app, caller.site, user).await?.and_then(|known| known.email),
-        _ => None,
+    let known = match &user {
+        Some(user) => lookup::by_user(app, caller.site, user).await?,
+        None => None,
     };
-    let Some(to) = email.as_deref().or(known.as_deref()).and_then(address) else {
+    let Some(to) = email.as_deref().or_else(|| known.as_ref()?.email.as_deref()).and_then(address) else {
         let detail = "customer.email: no reply could reach this customer: send their email address, or the user ID of \
             a customer who has one";
         return Err(Problem::refused(detail));
@@ -145,6 +145,8 @@ async fn contact_of(
         return Err(Problem::refused("customer.email: this is one of your mailboxes: send the customer's address"));
     }
     let session = match user {
+        // What someone typed into a form must not replace the details of their account.
+        Some(user) if known.is_some() => Some(Box::pin(upsert_user(app, caller, user, None, None)).await?),
         Some(user) => Some(Box::pin(upsert_user(app, caller, user, name.clone(), email)).await?),
         None => None,
     };
