@@ -182,13 +182,15 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     removed.await?;
 
     // A disabled webhook keeps its events, and delivers them when it is enabled again.
-    set(&cluster, "crm", &receiver.url(), &["--kinds", "message", "--on", "false"]).await?;
+    set(&cluster, "crm", &receiver.url(), &["--on", "false"]).await?;
     // The node stops delivering at its next check of the settings, and reports nothing that a test could wait for.
     tokio::time::sleep(Duration::from_secs(2)).await;
     visitor.client.send(new.session, "while it was off").await?;
     visitor.client.send(new.session, "and more").await?;
     let seen = receiver.deliveries().len();
-    let again = set(&cluster, "crm", &receiver.url(), &["--kinds", "message"]).await?;
+    let again = set(&cluster, "crm", &receiver.url(), &[]).await?;
+    let view = show(&cluster, "crm").await?;
+    ensure!(view["kinds"] == serde_json::json!(["message"]) && view["give_up_s"] == 2, "{view}");
     ensure!(again["secret"].is_null(), "a secret must be shown only once: {again}");
     let all = async || (texts().ends_with(&["while it was off".into(), "and more".into()])).then_some(());
     wait::until("the retained events are delivered", wait_timeout(), all).await?;

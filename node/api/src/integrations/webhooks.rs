@@ -32,6 +32,8 @@ use utoipa::openapi::{RefOr, Schema};
 
 /// How long deliveries are also signed with the old secret after a new one was created.
 const OLD_SECRET_VALID_MS: u64 = 86_400_000;
+/// How long a new webhook retries a failed delivery, in seconds.
+const GIVE_UP_S_DEFAULT: u32 = 86_400;
 /// Page size for counting pending events.
 const COUNT_PAGE_SIZE: u32 = 1_000;
 /// Maximum number of pages that are counted per shard.
@@ -135,7 +137,7 @@ pub fn operator_routes() -> Vec<Route> {
 }
 
 fn kinds() -> RefOr<Schema> {
-    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed.";
+    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed. If omitted, an existing webhook keeps its kinds.";
     words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
 }
 
@@ -152,23 +154,19 @@ pub struct Webhook {
     pub url: String,
     #[serde(default)]
     #[schema(schema_with = kinds)]
-    pub kinds: Vec<String>,
+    pub kinds: Option<Vec<String>>,
     /// Adds `customer` and `ticket` to each payload. For this, or for the kind `missed`, an API key also needs the
-    /// scope `conversations:read`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub details: bool,
-    /// Seconds before an undeliverable event becomes a dead letter.
-    #[serde(default = "give_up_s")]
-    #[schema(minimum = 1, maximum = 604800)]
-    pub give_up_s: u32,
-    /// Set to false to pause the webhook. Events are held until you resume it.
+    /// scope `conversations:read`. If omitted, an existing webhook keeps its value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub details: Option<bool>,
+    /// Seconds before an undeliverable event becomes a dead letter. Default: the current value, or one day.
+    #[serde(default)]
+    #[schema(minimum = 1, maximum = 604800, nullable = false)]
+    pub give_up_s: Option<u32>,
+    /// Set to false to pause the webhook. Events are held until you resume it. Default: true, also if it is paused.
     #[serde(default = "is_on")]
     pub on: bool,
-}
-
-/// The default is one day.
-fn give_up_s() -> u32 {
-    86_400
 }
 
 fn is_on() -> bool {
@@ -306,8 +304,9 @@ impl WebhookView {
     fn of(state: &MetaState, webhook: WebhookId, row: &WebhookRow) -> WebhookView {
         let has_secret = state.webhook_secrets.contains_key(&webhook);
         let WebhookRules { url, give_up_s, on, .. } = row.rules.clone();
-        let Subscription { kinds, has_details: details } = Subscription::of(&row.rules);
-        let rules = Webhook { url, kinds, details, give_up_s, on };
+        let Subscription { kinds, has_details } = Subscription::of(&row.rules);
+        let details = has_details.then_some(true);
+        let rules = Webhook { url, kinds: Some(kinds), details, give_up_s: Some(give_up_s), on };
         WebhookView { webhook, name: row.name.clone(), rules, has_secret }
     }
 }
@@ -366,7 +365,15 @@ async fn set(
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
-    let subscription = Subscription { kinds, has_details: details };
+    // Omitted options keep their values. Otherwise, pausing a webhook would subscribe it to private notes.
+    catch_up(&app).await;
+    let current = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(_, row)| row.rules.clone()))?;
+    let kept = current.as_ref().map(Subscription::of);
+    let subscription = Subscription {
+        has_details: details.unwrap_or(kept.as_ref().is_some_and(|kept| kept.has_details)),
+        kinds: kinds.or(kept.map(|kept| kept.kinds)).unwrap_or_default(),
+    };
+    let give_up_s = give_up_s.or(current.map(|rules| rules.give_up_s)).unwrap_or(GIVE_UP_S_DEFAULT);
     check_subscription(&app, caller.as_deref(), &subscription)?;
     let rules = WebhookRules { url, kinds: subscription.to_stored(), give_up_s, on };
     let secret = generate_secret()?;
@@ -473,8 +480,9 @@ async fn show(
 ) -> Answer<WebhookStatus> {
     let view = find(&app, site, &path.name)?.view_for(can_see_urls);
     let (found, silent) = delivery_status(&app, view.webhook).await;
+    let kinds = view.rules.kinds.as_deref().unwrap_or_default();
     let mut for_missed = Vec::new();
-    if view.rules.kinds.iter().any(|kind| kind == MISSED_KIND) {
+    if kinds.iter().any(|kind| kind == MISSED_KIND) {
         (for_missed, _) = delivery_status(&app, missed_cursor(view.webhook)).await;
     }
     let lag = |lag: &SessionBacklog| LagView {
@@ -485,7 +493,6 @@ async fn show(
         since_ms: (lag.since_ms > 0).then_some(lag.since_ms),
         why: lag.reason.clone(),
     };
-    let kinds = view.rules.kinds.as_slice();
     let counts =
         found.iter().map(|(shard, state, head)| count_pending(&app, (site, kinds), *shard, (state.after, *head)));
     let behind = futures_util::future::join_all(counts).await.into_iter().sum();
