@@ -183,10 +183,11 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
 
     // A disabled webhook keeps its events, and delivers them when it is enabled again.
     set(&cluster, "crm", &receiver.url(), &["--on", "false"]).await?;
-    // The node stops delivering at its next check of the settings, and reports nothing that a test could wait for.
-    tokio::time::sleep(Duration::from_secs(2)).await;
     visitor.client.send(new.session, "while it was off").await?;
     visitor.client.send(new.session, "and more").await?;
+    // The node reports nothing that a test could wait for.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    ensure!(!texts().contains(&"while it was off".into()), "{:?}", texts());
     let seen = receiver.deliveries().len();
     let again = set(&cluster, "crm", &receiver.url(), &[]).await?;
     let view = show(&cluster, "crm").await?;

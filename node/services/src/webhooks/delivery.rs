@@ -78,6 +78,9 @@ async fn round(
     target: &Arc<Target>,
     queue: &mut Option<DeliveryQueue>,
 ) -> Result<Next, chat::ApplyError> {
+    if is_outdated(target) {
+        return Ok(Next::Soon);
+    }
     let state = match shard.peek(|state, rows| state.webhook(rows, target.cursor))? {
         (Some(state), _) => state,
         (None, _) => {
@@ -139,6 +142,13 @@ async fn round(
         Some(due_ms) => Next::After(Duration::from_millis(due_ms.saturating_sub(now_ms()))),
         None => Next::WhenWoken,
     })
+}
+
+/// Whether the webhook has changed since its task started. The task is replaced only at the next check, and until then
+/// it must not send or skip events by the old settings.
+fn is_outdated(target: &Target) -> bool {
+    let Some(node) = target.node.upgrade().filter(|_| target.plugins.is_none()) else { return false };
+    node.with_meta(|state| state.webhooks.get(&target.id) == Some(&target.row)) == Some(false)
 }
 
 /// Reads the events to send now. With `is_trial`, it reads only one event, to test a receiver that has been failing.
