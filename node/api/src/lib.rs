@@ -6,6 +6,9 @@
 mod guard;
 mod routes;
 
+// Limits that several handlers use.
+mod quota;
+
 // The routes that need no agent's token or API key.
 pub mod gateway;
 pub mod sign_in;

@@ -166,5 +166,10 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
     shop.put("/v1/webhooks/crm", json!({ "url": receiver.url(), "kinds": [], "details": false })).await?;
     let shown = shop.get("/v1/webhooks/crm").await?;
     ensure!(shown["details"].is_null() && shown["kinds"] == json!([]), "{shown}");
+    let is_limited = async || {
+        let answer = call_any(&shop.cluster, &narrow, "POST", "/v1/webhooks/crm/test", None).await.ok()?;
+        (answer.status == 429).then_some(())
+    };
+    wait::until("test deliveries are limited", wait_timeout(), is_limited).await?;
     Ok(())
 }

@@ -1,6 +1,8 @@
 //! The routes that list a webhook's recent deliveries, and send a test delivery.
 
 use crate::integrations::webhooks::{WebhookPath, find};
+use crate::quota::Quota;
+use crate::too_many;
 use actix_web::web::{Data, Json, Path};
 use node_base::peer_request::PeerRequest;
 use node_helpdesk::tenant::Tenant;
@@ -12,10 +14,18 @@ use node_services::webhooks::delivery_log::{Delivery, newest};
 use node_services::webhooks::{WebhookTest, send_test};
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::meta::catch_up;
-use proto::ids::WebhookId;
+use proto::ids::{SiteId, WebhookId};
 use proto::log::command::{AgentRole, Role};
 use serde::{Deserialize, Serialize};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 use utoipa::ToSchema;
+
+/// Maximum test deliveries per site and minute on one node. They bypass the circuit breaker and the concurrency limit.
+const TESTS_PER_MINUTE_MAX: u32 = 30;
+
+static TESTS_PER_SITE: LazyLock<Quota<SiteId>> =
+    LazyLock::new(|| Quota::new(TESTS_PER_MINUTE_MAX, Duration::from_secs(60)));
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Admin, Scope::ReadWebhooks);
@@ -29,7 +39,8 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
             list,
         ),
         Route::post("/v1/webhooks/{name}/test", write, "webhooks test", "Send a test event to a webhook", test)
-            .audited(),
+            .audited()
+            .also(&[429]),
     ]
 }
 
@@ -49,7 +60,8 @@ pub fn operator_routes() -> Vec<Route> {
             "Send a test event to a webhook",
             test,
         )
-        .audited(),
+        .audited()
+        .also(&[429]),
     ]
 }
 
@@ -70,11 +82,12 @@ async fn list(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> 
 
 /// The status is 200 however the endpoint responds.
 /// # Errors
-/// 404: there is no such webhook. 422: it has no secret.
+/// 404: there is no such webhook. 422: it has no secret. 429: the site has sent too many tests.
 async fn test(app: Data<App>, Tenant(site): Tenant, path: Path<WebhookPath>) -> Answer<WebhookTest> {
     // Another node may just have changed the URL or the secret.
     catch_up(&app).await;
     let webhook = find(&app, site, &path.name)?.webhook;
+    TESTS_PER_SITE.take(site, Instant::now()).map_err(|wait| too_many("too many test deliveries", wait))?;
     Ok(Json(send_test(&app, webhook).await?))
 }
 

@@ -6,13 +6,12 @@ use super::addresses::{AddressBook, base_url};
 use super::{CreatedPasswordLink, LINK_MS, creator_of, store_link};
 use crate::members::accounts::{of_site, too_many};
 use crate::members::people::AgentPath;
+use crate::quota::Quota;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
-use lru::LruCache;
 use node_base::http::problem::Problem;
 use node_base::util::client_address;
-use node_base::util::window_count::WindowCount;
 use node_channels::mailer::{LinkEmail, LinkPurpose, address, site_email_settings};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
@@ -20,13 +19,10 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::smtp::Origin;
 use node_sockets::calls::meta::read_meta;
-use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, ChangedBy};
 use serde::{Deserialize, Serialize};
-use std::hash::Hash;
 use std::net::IpAddr;
-use std::num::NonZeroUsize;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
@@ -38,7 +34,6 @@ const RESET_LINK_MS: u64 = 3_600_000;
 const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of accounts with the same address that get a link from one request.
 const ACCOUNTS_PER_ADDRESS_MAX: usize = 5;
-const COUNTERS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("not zero");
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let admin = Access::new(AgentRole::Admin, Scope::Nothing);
@@ -225,42 +220,4 @@ impl Recipient {
 fn email_unavailable() -> Problem {
     let detail = "links cannot be emailed: connect an SMTP server, then have an owner turn on email and save base_url";
     Problem::conflict(detail).of_kind("email-unavailable")
-}
-
-/// Allows each key a number of uses in a time window, which starts with its first use.
-struct Quota<K> {
-    uses_max: u32,
-    window: Duration,
-    counters: Mutex<LruCache<K, WindowCount>>,
-}
-
-impl<K: Hash + Eq> Quota<K> {
-    fn new(uses_max: u32, window: Duration) -> Quota<K> {
-        Quota { uses_max, window, counters: Mutex::new(LruCache::sparse(COUNTERS_MAX)) }
-    }
-
-    /// # Errors
-    /// The quota is used up. The error is the time until the window ends.
-    fn take(&self, key: K, now: Instant) -> Result<(), Duration> {
-        let mut counters = self.counters.lock();
-        let uses = counters.get_or_insert_mut(key, WindowCount::default);
-        if let Some(wait) = uses.wait(self.uses_max, now) {
-            return Err(wait);
-        }
-        uses.add(self.window, now);
-        Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn quota_counts_each_key_and_resets_after_its_window() {
-        let (quota, start) = (Quota::new(2, Duration::from_secs(60)), Instant::now());
-        let take = |key: u8, after_s| quota.take(key, start + Duration::from_secs(after_s));
-        assert_eq!([take(1, 0), take(1, 10), take(1, 20)], [Ok(()), Ok(()), Err(Duration::from_secs(40))]);
-        assert_eq!([take(2, 20), take(1, 60)], [Ok(()), Ok(())]);
-    }
 }
