@@ -2492,6 +2492,7 @@ export interface components {
             readonly spam: boolean;
             readonly state?: components["schemas"]["SessionState"];
             readonly subject?: string | null;
+            readonly trust?: components["schemas"]["Trust"] | null;
             readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly undelivered?: string | null;
             readonly unread: boolean;

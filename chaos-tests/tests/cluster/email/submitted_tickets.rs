@@ -117,6 +117,7 @@ async fn submitted_tickets_are_listed_by_user_state_and_time() -> anyhow::Result
     mail.call_ok("POST", &format!("/v1/conversations/{session}/close"), Some(json!({}))).await?;
     let closed = mail.call_ok("GET", "/v1/tickets?state=closed", None).await?["tickets"][0].take();
     ensure!(closed["state"] == "closed" && closed["subject"] == "Broken zipper", "{closed}");
+    ensure!(closed["trust"] == "unverified", "{closed}");
     for (filter, expected) in [
         ("", &[1, 4, 3, 2][..]),
         ("&user=17", &[1, 4, 2]),

@@ -177,7 +177,7 @@ fn ticket_for(caller: &Caller, ticket: TicketView) -> TicketView {
     if caller.can_read_conversations() {
         return ticket;
     }
-    TicketView { subject: None, undelivered: None, awaiting: Vec::new(), ..ticket }
+    TicketView { trust: None, subject: None, undelivered: None, awaiting: Vec::new(), ..ticket }
 }
 
 /// Any agent can change a queued or closed conversation.

@@ -9,6 +9,7 @@ use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
+use proto::model::customer::Trust;
 use proto::model::ticket::Priority;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -25,6 +26,10 @@ pub struct TicketView {
     /// The session that names the customer in `/v1/customers`. Null while the desk's shard has no leader.
     #[schema(value_type = Option<String>)]
     pub customer: Option<SessionId>,
+    /// How sure it is that the sender is this customer. Null for an earlier conversation, or if the shard's leader runs
+    /// an older release.
+    #[serde(default)]
+    pub trust: Option<Trust>,
     pub subject: Option<String>,
     pub priority: TicketPriority,
     /// Whether it is snoozed until the customer writes.
@@ -108,7 +113,7 @@ impl From<TicketPriority> for Priority {
 }
 
 impl TicketView {
-    /// Builds the view. The caller fills in the number, the customer, the mailbox and who resolved it.
+    /// Builds the view. The caller fills in the number, the customer, the trust, the mailbox and who resolved it.
     pub fn of(session: SessionId, ticket: chat::Ticket) -> TicketView {
         let priority = match ticket.priority {
             Priority::Normal => TicketPriority::Normal,
@@ -120,6 +125,7 @@ impl TicketView {
             conversation: ticket.conversation,
             number: None,
             customer: None,
+            trust: None,
             subject: ticket.subject,
             priority,
             waiting: ticket.is_waiting,
@@ -180,7 +186,8 @@ pub fn local(node: &ClusterNode, request: &TicketsRequest) -> Result<PartialTick
         for session in request.sessions.iter().copied().filter(|session| is_local(Target::Session(*session))) {
             let Some(ticket) = peek(&shard, |state, rows| state.ticket(rows, site, session))? else { continue };
             let ListDetails { mailbox, resolved_by } = peek(&shard, |state, rows| state.list_details(rows, session))?;
-            found.tickets.push(TicketView { mailbox, resolved_by, ..TicketView::of(session, ticket) });
+            let trust = peek(&shard, |state, rows| state.session_details(rows, site, session))?.map(|own| own.trust);
+            found.tickets.push(TicketView { trust, mailbox, resolved_by, ..TicketView::of(session, ticket) });
         }
         if is_local(Target::Desk(site)) {
             let keys = request.sessions.iter().copied().map(NumberKey::Session);
