@@ -1,4 +1,4 @@
-// The steps of docs/guides/agent.md, and the README's image.
+// The steps of docs/guides/agent.md.
 import type { Page } from 'playwright-core'
 import { until } from '../e2e/cluster.ts'
 import { composer, type Studio, select, send } from './studio.ts'
@@ -66,13 +66,7 @@ async function resolveWithMacro(studio: Studio, agent: Page, customer: readonly 
 /** A conversation with a visitor in the widget: replies, a private note and a label. */
 async function chat(studio: Studio, agent: Page): Promise<void> {
   const { visitor, chat, note, label, owner } = studio.shop
-  const shop = await studio.open(studio.url('demo/'))
-  const widget = shop.frameLocator('iframe')
-  await studio.click(shop, 'bubble.open')
-  await studio.click(widget, 'home.start')
-  await widget.getByLabel(studio.t('form.name')).fill(visitor)
-  await widget.locator('textarea').fill(chat[0])
-  await studio.click(widget, 'form.submit')
+  const { shop, widget } = await studio.askInWidget(visitor, chat[0])
 
   const main = agent.getByRole('main')
   await select(agent, visitor)
@@ -89,7 +83,7 @@ async function chat(studio: Studio, agent: Page): Promise<void> {
   await agent.getByRole('dialog').getByRole('combobox').fill(label)
   await agent.getByRole('option', { name: studio.t('label.new', { label }) }).click()
   await agent.keyboard.press('Escape')
-  await studio.savePair('overview', shop, agent)
+  await studio.savePair('conversation', shop, agent)
 
   const chooser = agent.waitForEvent('filechooser')
   await studio.click(main, 'file.add')

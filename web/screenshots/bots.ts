@@ -1,6 +1,5 @@
 // The steps of docs/guides/bots.md.
 import type { Page } from 'playwright-core'
-import { PASSWORD } from '../e2e/cluster.ts'
 import { removeDemoBot } from '../e2e/demo-bot.ts'
 import { faqs } from './faq.ts'
 import type { Studio } from './studio.ts'
@@ -8,10 +7,7 @@ import type { Studio } from './studio.ts'
 export async function setUpBot(studio: Studio): Promise<void> {
   await removeDemoBot(studio.url(''), await studio.cluster.agent(studio.shop.owner.username, 'owner'))
   const admin = await studio.open(studio.url('admin/#bots'))
-  await studio.field(admin, 'sign_in.site').fill('demo')
-  await studio.field(admin, 'sign_in.name').fill(studio.shop.owner.username)
-  await studio.field(admin, 'sign_in.password').fill(PASSWORD)
-  await admin.keyboard.press('Enter')
+  await studio.signIn(admin, studio.shop.owner.username)
   await studio.click(admin, 'bot_setup.add_entries', 'link')
   await importEntries(studio, admin)
   await createBot(studio, admin)

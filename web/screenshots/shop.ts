@@ -2,6 +2,20 @@
 
 type Pair = [string, string]
 
+export interface Email {
+  name: string
+  address: string
+  subject: string
+  text: string
+}
+
+const email = (name: string, address: string, subject: string, text: string): Email => ({
+  name,
+  address,
+  subject,
+  text,
+})
+
 const en = {
   locale: 'en-US',
   timeZone: 'Europe/London',
@@ -38,6 +52,21 @@ const en = {
     ['Tom Becker', 'Does the stove work with any gas canister?'],
     ['Sofia Rossi', 'How long does delivery take?'],
   ] as [Pair, Pair, Pair, Pair],
+  ticket: {
+    question: email(
+      'Omar Haddad',
+      'omar@home.example',
+      'Broken tent pole',
+      'A pole of my Ridgeline 2 has snapped. Can I get a new one?',
+    ),
+    others: [
+      email('Lena Fischer', 'lena@home.example', 'Invoice for order 1042', 'Could you add my company to the invoice?'),
+      email('Tom Becker', 'tom@club.example', 'Ten stoves for our club', 'Is there a discount for groups?'),
+    ],
+    forward: 'Do we have this pole in stock?',
+    depot: email('Warehouse', 'depot@trade.example', 'Re: Broken tent pole', 'Yes, it ships today.'),
+    reply: 'Hi Omar, a free replacement is on its way.',
+  },
 }
 
 const zhCN: typeof en = {
@@ -73,6 +102,16 @@ const zhCN: typeof en = {
     ['赵磊', '这款炉具能用普通气罐吗？'],
     ['周敏', '下单后多久能发货？'],
   ],
+  ticket: {
+    question: email('王浩', 'wanghao@home.example', '帐杆断了', 'Ridgeline 2 的一根帐杆断了，可以换新的吗？'),
+    others: [
+      email('李静', 'lijing@home.example', '订单 1042 的发票', '发票抬头可以改成公司吗？'),
+      email('赵磊', 'zhaolei@club.example', '俱乐部团购十台炉具', '团购有优惠吗？'),
+    ],
+    forward: '这款帐杆还有库存吗？',
+    depot: email('仓库', 'depot@trade.example', 'Re: 帐杆断了', '有货，今天发出。'),
+    reply: '王先生您好，新的帐杆今天免费寄出。',
+  },
 }
 
 export const shops = { en, 'zh-CN': zhCN }

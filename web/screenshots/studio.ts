@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import type { Browser, BrowserContext, FrameLocator, Locator, Page } from 'playwright-core'
 import { SiteApi } from '../api/site-api.ts'
 import { launch } from '../e2e/browser.ts'
-import { Cluster, type Node, SHARDED, until } from '../e2e/cluster.ts'
+import { Cluster, type Node, PASSWORD, SHARDED, until } from '../e2e/cluster.ts'
 import '../e2e/socket.ts'
 import { Chat } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
@@ -20,6 +20,8 @@ import { consoleEn } from '../ui/words/console-en.ts'
 import { consoleZhCN } from '../ui/words/console-zh-CN.ts'
 import { dialogsEn } from '../ui/words/dialogs-en.ts'
 import { dialogsZhCN } from '../ui/words/dialogs-zh-CN.ts'
+import { emailCardsEn } from '../ui/words/email-cards-en.ts'
+import { emailCardsZhCN } from '../ui/words/email-cards-zh-CN.ts'
 import { en } from '../ui/words/en.ts'
 import { signInEn } from '../ui/words/sign-in-en.ts'
 import { signInZhCN } from '../ui/words/sign-in-zh-CN.ts'
@@ -33,7 +35,17 @@ const SIGNED = new Intl.NumberFormat('en', { signDisplay: 'always' })
 /** The time zone in which it is now about 2 PM. */
 const AFTERNOON_TIME_ZONE = `Etc/GMT${SIGNED.format(new Date().getUTCHours() - 14)}`
 const WORDS = {
-  en: { ...clusterEn, ...en, ...consoleEn, ...dialogsEn, ...signInEn, ...adminEn, ...adminSystemsEn, ...adminBotsEn },
+  en: {
+    ...clusterEn,
+    ...en,
+    ...consoleEn,
+    ...dialogsEn,
+    ...signInEn,
+    ...adminEn,
+    ...adminSystemsEn,
+    ...adminBotsEn,
+    ...emailCardsEn,
+  },
   'zh-CN': {
     ...clusterZhCN,
     ...zhCN,
@@ -43,6 +55,7 @@ const WORDS = {
     ...adminZhCN,
     ...adminSystemsZhCN,
     ...adminBotsZhCN,
+    ...emailCardsZhCN,
   },
 }
 
@@ -65,11 +78,16 @@ export class Studio {
     this.#browser = browser
   }
 
-  static async run(language: Language, nodes: number, steps: (studio: Studio) => Promise<void>): Promise<void> {
+  static async run(
+    language: Language,
+    nodes: number,
+    steps: (studio: Studio) => Promise<void>,
+    flags: readonly string[] = [],
+  ): Promise<void> {
     const browser = await launch()
     let studio: Studio | undefined
     try {
-      studio = new Studio(language, await Cluster.start(nodes, SHARDED), browser)
+      studio = new Studio(language, await Cluster.start(nodes, [...SHARDED, ...flags]), browser)
       await steps(studio)
     } finally {
       if (studio) for (const chat of studio.#chats) chat.stop()
@@ -107,6 +125,25 @@ export class Studio {
     page.setDefaultTimeout(TIMEOUT_MS)
     await page.goto(url)
     return page
+  }
+
+  async signIn(page: Page, username: string): Promise<void> {
+    await this.field(page, 'sign_in.site').fill('demo')
+    await this.field(page, 'sign_in.name').fill(username)
+    await this.field(page, 'sign_in.password').fill(PASSWORD)
+    await page.keyboard.press('Enter')
+  }
+
+  /** Starts a conversation in the demo shop, whose widget asks for the visitor's name. */
+  async askInWidget(name: string, text: string): Promise<{ shop: Page; widget: FrameLocator }> {
+    const shop = await this.open(this.url('demo/'))
+    const widget = shop.frameLocator('iframe')
+    await this.click(shop, 'bubble.open')
+    await this.click(widget, 'home.start')
+    await widget.getByLabel(this.t('form.name')).fill(name)
+    await widget.locator('textarea').fill(text)
+    await this.click(widget, 'form.submit')
+    return { shop, widget }
   }
 
   /** New clusters have a bot in the demo shop, but most guides show agents. `owner` is signed in. */
