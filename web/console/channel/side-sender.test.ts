@@ -15,7 +15,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-/** Opens a queued ticket, and returns a function that forwards it. */
+/** Opens a queued ticket, and returns a function that forwards it, or writes in a side conversation. */
 async function openTicket(ticket_ownership = true) {
   site = new FakeSite()
   site.desk = { ...site.desk, rules: { ticket_ownership } } as DeskView
@@ -37,9 +37,9 @@ async function openTicket(ticket_ownership = true) {
   original.subscribe(() => {})
   void original.refresh()
   await vi.advanceTimersByTimeAsync(500)
-  return async () => {
+  return async (side?: string) => {
     const message = { text: 'Any spares?', envelope: { to: ['depot@example.org'] }, files: [], replyTo: undefined }
-    const outcome = new SideSender(desk, original, undefined).send(message)
+    const outcome = new SideSender(desk, original, side).send(message)
     await vi.advanceTimersByTimeAsync(2000)
     return [await outcome, site.sessions.get('ticket')?.view.agent]
   }
@@ -59,4 +59,16 @@ it('a forward leaves the ticket with a teammate who was faster', async () => {
 it('a forward takes nothing at a site without ticket ownership', async () => {
   const forward = await openTicket(false)
   expect(await forward()).toEqual(['sent', null])
+})
+
+it.each([
+  ['a1', 'sent'],
+  ['a2', 'side_not_yours'],
+])("only a ticket's owner takes over its side conversation: %s", async (owner, outcome) => {
+  const send = await openTicket()
+  site.assign('side', 'a2')
+  site.assign('ticket', owner)
+  void desk.conversation('ticket').refresh()
+  await vi.advanceTimersByTimeAsync(500)
+  expect(await send('side')).toEqual([outcome, owner])
 })

@@ -5,7 +5,7 @@ import type { EmailEnvelope } from '../../protocol/frames.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { Desk } from '../desk/desk.ts'
-import { isClaimable } from '../desk/ownership.ts'
+import { hasOwnership, isClaimable } from '../desk/ownership.ts'
 import { download } from './email-drafts.ts'
 
 /** A file that the agent has chosen, or one of a forwarded message. */
@@ -79,9 +79,12 @@ export class SideSender {
   async #claim(side: Conversation): Promise<boolean> {
     await side.refresh()
     const state = side.state.view?.state
-    if (side.isMine || state === 'open') return side.isMine
+    // A reassigned ticket leaves its side conversations with the previous owner, so the new owner takes them here.
+    const canTakeOver = this.#original.isMine && hasOwnership(this.#desk.state.site)
+    if (side.isMine || (state === 'open' && !canTakeOver)) return side.isMine
     const number = (await side.lastConversation()) ?? 0
-    if (state === 'waiting') await this.#desk.take(side.session, number)
+    if (state === 'open') await this.#desk.transfer(side.session, { agent: this.#desk.state.me.agent })
+    else if (state === 'waiting') await this.#desk.take(side.session, number)
     else await this.#desk.reopen(side.session, number)
     await side.refresh()
     this.#desk.tickets.invalidate(side.session, this.#original.session)
