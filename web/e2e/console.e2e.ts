@@ -142,6 +142,7 @@ test('a conversation is transferred with a note and transferred back', async () 
   await alder.keyboard.press('Enter')
   await page.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').click()
   await log().getByText('Alder here').waitFor()
+  await log().getByText('Transferred from you to alder').waitFor()
   await harness.expectInSync(page)
 })
 

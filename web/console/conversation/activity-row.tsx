@@ -68,7 +68,7 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, t:
   const clean = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
   switch (activity) {
     case 'assigned':
-      if (previousAgent === me) return t('activity.took_over', { name })
+      if (previousAgent === me) return t('activity.transferred_from_you', { name })
       if (previousAgent)
         return t(agent === me ? 'activity.transferred_to_you' : 'activity.transferred', {
           before: nameOf(previousAgent),
