@@ -98,7 +98,7 @@ enum Part {
     Ticket(SessionId),
 }
 
-/// A seat's sort key: its load in millionths of its capacity, the turn of its last conversation, and the agent.
+/// A seat's sort key: its load in millionths of its weight, the turn of its last conversation, and the agent.
 type Turn = (u64, u64, AgentId);
 
 /// An agent at the desk.
@@ -178,8 +178,7 @@ impl Seat {
         // Add half a conversation to the load. Without it, small seats would get more than their share, and with a
         // whole one, large seats would.
         // Source: the apportionment method of Webster and Sainte-Laguë.
-        let load = (2 * u64::from(self.used_slots() + self.tickets.active()) + 1) * 500_000
-            / u64::from(self.rules.capacity.max(1));
+        let load = (2 * u64::from(self.used_slots() + self.tickets.active()) + 1) * 500_000 / u64::from(self.weight());
         (load, self.last_turn, agent)
     }
 

@@ -27,6 +27,8 @@ const FOLLOW_UP_MS: u64 = 600_000;
 const REQUEUES_PER_CHECK_MAX: usize = 200;
 /// A session ID that no real session has, for the timer of the checks.
 const CHECK: SessionId = SessionId(u128::MAX - 1);
+/// The weight of a seat without a limit. It equals the capacity that the pages give a new teammate.
+const UNLIMITED_WEIGHT: u32 = 6;
 const DAY_MS: u64 = 86_400_000;
 
 /// Added in version 6.
@@ -119,6 +121,15 @@ impl Seat {
 
     pub(super) fn used_slots(&self) -> u32 {
         self.open.saturating_sub(self.owned())
+    }
+
+    /// The seat's share of new conversations, relative to other seats. Weighed by its capacity, a seat without a limit
+    /// would get all of them. It still is without ticket ownership, as in format versions before 6.
+    pub(super) fn weight(&self) -> u32 {
+        match self.rules.capacity {
+            OPEN_MAX_PER_AGENT if self.tickets.capacity.is_some() => UNLIMITED_WEIGHT,
+            capacity => capacity.max(1),
+        }
     }
 
     /// A chat capacity of 0 turns off all automatic assignment.

@@ -3,6 +3,7 @@
 use super::reports::{agent, all};
 use super::reports_sla::{ANN, MINUTE_MS, VISITOR, outcomes, set_sla};
 use super::world::*;
+use crate::desk::SEAT_DEFAULT;
 use crate::desk::ownership::{Attendance, OwnedTicket, OwnershipRow};
 use crate::reports::responses::Response;
 use crate::session::ticket_merge::MergeTarget;
@@ -15,7 +16,7 @@ use proto::codec::encode;
 use proto::ids::{AgentId, TeamId, VisitorId};
 use proto::log::command::Command;
 use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
-use proto::model::desk::Channel;
+use proto::model::desk::{Channel, SeatRules};
 use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
 use proto::model::ticket::TicketChange;
 use proto::peer::report::ReportKind;
@@ -129,6 +130,16 @@ fn first_response_excludes_the_time_of_waiting_for_the_customer() {
     world.play(true, [(2, wait), (500, say(1, VISITOR, 2, "the photo")), (505, say(1, agent(ANN), 1, "answer"))]);
     let times = all(&world, ReportKind::Site, 0).first_response;
     assert_eq!((times.count, times.sum_ms), (1, 5 * MINUTE_MS));
+}
+
+#[test]
+fn seat_without_a_limit_shares_the_work_with_an_ordinary_one() {
+    const BOB: u64 = 5;
+    let mut world = site(0);
+    let seat = Command::PutSeat { site: SITE, agent: AgentId(BOB), rules: SeatRules { capacity: 6, ..SEAT_DEFAULT } };
+    world.play(false, [seat, login(BOB), presence(BOB, true)].map(|command| (1, command)));
+    (1..=4).for_each(|id| ask(&mut world, 1, id));
+    assert_eq!((1..=4).filter(|id| world.row_of(*id).agent == Some(AgentId(BOB))).count(), 2);
 }
 
 #[test]
