@@ -252,6 +252,33 @@ test('a file that was refused earlier does not stop a reply that waits for an up
   await expectSent(lou, ['message: Here it is [one.txt]'])
 })
 
+test.each([
+  ['is sent after the agent has left', '', ['message: Here it is [one.txt]']],
+  ['stays a draft if the agent returns and edits it', 'Here it is, but', []],
+])('a reply that waits for an upload %s', async (_, edited, sent) => {
+  const max = await open('Max')
+  let finishUpload = () => {}
+  const canFinish = new Promise<void>(done => {
+    finishUpload = done
+  })
+  await page.route('**/attachments?name=*', route => canFinish.then(() => route.continue()), { times: 1 })
+  await attachFile(page, 'drop', 'one.txt')
+  await field().fill('Here it is')
+  await field().press('Enter')
+  await page.getByText('This will be sent when the upload finishes.').waitFor()
+  const ned = await open('Ned')
+  if (edited) {
+    await page.locator(`#row-${max.session}`).click()
+    await expectDraft('Here it is')
+    await field().fill(edited)
+  }
+  finishUpload()
+  await page.locator('.composer').getByRole('progressbar').waitFor({ state: 'detached' })
+  if (edited) await expectDraft(edited)
+  await expectSent(max, sent)
+  await expectSent(ned, [])
+})
+
 // This test revokes the token that the others use, so it comes last.
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {
   const kim = await open('Kim')

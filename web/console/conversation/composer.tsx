@@ -36,6 +36,7 @@ import {
 } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
 import { ReplacementBar } from './replacement-bar.tsx'
+import { sendAfterUploads } from './send-after-uploads.ts'
 import type { Suggestion } from './suggest.ts'
 import { Uploads } from './uploads.tsx'
 import { useComposerAssist } from './use-composer-assist.ts'
@@ -100,12 +101,12 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > COUNTER_FROM_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
-  const isComplete =
-    (text.trim() !== '' || hasFile) &&
+  const isValid =
     bytes <= TEXT_BYTES_MAX &&
     !unfilled &&
     !(isEmail && uploads.some(upload => upload.failure)) &&
     (isNote || !state.unacceptedKey)
+  const isComplete = isValid && (text.trim() !== '' || hasFile)
   const canSend = isComplete && (isNote || composer.isAddressed)
   const canResolve =
     isEmail &&
@@ -146,6 +147,13 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
     if (isWaiting && failedKeys.every(key => failedBeforeSend.current.includes(key)))
       submit(resolvesAfterUpload.current)
   }, [pendingSend, isUploading, composer.field, canAttach])
+  const onLeave = useRef(() => {})
+  onLeave.current = () => {
+    const hasFailed = failedKeys.some(key => !failedBeforeSend.current.includes(key))
+    if (pendingSend === mode && canAttach && isValid && !hasFailed)
+      sendAfterUploads(conversation, screen.desk.drafts, mode, () => composer.send(resolvesAfterUpload.current))
+  }
+  useLayoutEffect(() => () => onLeave.current(), [])
 
   const insertText = (insert: string, from: number, to: number) => {
     const select = findUnfilled(insert)
