@@ -7,6 +7,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
+import { useStore } from '../../ui/store.ts'
 import { ChannelBadge } from '../channel/badge.tsx'
 import type { ListEntry } from '../desk/lists.ts'
 import { slaStatus } from '../desk/sla.ts'
@@ -239,11 +240,14 @@ export function UndoRow({ undo }: { undo: Undo }) {
   const t = useWords()
   const screen = useScreen()
   const number = undo.emailAfter !== undefined && screen.desk.tickets.get(undo.session)?.number
+  const { items } = useStore(screen.desk.conversation(undo.session))
+  const isSending = undo.emailAfter !== undefined && items.some(item => item.kind === 'message' && item.seq === null)
+  const outcome = number ? t('action.sent_and_resolved', { number: String(number) }) : t(`action.${undo.outcome}`)
   return (
     <div class="undo">
-      <Icon path={check} size={14} />
+      {!isSending && <Icon path={check} size={14} />}
       <span class="truncate" role="status">
-        {number ? t('action.sent_and_resolved', { number: String(number) }) : t(`action.${undo.outcome}`)}
+        {isSending ? t('action.sending') : outcome}
         {!number && undo.name && <span class="muted"> · {undo.name}</span>}
       </span>
       <button type="button" class="btn small" onClick={() => screen.undo()}>
