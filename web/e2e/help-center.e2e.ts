@@ -1,5 +1,5 @@
 // An admin publishes entries in the admin pages, and a visitor reads them in the help center and in the widget.
-import type { Locator } from 'playwright-core'
+import type { Locator, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { saveDialog, TestSite } from './test-site.ts'
@@ -60,7 +60,12 @@ test('an image that is uploaded in the editor appears in the preview, the page a
   await editor.getByRole('cell', { name: 'Opens' }).waitFor()
   await editor.getByRole('textbox', { name: 'Answer' }).press('Control+End')
   const buffer = await editor.getByRole('table').screenshot()
+  const uploading = new Promise<Route>(resolve => void admin.route('**/article-images', resolve, { times: 1 }))
   await editor.locator('input[type=file]').setInputFiles({ name: 'keys.png', mimeType: 'image/png', buffer })
+  await editor.getByText('Uploading').waitFor()
+  await editor.getByRole('button', { name: 'Save' }).click()
+  expect(await editor.locator('textarea:invalid').count()).toBe(1)
+  await (await uploading).continue()
   await expect.poll(() => editor.getByRole('textbox', { name: 'Answer' }).inputValue()).toContain('![](image:')
   await admin.keyboard.type('keys')
   await hasLoaded(editor.getByRole('img', { name: 'keys' }))

@@ -1,4 +1,4 @@
-import { useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { image } from '../../ui/action-icons.ts'
 import { FormatBar } from '../../ui/format/format-bar.tsx'
@@ -35,6 +35,16 @@ export function AnswerField({ value, error, onText }: Props) {
     if (field) applyEdit(field, change(field.value, { from: field.selectionStart, to: field.selectionEnd }))
   }
   const { upload, problem, isBusy, isRejected } = useUploads(edit)
+  // An image is inserted after its upload, so saving before that would lose it.
+  useLayoutEffect(() => {
+    const field = textarea()
+    if (!field || !isBusy || field.validity.customError) return undefined
+    const message = t('article.uploading')
+    field.setCustomValidity(message)
+    return () => {
+      if (field.validationMessage === message) field.setCustomValidity('')
+    }
+  })
   const takeFiles = (event: Event, data: DataTransfer | null) => {
     if (!data?.files.length) return
     event.preventDefault()
