@@ -184,6 +184,21 @@ test('opening the chat 17 times keeps one login, and the other device', async ()
   for (const app of [tablet, phone]) await app.page.context().close()
 })
 
+test('the page says that chat is unavailable until a silent app answers', async () => {
+  const app = await FakeApp.start('ios', null)
+  await app.page.getByRole('button', { name: 'Send us a message' }).waitFor()
+  app.user = undefined
+  await app.reopen()
+  const notice = app.page.getByText('Chat is unavailable right now.')
+  await notice.waitFor({ state: 'attached' })
+  expect(await notice.isVisible()).toBe(false)
+  await notice.waitFor()
+  app.user = 'hana'
+  await app.identify()
+  await app.startConversation('It works again')
+  await app.page.context().close()
+})
+
 test('a double tap on the close button closes once', async () => {
   const app = await FakeApp.start('react native', 'emil')
   await app.page.getByRole('button', { name: 'Send us a message' }).waitFor()

@@ -62,7 +62,7 @@ export function Home(props: HomeProps) {
         )}
       </header>
       <div class="home-cards">
-        {(site.isLoaded || props.state.refused) && <Start {...props} />}
+        <Start {...props} />
         {conversation && <LastConversation {...props} />}
         {appearance.help_center && !props.state.refused && (
           <button type="button" class="card home-history" onClick={props.onArticles}>
@@ -105,6 +105,12 @@ function Start({ state, onStart }: HomeProps) {
     return (
       <p class="card start-card" role="alert">
         {t(REFUSALS[refused])}
+      </p>
+    )
+  if (!site.isLoaded)
+    return (
+      <p class="card overdue" role="alert">
+        {t('status.unavailable')}
       </p>
     )
   const minutes = replyMinutes(site)
