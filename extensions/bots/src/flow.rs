@@ -2,6 +2,7 @@
 //! Invariant: an action runs only for a verified visitor, and one that changes something only after its button. Each
 //! message of a flow stores all values so far, so the confirmed values are those of the confirmation's event.
 
+use crate::flow_remark::replaces_number;
 use crate::pipeline::{Response, Services, Turn, attribute};
 use crate::{ActionRequest, BotMessage, HttpAction, Method, TextName};
 use knowledge::detect;
@@ -116,7 +117,10 @@ impl<'a> Flow<'a> {
     /// Whether a line may be about an earlier value, and not the reply to the open prompt.
     pub fn may_be_corrected_by(&self, line: &str) -> bool {
         let Some(prompt) = self.next_prompt() else { return true };
-        has_correction_word(line) && (prompt.is_free_text() || prompt.value_in_reply(line).is_none())
+        // At any other prompt, a number on its own may be a mistyped reply.
+        let is_stray = !prompt.choices.is_empty() && detect::words(line).len() == 1 && line.contains(char::is_numeric);
+        let is_meant = has_correction_word(line) || replaces_number(line) || is_stray;
+        is_meant && (prompt.is_free_text() || prompt.value_in_reply(line).is_none())
     }
 
     /// Whether a line may say that a value is wrong, as "can you make it small?" does.

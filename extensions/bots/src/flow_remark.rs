@@ -84,6 +84,19 @@ pub(crate) fn withdraws(line: &str, entry: &Entry) -> bool {
         || is_negated(line, entry)
 }
 
+/// Whether a line only rejects a number and names another, as "no, it's 48214" and "不是48213，是48214" do.
+pub(crate) fn replaces_number(line: &str) -> bool {
+    const OBJECTIONS: [&str; 6] = ["no", "nope", "not", "should", "不", "该"];
+    const FILLERS: &str = "it its is be but the my order number wait oh 对 是 应 的 我 订 单 号 等 哦 啊 哈 呀 才";
+    let is_objection = |word: &String| OBJECTIONS.contains(&word.as_str());
+    let is_filler = |word: &String| FILLERS.split(' ').any(|filler| filler == word.as_str());
+    let is_number = |word: &String| word.contains(char::is_numeric);
+    let words = detect::words(line);
+    words.iter().any(is_objection)
+        && words.iter().any(is_number)
+        && words.iter().all(|word| is_objection(word) || is_filler(word) || is_number(word))
+}
+
 /// Whether a line says yes and only repeats the request, as "yes, cancel it" does.
 pub(crate) fn agrees(line: &str, entry: &Entry) -> bool {
     const YES: [&str; 10] = ["yes", "yeah", "yep", "ok", "okay", "sure", "是", "对", "好", "确"];
@@ -125,6 +138,18 @@ fn spaced(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_bare_objection_replaces_a_number() {
+        for line in
+            ["不对，是48214", "不是48213，是48214", "48213不对，应该是48216", "no, it's 48214", "not 48213 but 48214"]
+        {
+            assert!(replaces_number(line), "{line}");
+        }
+        for line in ["48214", "不对", "不是我要的型号5021", "no box, and I paid 1299"] {
+            assert!(!replaces_number(line), "{line}");
+        }
+    }
 
     #[test]
     fn only_lines_of_listed_phrases_are_remarks() {

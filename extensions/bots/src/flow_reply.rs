@@ -55,7 +55,9 @@ impl<S: Services> Turn<'_, S> {
             }
             // A lookup changes nothing, so it can run again for "sorry, I meant 48214".
             DialogStep::Action { status: Some(200..=299), name } if !self.services.is_changing(name) => {
-                let is_meant = has_correction_word(&line.text) || detect::words(&line.text).len() == 1;
+                let is_meant = has_correction_word(&line.text)
+                    || flow_remark::replaces_number(&line.text)
+                    || detect::words(&line.text).len() == 1;
                 if !is_meant || detect::is_question(&line.text) || !flow.correct(&line.text) {
                     return None;
                 }

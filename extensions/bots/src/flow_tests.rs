@@ -86,6 +86,9 @@ fn confirmed_action_gets_the_corrected_value() {
         ([("Large", check), ("no, 1235", check)], "1235/Large"),
         ([("Large", check), ("not large, small", check)], "1234/Small"),
         ([("sorry, I meant 1235", "Which size?"), ("Large", check)], "1235/Large"),
+        ([("no, it's 1235", "Which size?"), ("Large", check)], "1235/Large"),
+        ([("1235", "Which size?"), ("Large", check)], "1235/Large"),
+        ([("I paid 1235", "Sorry, that"), ("Large", check)], "1234/Large"),
     ] {
         let shop = shop("POST");
         play(&shop, &[START, NUMBER, rows[0], rows[1], ("Confirm", &values[..4])]);
@@ -311,6 +314,8 @@ fn correction_after_a_result_repeats_only_a_lookup() {
     let [shop, _] = order_shops("GET");
     play(&shop, &[ORDER, ("48213", "Done."), ("sorry I meant 48214", "Done."), ("不好意思打错了，是66002", "Done.")]);
     assert_eq!(called(&shop), ["48213", "48214", "66002"]);
+    play(&shop, &[ORDER, ("48213", "Done."), ("不对，是48214", "Done.")]);
+    assert_eq!(called(&shop), ["48213", "48214"]);
     let [shop, _] = order_shops("POST");
     let mut chat = Chat::new(&shop);
     for line in [ORDER.0, "48213", "Confirm", "sorry I meant 48214"] {
