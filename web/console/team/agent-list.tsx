@@ -59,7 +59,7 @@ function StatusLabel({ status, count }: { status: Status; count?: number }) {
 }
 
 const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: string) => void }) => {
-  const { agent, name, picture, status, open, capacity } = props
+  const { agent, name, picture, status, open, tickets, capacity } = props
   const t = useTeamWords()
   return (
     <button type="button" class="overview-agent" aria-expanded={props.isExpanded} onClick={() => props.onToggle(agent)}>
@@ -71,7 +71,10 @@ const AgentRow = memo((props: Agent & { isExpanded: boolean; onToggle: (agent: s
       <span class={`overview-load ${open >= capacity ? 'is-full' : ''}`}>
         <span style={{ width: `${Math.min(100, (100 * open) / Math.max(1, capacity))}%` }} />
       </span>
-      <span class="numeric">{t('transfer.capacity', { n: open, all: capacity })}</span>
+      <span class="numeric">
+        {t('transfer.capacity', { n: open, all: capacity })}
+        {tickets > 0 && <span class="overview-tickets hint">{t('seat.tickets', { n: tickets })}</span>}
+      </span>
       <Icon path={down} size={14} />
     </button>
   )

@@ -23,3 +23,8 @@ it('lists an agent whose node is gone as unreachable, and leaves out their capac
 it('lists only the members of the chosen team', () => {
   expect(listAgents(SEATS, [], 't1', 'en').map(({ agent }) => agent)).toEqual(['a4', 'a3', 'a2'])
 })
+
+it('counts owned tickets apart from chats', () => {
+  const seats = [{ ...seat, agent: 'a1', open: 9, tickets: 8 }]
+  expect(listAgents(seats, [], '', 'en')).toMatchObject([{ open: 1, tickets: 8 }])
+})

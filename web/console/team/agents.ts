@@ -15,6 +15,8 @@ export interface Agent {
   picture: string | null
   status: Status
   open: number
+  /** The tickets that they own, which use no capacity. */
+  tickets: number
   /** Infinite if the agent has no limit. */
   capacity: number
 }
@@ -37,10 +39,18 @@ export function listAgents(
   return seats
     .filter(({ agent, teams, open }) => (!team || teams.includes(team)) && (open > 0 || !byId.get(agent)?.suspended))
     .map(seat => {
-      const { agent } = seat
+      const { agent, tickets = 0 } = seat
       const capacity = seat.capacity < CAPACITY_MAX ? seat.capacity : Number.POSITIVE_INFINITY
       const { name = agent, picture = null } = byId.get(agent) ?? {}
-      return { agent, name: sanitizeName(name), picture, status: statusOf(seat), open: seatLoad(seat), capacity }
+      return {
+        agent,
+        name: sanitizeName(name),
+        picture,
+        status: statusOf(seat),
+        open: seatLoad(seat),
+        tickets,
+        capacity,
+      }
     })
     .sort((a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status) || compare(a.name, b.name))
 }
