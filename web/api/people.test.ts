@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { peopleFrom } from './people.ts'
+import { fetchPeople, peopleFrom } from './people.ts'
+import type { SiteApi } from './site-api.ts'
 import type { AgentView } from './types.ts'
 
 const agent = (id: string, name: string, more: Partial<AgentView> = {}): AgentView => ({
@@ -25,4 +26,13 @@ it('uses display names, and adds the username to duplicates', () => {
   )
   expect(people.map(({ name }) => name)).toEqual(['Alder', 'Fern (ben)', 'cy', 'Fern'])
   expect(people[0]?.picture).toBe('http://node/v1/pictures/a0/1')
+})
+
+it('loads the name of a removed teammate, who counts as suspended', async () => {
+  const get = async (path: string) => ({
+    agents: path.includes('include_removed=true') ? [agent('a3', 'bob', { removed: true })] : [],
+    next: null,
+  })
+  const people = await fetchPeople({ get, nodes: [] } as unknown as SiteApi)
+  expect(people).toMatchObject([{ agent: 'a3', name: 'bob', suspended: true }])
 })

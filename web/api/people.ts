@@ -9,7 +9,9 @@ const PAGE_SIZE = 200
 export async function fetchPeople(api: SiteApi): Promise<Person[]> {
   const agents: AgentView[] = []
   for (let next: string | null = ''; next !== null; ) {
-    const page: SiteResponse<'Agents'> = await api.get(`agents?limit=${PAGE_SIZE}${next && `&after=${next}`}`)
+    const page: SiteResponse<'Agents'> = await api.get(
+      `agents?include_removed=true&limit=${PAGE_SIZE}${next && `&after=${next}`}`,
+    )
     agents.push(...page.agents)
     next = page.next
   }
@@ -21,14 +23,14 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
   const nameOf = ({ display_name, name }: AgentView) => display_name || name
   const counts = new Map<string, number>()
   for (const agent of agents) counts.set(nameOf(agent), (counts.get(nameOf(agent)) ?? 0) + 1)
-  return agents.map(({ agent, name: login, display_name, picture, role, suspended, invited }) => {
+  return agents.map(({ agent, name: login, display_name, picture, role, suspended, invited, removed = false }) => {
     const name = display_name || login
     const isUnambiguous = counts.get(name) === 1 || name === login
     return {
       agent,
       login,
       role,
-      suspended,
+      suspended: suspended || removed,
       invited,
       name: isUnambiguous ? name : `${name} (${login})`,
       picture: resolveUrl(node, picture),

@@ -11,6 +11,7 @@ export interface Person {
   /** The username. */
   login?: string
   role: Role
+  /** Also true for a removed teammate, who is listed so that past conversations show their name. */
   suspended: boolean
   /** They have not accepted their invitation, so they have never signed in. */
   invited?: boolean
@@ -18,7 +19,7 @@ export interface Person {
   picture?: string | null
 }
 
-export type AgentView = Omit<SiteResponse<'AgentView'>, 'site'>
+export type AgentView = Omit<SiteResponse<'AgentView'>, 'site' | 'removed'> & { readonly removed?: boolean }
 export type LabelView = SiteResponse<'LabelView'>
 export type ProfileView = SiteResponse<'ProfileView'>
 export type LoginView = SiteResponse<'LoginView'>

@@ -12,6 +12,7 @@ export interface components {
             invited: boolean;
             name: string;
             picture?: string | null;
+            removed?: boolean;
             role: components["schemas"]["AgentRole"];
             site: string;
             suspended: boolean;

@@ -56,6 +56,7 @@ export interface components {
             readonly invited: boolean;
             readonly name: string;
             readonly picture?: string | null;
+            readonly removed?: boolean;
             readonly role: components["schemas"]["AgentRole"];
             readonly site: string;
             readonly suspended: boolean;

@@ -139,6 +139,27 @@ async fn saved_views_are_limited_per_agent() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn a_removed_agent_has_no_seat_and_is_listed_only_on_request() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
+    let (ann, _) = add_account(&cluster, SITE, "ann", "agent").await?;
+    let find_ann = async |path: &str, list: &str| {
+        let response = call_ok(&cluster, &owner, "GET", path, None).await?;
+        let rows = response[list].as_array().context("no list")?;
+        anyhow::Ok(rows.iter().find(|row| row["agent"] == json!(ann.to_string())).cloned())
+    };
+    call_ok(&cluster, &owner, "PUT", &format!("/v1/seats/{ann}"), Some(json!({ "capacity": 3 }))).await?;
+    ensure!(find_ann("/v1/desk", "seats").await?.is_some());
+
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    ensure!(find_ann("/v1/desk", "seats").await?.is_none());
+    ensure!(find_ann("/v1/agents", "agents").await?.is_none());
+    let listed = find_ann("/v1/agents?include_removed=true", "agents").await?.context("ann is not listed")?;
+    ensure!(listed["name"] == "ann" && listed["removed"] == true, "{listed}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()> {
     check_profile_removed(async |cluster, ann| {
         let (_, owner) = add_account(cluster, SITE, "olga", "owner").await?;

@@ -39,6 +39,9 @@ pub struct AgentView {
     pub suspended: bool,
     /// Whether the agent has not yet set a password or linked single sign-on. The widget does not show such agents.
     pub invited: bool,
+    /// True for a removed agent, who is listed only with `include_removed`. Omitted for other agents.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -52,12 +55,16 @@ pub struct Agents {
 impl AgentView {
     /// `None` when there is no such agent, or when they were removed.
     pub fn of(state: &MetaState, agent: AgentId) -> Option<AgentView> {
+        AgentView::even_if_removed(state, agent).filter(|view| !view.removed)
+    }
+
+    fn even_if_removed(state: &MetaState, agent: AgentId) -> Option<AgentView> {
         let row = state.agents.get(&agent)?;
         let account = state.accounts.get(&agent).copied().unwrap_or_default();
         let ProfileView { name: display_name, picture, .. } = ProfileView::of(agent, state.profile(agent));
         let (site, name, role) = (row.site, row.name.clone(), row.role.into());
-        let (suspended, invited) = (account.suspended, state.is_invited(agent));
-        (!account.removed).then_some(AgentView { agent, site, name, display_name, picture, role, suspended, invited })
+        let (suspended, invited, removed) = (account.suspended, state.is_invited(agent), account.removed);
+        Some(AgentView { agent, site, name, display_name, picture, role, suspended, invited, removed })
     }
 }
 
@@ -65,13 +72,28 @@ impl AgentView {
 /// # Errors
 /// `after` or the number of entries is malformed, or this node has no replica of the meta group.
 pub fn agents_of(app: &App, site: Option<SiteId>, after: Option<&str>, page_size: Option<u32>) -> Answer<Agents> {
+    page_of(app, site, after, page_size, AgentView::of)
+}
+
+/// Like [`agents_of`], with the removed agents, whom past conversations still name.
+pub(super) fn with_removed(app: &App, site: SiteId, after: Option<&str>, page_size: Option<u32>) -> Answer<Agents> {
+    page_of(app, Some(site), after, page_size, AgentView::even_if_removed)
+}
+
+fn page_of(
+    app: &App,
+    site: Option<SiteId>,
+    after: Option<&str>,
+    page_size: Option<u32>,
+    view: fn(&MetaState, AgentId) -> Option<AgentView>,
+) -> Answer<Agents> {
     let limit = limit(page_size)?;
     let after = id_of::<AgentId>("after", after)?;
     let mut agents: Vec<AgentView> = read_meta(app, |state| {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let rows = state.agents.range((from, Bound::Unbounded));
         let rows = rows.filter(|(_, row)| site.is_none_or(|site| row.site == site));
-        rows.filter_map(|(agent, _)| AgentView::of(state, *agent)).take(limit + 1).collect()
+        rows.filter_map(|(agent, _)| view(state, *agent)).take(limit + 1).collect()
     })?;
     let next = truncate_page(&mut agents, limit).then(|| agents.last().map(|agent| agent.agent)).flatten();
     Ok(Json(Agents { agents, next }))

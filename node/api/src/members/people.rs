@@ -2,7 +2,7 @@
 //! Invariant: nobody can grant a role higher than their own.
 
 use super::accounts;
-use super::agents::{AgentView, Agents, CreatedAgent, RoleBody, agents_of, create_agent};
+use super::agents::{AgentView, Agents, CreatedAgent, RoleBody, agents_of, create_agent, with_removed};
 use crate::gateway::cluster_page;
 use crate::integrations::keys;
 use actix_web::http::StatusCode;
@@ -117,9 +117,15 @@ pub struct AgentsQuery {
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
     limit: Option<u32>,
+    /// Set to true to also list removed agents, whose IDs stay in past conversations.
+    #[param(nullable = false)]
+    include_removed: Option<bool>,
 }
 
 async fn agents(app: Data<App>, Tenant(site): Tenant, query: Query<AgentsQuery>) -> Answer<Agents> {
+    if query.include_removed == Some(true) {
+        return with_removed(&app, site, query.after.as_deref(), query.limit);
+    }
     agents_of(&app, Some(site), query.after.as_deref(), query.limit)
 }
 
