@@ -201,6 +201,14 @@ fn closed_site_offers_a_message_or_more_questions() {
 }
 
 #[test]
+fn request_for_a_person_at_a_closed_site_stays_open_and_an_email_is_handed_off() {
+    let mut shop = Shop { is_closed: true, ..shop() };
+    assert_eq!(play(&shop, &[("转人工", "这需要人工")]).dialog.missed_seq, Some(1));
+    shop.is_email = true;
+    assert!(play(&shop, &[("转人工", "现在是非工作时间")]).answer.record.handoff.is_some());
+}
+
+#[test]
 fn clauses_and_the_last_entry_are_used() {
     let shop = shop();
     play(&shop, &[("where can I park my bike and can I bring a dog", "In the yard.\n\nOn a leash.")]);

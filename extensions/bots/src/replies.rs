@@ -186,10 +186,16 @@ impl<S: Services> Turn<'_, S> {
         self.say(TextName::Apology, DialogStep::Plain, self.suggest(ranking, self.sent_entries(), response))
     }
 
-    /// Follows a request for a person. Outside business hours, the bot first replies that no agent is available.
+    /// Follows a request for a person. Outside business hours, the bot first replies that no agent is available,
+    /// except to an email, whose sender has already left a message.
     pub(crate) fn pass_to_person(&self, mut response: Response) -> Response {
         response.dialog.missed_seq = self.dialog.fresh_answer().map(|last| last.question.seq);
-        if self.bot.is_closed && !self.bot.has_webhook && self.dialog.step() != Some(&DialogStep::Closed) {
+        let offers_message = self.bot.is_closed && !self.bot.has_webhook && !self.services.is_email();
+        if offers_message && self.dialog.step() != Some(&DialogStep::Closed) {
+            if self.dialog.unanswered.is_empty() {
+                // Without a missed question, the conversation would be closed as idle instead of handed off.
+                response.dialog.missed_seq.get_or_insert(response.answer.record.question_seq);
+            }
             return self.say_closed(response);
         }
         self.hand_off(HandoffReason::Requested, TextName::Handoff, response)
