@@ -86,6 +86,8 @@ impl BackupsRow {
             BackupChange::Plan { plan: Some(plan) } => self.set_plan(now_ms, plan)?,
             BackupChange::Plan { plan: None } => {
                 self.plan = None;
+                // A later schedule must not prune the good backups, but it cleans up after unfinished attempts.
+                self.owned.retain(|(_, is_verified)| !*is_verified);
                 self.running = None;
                 self.failures = 0;
             }
@@ -253,6 +255,19 @@ mod tests {
         assert!(row.surplus(&stored[3..4]).is_empty());
         row.apply(0, plan("/b", 1)).unwrap();
         assert!(row.owned.is_empty());
+    }
+
+    #[test]
+    fn new_schedule_keeps_the_backups_of_a_removed_one() {
+        let mut row = planned();
+        for (id, is_good) in [("a", true), ("b", true), ("failed", false)] {
+            run(&mut row, id, is_good);
+        }
+        row.apply(3 * HOUR_MS, BackupChange::Plan { plan: None }).unwrap();
+        row.apply(3 * HOUR_MS, plan("/a", 1)).unwrap();
+        run(&mut row, "c", true);
+        run(&mut row, "d", true);
+        assert_eq!(row.surplus(&["a", "b", "c", "d"].map(str::to_owned)), ["failed", "c"]);
     }
 
     #[test]
