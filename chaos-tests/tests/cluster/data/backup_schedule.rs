@@ -50,7 +50,9 @@ async fn schedule_survives_its_leader_and_prunes_only_its_own_backups() -> anyho
     let first = wait_for(&cluster, survivor, is_retried).await?["last_success"]["id"].clone();
 
     cluster.run(leader).await?;
-    let change = ["backup", "schedule", &location, "--keep", "1"];
+    // A shell completes a directory with a slash. It is still the same location.
+    let completed = format!("{location}/");
+    let change = ["backup", "schedule", &completed, "--keep", "1"];
     wait::until("every node finds the location", TIMEOUT, async || cluster.command(&change, "").await.ok()).await?;
     let is_second = |view: &Value| view["last_success"]["id"] != first && view["has_failed"] == false;
     let second = wait_for(&cluster, 1, is_second).await?["last_success"]["id"].clone();

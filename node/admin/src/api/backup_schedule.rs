@@ -102,7 +102,7 @@ async fn show(app: Data<App>) -> Answer<BackupScheduleView> {
 
 async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupScheduleView> {
     let BackupSchedule { location, every_s, keep } = body.into_inner();
-    let plan = BackupPlan { location, every_s, keep };
+    let mut plan = BackupPlan { location, every_s, keep };
     app.cluster.require(Feature::BackupSchedule).map_err(Problem::refused)?;
     check_backup_plan(&plan).map_err(Problem::refused)?;
     isolation::check().map_err(Problem::conflict)?;
@@ -111,8 +111,12 @@ async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupSchedul
             "location must be outside the data directory, or a lost disk loses the backups too",
         ));
     }
-    // Otherwise a retry would mark an empty mount point as the location.
-    if schedule::current(&app.cluster).plan.is_some_and(|current| current.location == plan.location) {
+    if let Some(current) = schedule::current(&app.cluster).plan
+        && as_path(&current.location) == as_path(&plan.location)
+    {
+        // Another spelling would count as a new location, and the existing backups would never be pruned.
+        plan.location = current.location;
+        // Otherwise a retry would mark an empty mount point as the location.
         Box::pin(shared::open(&plan.location)).await.map_err(refusal)?;
     }
     Box::pin(check_shared(&app, &plan.location)).await?;
@@ -127,8 +131,12 @@ async fn remove(app: Data<App>) -> Result<HttpResponse, Problem> {
 }
 
 fn is_inside(location: &str, dir: &Path) -> bool {
-    let location = Path::new(location.strip_prefix("file://").unwrap_or(location));
-    std::path::absolute(dir).is_ok_and(|dir| location.starts_with(dir))
+    std::path::absolute(dir).is_ok_and(|dir| as_path(location).starts_with(dir))
+}
+
+/// Paths are compared by their components, so a trailing slash makes no difference.
+fn as_path(location: &str) -> &Path {
+    Path::new(location.strip_prefix("file://").unwrap_or(location))
 }
 
 /// Any node can become the meta leader, so each must be able to continue the schedule.
