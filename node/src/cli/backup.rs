@@ -259,8 +259,7 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
 }
 
 async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
-    // Pruning writes a marker file to the location, so it must be opened for writing.
-    let place = BackupLocation::open(place, true)?;
+    let place = BackupLocation::open(place, false)?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
         "deleted {} backups and {} chunks; {} backups and {} chunks remain",

@@ -232,6 +232,11 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     ensure!(again.contains("restored"), "the directory of a failed restore must be reusable: {again}");
     let listed = cluster.offline(&["backup", "list", &location], "").await?;
     ensure!([&first.id, &second.id, &third.id].iter().all(|id| listed.contains(id.as_str())), "{listed}");
+    let mistyped = format!("{location}x");
+    let error = cluster.offline(&["backup", "prune", &mistyped, "--keep", "1"], "").await.expect_err("a wrong path");
+    ensure!(format!("{error:#}").contains("there is no directory"), "{error:#}");
+    let error = cluster.offline(&["backup", "verify", &location, "2027"], "").await.expect_err("a wrong ID");
+    ensure!(format!("{error:#}").contains("there is no backup 2027 at"), "{error:#}");
     cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
     let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(verify_output.contains("1 backups"), "{verify_output}");

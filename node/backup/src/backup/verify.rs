@@ -86,10 +86,13 @@ async fn check_backups(
     masters: &MasterKeys,
     intact: HashSet<u128>,
 ) -> Result<Verified, BackupError> {
-    let ids = match id {
-        Some(id) => vec![id.to_owned()],
-        None => manifest::ids(place).await?,
-    };
+    let mut ids = manifest::ids(place).await?;
+    if let Some(id) = id {
+        ids.retain(|stored| stored == id);
+        if ids.is_empty() {
+            return Err(BackupError::Damaged(format!("there is no backup {id} at {}", place.text())));
+        }
+    }
     if ids.is_empty() {
         return Err(BackupError::Damaged(format!("there is no backup at {}", place.text())));
     }
