@@ -319,6 +319,8 @@ async fn profiles_run_one_at_a_time_and_docs_need_no_token() -> anyhow::Result<(
         ensure!(document["paths"][route.path][route.method.name().to_lowercase()].is_object(), "{}", route.path);
     }
     ensure!(table().iter().any(|route| route.method == Method::Delete), "no DELETE route");
+    let guide = document["info"]["description"].as_str().and_then(|text| text.rsplit(' ').next()).unwrap_or_default();
+    ensure!(call(addr, "", "GET", guide.trim_end_matches('.'), None).await?.status == 200, "{guide} is not served");
     let page = call(addr, "", "GET", "/docs/", None).await?;
     ensure!(page.status == 200 && page.text().contains("/assets/"), "{}", page.text());
     let old_page = call(&cluster.node(1).client, "", "GET", "/demo/agent/?nodes=a", None).await?;

@@ -82,6 +82,6 @@ pub fn configure(config: &mut ServiceConfig) {
 
 /// The OpenAPI document of the admin API.
 pub fn document() -> OpenApi {
-    let about = "Each route lists the minimum role that its token must have. See docs/ADMIN.md.";
+    let about = "Each route lists the minimum role that its token must have. See the manual at /manual/ADMIN.html.";
     build_document("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
 }

@@ -15,7 +15,7 @@ use utoipa::openapi::{OpenApi, Ref};
 /// The OpenAPI document of a site's API, including the visitor routes, the public routes and webhooks.
 pub fn document() -> Value {
     let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
-        credential determines the site. See docs/REST.md.";
+        credential determines the site. See the manual at /manual/REST.html.";
     let mut document = build_document("Everdesk API", about, &table(), |route| route.access.description());
     let routes = open_routes();
     let mut open =
