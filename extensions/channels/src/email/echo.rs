@@ -4,6 +4,7 @@
 use super::comparison::Verdict;
 use super::context::{history, read_body, sent_text};
 use super::delivery::{Stored, drop_unfiltered, mask, message_cid, store};
+use super::erased_recipients::remove_erased_from_repeat;
 use super::headers::address;
 use super::identity::Identity;
 use super::incoming::Incoming;
@@ -28,9 +29,10 @@ use proto::model::thread::{EmailHeaders, EmailSend, Verification};
 pub async fn accept_sent(
     host: &impl Host,
     account: &Account,
-    email: Incoming,
+    mut email: Incoming,
     may_answer: bool,
 ) -> Result<Option<Stored>, Error> {
+    Box::pin(remove_erased_from_repeat(host, account, &mut email)).await?;
     let mut recipients = staff_recipients(account, &email);
     if recipients.is_empty() {
         return Ok(None);

@@ -1,6 +1,7 @@
 //! Finds the erased people among the recipients of an email in another customer's thread.
 //! Invariant: they get emails again only if they return, or if someone names them after the erasure.
 
+use super::incoming::Incoming;
 use crate::Account;
 use crate::admission::visitor_of;
 use host::{Error, Host};
@@ -40,4 +41,23 @@ pub async fn take_erased(
     }
     addresses.retain(|address| !erased.contains(address));
     Ok(erased)
+}
+
+/// Removes the people who were erased after an email arrived from its To and Cc, if it arrives again after a restore.
+/// It is stored with a new time, so it would otherwise count as naming them after their erasure.
+pub(super) async fn remove_erased_from_repeat(
+    host: &impl Host,
+    account: &Account,
+    email: &mut Incoming,
+) -> Result<(), Error> {
+    let arrived_ms = email.arrived_ms();
+    let headers = &mut email.envelope.headers;
+    let all = headers.to.iter().chain(&headers.cc).map(|one| one.address.clone());
+    let is_repeat = |address: &String| host.takeover(visitor_of(account, address).session).follows(arrived_ms);
+    let mut addresses: Vec<String> = all.filter(is_repeat).collect();
+    let erased = take_erased(host, account, &mut addresses, arrived_ms).await?;
+    for list in [&mut headers.to, &mut headers.cc] {
+        list.retain(|one| !erased.contains(&one.address));
+    }
+    Ok(())
 }

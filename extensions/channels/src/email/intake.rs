@@ -11,6 +11,7 @@ use super::context::{
 use super::delivery::{
     Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, note_possible_duplicate, passes_filters, store,
 };
+use super::erased_recipients::remove_erased_from_repeat;
 use super::filtered;
 use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
@@ -55,6 +56,7 @@ pub async fn accept(
     mut email: Incoming,
     sent_from: &str,
 ) -> Result<Arrival, Error> {
+    Box::pin(remove_erased_from_repeat(host, account, &mut email)).await?;
     let (has_headers, own) = (Feature::Threads.is_in(host.version()), [account.get("address"), sent_from]);
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
     let contact = email.contact(own).or_else(forwarder);

@@ -92,6 +92,16 @@ fn email_stored_during_an_erasure_is_restored_like_one_from_after_it() {
 }
 
 #[test]
+fn erased_person_in_cc_is_no_recipient_of_an_email_that_arrives_again() {
+    let desk = Desk::restored([Desk::new().sender(NOA)]);
+    let repeated = desk.receive(old(MIA, 1, WITH_NOA));
+    assert!(desk.headers(repeated)[0].headers.cc.is_empty());
+
+    let named_later = desk.receive(Incoming { received_ms: 600, ..old(MIA, 2, WITH_NOA) });
+    assert_eq!(desk.headers(named_later)[0].headers.cc[0].address, NOA);
+}
+
+#[test]
 fn thread_without_other_participants_lists_no_emails() {
     let desk = Desk::new();
     let thread = desk.receive(old(MIA, 1, ""));
