@@ -66,11 +66,7 @@ pub async fn receive(
     if accounts.is_empty() {
         return Ok(None);
     }
-    let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
-    let read = move || {
-        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
-    };
-    let (mut at, mut email) = NodeHost(app.clone()).parse(read).await??;
+    let (mut at, mut email) = read_for(app, &accounts, raw, size_limit).await?;
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
@@ -93,6 +89,33 @@ pub async fn receive(
         }
         None => Ok(None),
     }
+}
+
+/// Stores a reply that may not join its chat as an email to the mailbox that it also names, or else to the first one.
+/// `None`: the site has no mailbox.
+/// # Errors
+/// After a temporary error, deliver the email again.
+pub async fn receive_redirected(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
+    let accounts = accounts::mailboxes(app, site);
+    if accounts.is_empty() {
+        return Ok(None);
+    }
+    let (at, email) = read_for(app, &accounts, raw, None).await?;
+    Box::pin(store(app, &accounts[at.unwrap_or(0)], email)).await.map(Some)
+}
+
+/// Reads an email, and finds the position in `accounts` of the mailbox that it is addressed to.
+async fn read_for(
+    app: &Data<App>,
+    accounts: &[Arc<LiveAccount>],
+    raw: Bytes,
+    size_limit: Option<usize>,
+) -> Result<(Option<usize>, Incoming), Error> {
+    let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
+    let read = move || {
+        Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
+    };
+    NodeHost(app.clone()).parse(read).await?
 }
 
 async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {

@@ -78,6 +78,15 @@ async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     mail.call_ok("PUT", &format!("/v1/conversations/{session}/block"), Some(json!({}))).await?;
     let blocked = deliver(&mail, &bearer, &reply_email("ada@example.com", to, 4)).await?;
     ensure!(blocked.status == 403 && blocked.text().contains("blocked"), "{}", blocked.text());
+
+    inbound_mail::add_mailbox(&mail.cluster, &mail.owner, json!({ "address": inbound_mail::MAILBOX })).await?;
+    let from_work = reply_email("ada@work.example", to, 5);
+    let ticket = wait::until("the reply goes to the mailbox", Duration::from_secs(30), async || {
+        let answer = deliver(&mail, &bearer, &from_work).await.ok().filter(|answer| answer.status == 200)?;
+        json_of(&answer).ok()
+    })
+    .await?;
+    ensure!(ticket["session"].as_str().is_some_and(|id| id != session.to_string()), "{ticket}");
     mail.ann.check()
 }
 

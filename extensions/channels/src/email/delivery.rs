@@ -5,6 +5,7 @@
 use super::comparison::{Verdict, find_recalled};
 use super::headers::{address, one_line};
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
+use super::intake::Arrival;
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::{Content, TRIMMED_HEADING};
@@ -84,6 +85,33 @@ pub async fn deliver(
             .await?;
     }
     stored
+}
+
+/// Stores a reply that may not join its conversation with `in_mailbox`, if its reply address is genuine. A note about a
+/// refusal would not reopen the conversation, so nobody would see the question.
+/// `None`: the reply may join its conversation, or the site has no mailbox. Call [`deliver`] then.
+/// # Errors
+/// The reply address is not genuine. After a temporary error, deliver the email again.
+pub async fn redirect(
+    host: &impl Host,
+    to: &Conversation,
+    reply: &Reply,
+    in_mailbox: impl Future<Output = Result<Option<Arrival>, Error>>,
+) -> Result<Option<Arrival>, Error> {
+    // This saves a proposal for almost every reply.
+    if check_still_valid(to, reply, &reply.from, host.now_ms()).is_ok() {
+        return Ok(None);
+    }
+    let recipient = verified_recipient(host, to, reply).await?;
+    let Err(reason) = check_still_valid(to, reply, &recipient, host.now_ms()) else { return Ok(None) };
+    let arrival = in_mailbox.await?;
+    if let Some(Arrival::Message(..)) = arrival {
+        let cid = derive_cid(&format!("redirected {} {}", epoch_day(host.now_ms()), reason.detail));
+        let text = format!("An email reply from {} is in a separate ticket: {}.", one_line(&reply.from), reason.detail);
+        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text)
+            .await?;
+    }
+    Ok(arrival)
 }
 
 /// There is no Filtered list for replies, so one that may be a duplicate becomes a note.

@@ -15,17 +15,22 @@ fn deliver_from(host: &FakeHost, sender: &str) -> Result<Stored, Error> {
     deliver_body(host, sender, WITH_FILE)
 }
 
-fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
-    // The fake host has no directory.
-    host.state().version.get_or_insert(4);
+fn reply_to_ada(sender: &str, body: &str) -> (Conversation, Reply) {
     let zero = "a".repeat(26);
     let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
     let (site, session) = (SiteId(1), reply.to.session);
     let to =
         Conversation { site, session, visitor: VisitorId(1), merged_into: None, address: address("ada@example.org") };
+    (to, reply)
+}
+
+fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
+    // The fake host has no directory.
+    host.state().version.get_or_insert(4);
+    let (to, reply) = reply_to_ada(sender, body);
     let (address, name) = ("desk@shop.example".into(), "Shop".into());
-    let sent = SentText { address, name, session: session.to_string(), ..SentText::default() };
+    let sent = SentText { address, name, session: to.session.to_string(), ..SentText::default() };
     deliver(host, &to, reply, async { Ok(sent) }).now_or_never().unwrap()
 }
 
@@ -125,6 +130,24 @@ fn a_reply_from_another_sender_leaves_one_note_a_day() {
     }
     let note = "note: An email reply from eve@example.org was refused: the reply address was not given to this sender.";
     assert_eq!(events(&host), [note, note]);
+}
+
+#[test]
+fn only_a_genuine_reply_that_may_not_join_its_conversation_goes_to_a_mailbox() {
+    let ticket = || Some(Arrival::Message(SessionId(9), Stored { seq: 1, dup: false }));
+    let redirected = |host: &FakeHost, sender: &str, merged_into: Option<SessionId>| {
+        let (to, reply) = reply_to_ada(sender, WITH_FILE);
+        redirect(host, &Conversation { merged_into, ..to }, &reply, async { Ok(ticket()) }).now_or_never().unwrap()
+    };
+    let host = FakeHost::default();
+    assert_eq!(redirected(&host, "Ada@example.org", None), Ok(None));
+    assert_eq!(redirected(&host, "ada@work.example", None), Ok(ticket()));
+    assert_eq!(redirected(&host, "ada@example.org", Some(SessionId(2))), Ok(ticket()));
+    let notes = events(&host);
+    assert!(notes.len() == 2 && notes[0].contains("ada@work.example is in a separate ticket"), "{notes:?}");
+
+    host.state().responder = Some(Box::new(|_| Some(Err(Error::new(403, "wrong proof")))));
+    assert_eq!(redirected(&host, "ada@work.example", None).unwrap_err().status, 403);
 }
 
 #[test]

@@ -52,7 +52,7 @@ mod tnef;
 mod wrapped_credentials;
 
 pub use answered::{Answered, late_recipients};
-pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic};
+pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic, redirect};
 pub use echo::{accept_sent, own_id};
 pub use erased_recipients::{erased_address_id, is_erased_since, take_erased};
 pub use headers::{address, one_line, subject_line};

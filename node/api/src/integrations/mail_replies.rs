@@ -7,7 +7,7 @@ use actix_web::web::{Bytes, Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
 use channels::email::{
     Arrival, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email, note_automatic,
-    read,
+    read, redirect,
 };
 use futures_util::StreamExt;
 use host::{Error, Host};
@@ -102,6 +102,7 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     if let Some(arrival) = Box::pin(node_channels::email::receive(app, site, raw.clone(), None)).await? {
         return view_of(arrival);
     }
+    let in_mailbox = Box::pin(node_channels::email::receive_redirected(app, site, raw.clone()));
     let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
         Received::Reply(reply) => reply,
         Received::Automatic(header, reply) => {
@@ -118,6 +119,9 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
         }
     };
     let (to, view) = conversation_of(app, site, &reply).await?;
+    if let Some(arrival) = Box::pin(redirect(&host, &to, &reply, in_mailbox)).await? {
+        return view_of(arrival);
+    }
     let Stored { seq, dup } = Box::pin(deliver(&host, &to, reply, sent_text(app, &view))).await?;
     Ok(ReceivedView { session: Some(to.session), seq: Some(seq), dup, ignored: None })
 }
