@@ -14,6 +14,9 @@ const COMBINED_BYTES_MAX: usize = 8 << 10;
 const SENT_MAX: usize = 3;
 /// The number of clauses in which entities are searched separately. The matcher reads only the start of a long text.
 const STRIPPED_CLAUSES_MAX: usize = 50;
+/// An email with more requests goes to agents without being ranked sentence by sentence.
+const REQUESTS_MAX: usize = 6;
+const SENTENCE_ENDS: [char; 6] = ['.', '?', '!', '。', '？', '！'];
 const PRONOUNS: [&str; 8] = ["it", "its", "this", "that", "they", "them", "它", "这"];
 
 pub(crate) struct Found {
@@ -64,6 +67,25 @@ impl<S: Services> Turn<'_, S> {
         self.confident(text, &ranking)
     }
 
+    /// Whether the entries leave nothing in an email unseen. Its sender does not repeat a request that was skipped.
+    pub(crate) async fn covers_email(&self, found: &Found, text: &str) -> bool {
+        let hands_off = found.entries.iter().filter_map(|name| self.entry(name)).any(has_handoff);
+        let mut requests = sentences(text);
+        requests.retain(|sentence| may_be_request(sentence) && self.listed_class(sentence).is_none());
+        if requests.len() <= 1 || hands_off {
+            return true;
+        }
+        if requests.len() > REQUESTS_MAX {
+            return false;
+        }
+        for request in &requests {
+            if !self.matching(request).await.is_some_and(|own| found.entries.contains(&own.entries[0])) {
+                return false;
+            }
+        }
+        true
+    }
+
     pub(crate) fn entry(&self, name: &str) -> Option<&Entry> {
         self.bot.base.answer(name, Some(self.bot.bot))
     }
@@ -106,6 +128,25 @@ impl<S: Services> Turn<'_, S> {
 
 fn ends_conversation(entry: &Entry) -> bool {
     entry.actions.iter().any(|action| matches!(action, knowledge::Action::Close(_) | knowledge::Action::Handoff(_)))
+}
+
+fn has_handoff(entry: &Entry) -> bool {
+    entry.actions.iter().any(|action| matches!(action, knowledge::Action::Handoff(_)))
+}
+
+/// Mail programs wrap lines, so a single line break does not end a sentence.
+fn sentences(text: &str) -> Vec<String> {
+    let paragraphs = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " ").replace(". ", ".\n"));
+    let ends = |c: char| c == '\n' || c != '.' && SENTENCE_ENDS.contains(&c);
+    let split =
+        |paragraph: String| paragraph.split_inclusive(ends).map(|one| one.trim().to_owned()).collect::<Vec<_>>();
+    paragraphs.flat_map(split).collect()
+}
+
+/// A salutation or a signature is short, and has no final punctuation.
+fn may_be_request(sentence: &str) -> bool {
+    let words_min = if sentence.ends_with(SENTENCE_ENDS) { 2 } else { 5 };
+    detect::has_question_mark(sentence) || detect::words(sentence).len() >= words_min
 }
 
 fn clauses(text: &str) -> Vec<String> {

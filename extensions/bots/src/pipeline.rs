@@ -95,6 +95,7 @@ pub trait Services: Sync {
     /// The `user`, `name` or `email` of the visitor's identity proof.
     fn identity(&self, claim: &str) -> Option<String>;
     fn origin(&self) -> Origin;
+    fn is_email(&self) -> bool;
     fn action(&self, name: &str) -> Option<HttpAction>;
     /// Whether an action changes something. It need not be the action of this run.
     fn is_changing(&self, name: &str) -> bool {
@@ -278,7 +279,10 @@ impl<S: Services> Turn<'_, S> {
         let is_repeat = found.as_ref().is_some_and(|found| {
             !found.is_follow_up && found.entries == self.sent_entries() && self.flow_entry(&found.entries).is_none()
         });
-        let found = found.filter(|_| !is_repeat);
+        let found = match found.filter(|_| !is_repeat) {
+            Some(found) if self.services.is_email() && !Box::pin(self.covers_email(&found, text)).await => None,
+            found => found,
+        };
         let prefers_llm = !ranking.is_exact && (self.bot.llm_decides || self.llm_has_asked());
         if self.bot.has_llm && (found.is_none() || prefers_llm) {
             match Box::pin(self.ask_llm(text, &ranking, &mut response)).await {

@@ -28,6 +28,7 @@ pub(crate) struct Shop {
     pub pages: Mutex<Vec<String>>,
     pub user: Option<&'static str>,
     pub origin: Origin,
+    pub is_email: bool,
     pub action: Option<HttpAction>,
     pub status: u16,
     /// The URL of each call, and the seq of its confirmation.
@@ -64,6 +65,10 @@ impl Services for Shop {
 
     fn origin(&self) -> Origin {
         self.origin.clone()
+    }
+
+    fn is_email(&self) -> bool {
+        self.is_email
     }
 
     fn action(&self, _: &str) -> Option<HttpAction> {
@@ -106,6 +111,7 @@ impl Shop {
             pages: Mutex::default(),
             user: None,
             origin: Origin::Site,
+            is_email: false,
             action: None,
             status: 200,
             calls: Mutex::default(),
@@ -155,6 +161,18 @@ fn entry_answers_with_its_actions() {
     assert_eq!((answer.text.as_str(), answer.record.step), ("In the yard.", Some(Step::Knowledge)));
     assert_eq!(answer.acts, [Act::Label { label: "visit".into(), on: true }]);
     assert_eq!((answer.record.handoff, answer.team), (Some(HandoffReason::Entry), "t3".parse().ok()));
+}
+
+#[test]
+fn an_email_is_answered_only_if_no_request_is_left() {
+    let mut shop = Shop::with(&[("Bikes", json!({ "questions": ["Where can I park my bike?"], "answer": "Here." }))]);
+    let step = |shop: &Shop, text: &str| shop.ask(&[text], false).record.step;
+    let two = format!("Where can I park my bike? {UNKNOWN}");
+    assert_eq!(step(&shop, &two), Some(Step::Knowledge));
+    shop.is_email = true;
+    assert_eq!(step(&shop, &two), Some(Step::Suggestions));
+    assert_eq!(step(&shop, "Where can I park my bike? Also cancel order 99."), Some(Step::Suggestions));
+    assert_eq!(step(&shop, "Hello,\n\nwhere can I park my bike?\n\nThanks,\nLu"), Some(Step::Knowledge));
 }
 
 #[test]

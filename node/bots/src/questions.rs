@@ -280,14 +280,14 @@ impl Run<'_> {
         pipeline.run(&self.question, self).await
     }
 
-    /// Uses the cache for a conversation's first question, whose answer depends only on its text and page.
+    /// Uses the cache for a chat's first question, whose answer depends only on its text and page.
     async fn cached_answer(&self, base: &KnowledgeBase) -> Option<Response> {
         let is_first = self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1
             && self.question.dialog.last_turn.is_none();
         // Dify and Coze keep their own knowledge and memory, and plug-ins look things up.
         let is_stateless = self.llm.as_ref().is_none_or(|llm| llm.settings.format == Format::Openai)
             && self.bot.settings().plugins.is_empty();
-        let ([message], true) = (&self.question.messages[..], is_first && is_stateless) else {
+        let ([message], true) = (&self.question.messages[..], is_first && is_stateless && !self.is_email()) else {
             return self.answer(base).await;
         };
         let llm = self.llm.as_ref().map(|llm| (&llm.settings.url, &llm.settings.model));
@@ -397,6 +397,10 @@ impl Services for Run<'_> {
 
     fn origin(&self) -> Origin {
         self.conversation.map_or(Origin::Site, |(_, _, view)| self.bots.origin(view))
+    }
+
+    fn is_email(&self) -> bool {
+        self.conversation.is_some_and(|(_, _, view)| view.channel.name() == "email")
     }
 
     fn action(&self, name: &str) -> Option<HttpAction> {

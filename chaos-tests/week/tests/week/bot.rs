@@ -112,6 +112,10 @@ impl Services for Faq {
         Origin::Site
     }
 
+    fn is_email(&self) -> bool {
+        false
+    }
+
     fn action(&self, _: &str) -> Option<HttpAction> {
         None
     }
