@@ -148,9 +148,9 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
         ensure!(status == expected, "{kinds}, {details}: {status}");
     }
     // The kept options need the same scopes, so this key cannot redirect the customers' details.
-    let only_url = json!({ "url": receiver.url() });
-    for (key, expected) in [(&narrow, 403), (&wide, 200)] {
-        let answer = call_any(&shop.cluster, key, "PUT", "/v1/webhooks/crm", Some(only_url.clone())).await?;
+    for (key, on, expected) in [(&narrow, false, 403), (&wide, false, 200), (&narrow, true, 403), (&wide, true, 200)] {
+        let body = json!({ "url": receiver.url(), "on": on });
+        let answer = call_any(&shop.cluster, key, "PUT", "/v1/webhooks/crm", Some(body)).await?;
         ensure!(answer.status == expected, "{}", answer.text());
     }
     for (answer, status) in [(Answer::Status(410, String::new()), 410), (Answer::Accept, 204)] {
@@ -163,7 +163,7 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
     ensure!(sent.body["type"] == "test" && sent.body["customer"]["name"] == "Test customer", "{sent:?}");
     let shown = shop.get("/v1/webhooks/crm").await?;
     ensure!(shown["on"] == true && shown["details"] == true && shown["kinds"] == json!(["missed"]), "{shown}");
-    shop.put("/v1/webhooks/crm", json!({ "url": receiver.url(), "kinds": [], "details": false })).await?;
+    shop.put("/v1/webhooks/crm", json!({ "url": receiver.url() })).await?;
     let shown = shop.get("/v1/webhooks/crm").await?;
     ensure!(shown["details"].is_null() && shown["kinds"] == json!([]), "{shown}");
     let is_limited = async || {

@@ -137,7 +137,7 @@ pub fn operator_routes() -> Vec<Route> {
 }
 
 fn kinds() -> RefOr<Schema> {
-    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed. If omitted, an existing webhook keeps its kinds.";
+    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed. If omitted when you pause or resume a webhook, it keeps its kinds.";
     words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
 }
 
@@ -156,11 +156,12 @@ pub struct Webhook {
     #[schema(schema_with = kinds)]
     pub kinds: Option<Vec<String>>,
     /// Adds `customer` and `ticket` to each payload. For this, or for the kind `missed`, an API key also needs the
-    /// scope `conversations:read`. If omitted, an existing webhook keeps its value.
+    /// scope `conversations:read`. If omitted when you pause or resume a webhook, it keeps its value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub details: Option<bool>,
-    /// Seconds before an undeliverable event becomes a dead letter. Default: the current value, or one day.
+    /// Seconds before an undeliverable event becomes a dead letter. Default: one day, or the current value when you
+    /// pause or resume a webhook.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 604800, nullable = false)]
     pub give_up_s: Option<u32>,
@@ -365,9 +366,10 @@ async fn set(
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
-    // Omitted options keep their values. Otherwise, pausing a webhook would subscribe it to private notes.
     catch_up(&app).await;
     let current = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(_, row)| row.rules.clone()))?;
+    // Pausing and resuming keep omitted options, or they would add private notes. Other updates replace all options.
+    let current = current.filter(|rules| !(rules.on && on));
     let kept = current.as_ref().map(Subscription::of);
     let subscription = Subscription {
         has_details: details.unwrap_or(kept.as_ref().is_some_and(|kept| kept.has_details)),
