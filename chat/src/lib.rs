@@ -69,7 +69,9 @@ pub use session::history::{HistoryPage, HistoryRange};
 pub use session::inherited::inherited_sources;
 pub use session::latest::LatestConversation;
 pub use session::marks::RESERVED_ATTRIBUTES;
-pub use session::notes::{omission_note_cid, quoted_email, trimmed_note_cid, trimmed_note_target};
+pub use session::notes::{
+    DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, trimmed_note_cid, trimmed_note_target,
+};
 pub use session::replies::{EmailWork, ReplyHeaders};
 pub use session::rule_context::{RuleContext, possible_triggers};
 pub use session::session_of;

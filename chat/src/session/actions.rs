@@ -305,6 +305,9 @@ impl Session {
                 for agent in mentions {
                     work.mail(Mail::Mentioned { agent, site: self.site, session: id, seq });
                 }
+                if party == Party::System && work.has(Feature::Turns) {
+                    self.review_refused_reply(rows, work, timers, seq)?;
+                }
                 if party == Party::System
                     && work.has(Feature::Threads)
                     && let Some(email) = self.recalled_email_of_note(rows, id, seq)?

@@ -1,19 +1,26 @@
 //! Notes with files, and the editing and deletion of notes.
 //! Invariant: visitors never see notes, and a text that was replaced or deleted is no longer stored.
 
+use crate::apply::Work;
 use crate::limits::{MENTIONS_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::actions::{Author, is_recalled};
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::{SendContent, check_text};
+use crate::session::turn::Turn;
 use crate::session::{Session, encrypted};
 use crate::state::rows::Rows;
+use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
+use proto::model::ticket::SPAM;
 use proto::version::Feature;
 use std::collections::BTreeMap;
+
+/// The device name of the notes with an email reply that may not join its chat. They bring the chat back to agents.
+pub const DEVICE_REFUSED_REPLY: &str = "email-refused";
 
 const TRIMMED_CID_PREFIX: &str = "trimmed-";
 const OMISSION_CID_PREFIX: &str = "omitted-";
@@ -48,6 +55,36 @@ fn seq_in_note_cid(body: &EventBody, sender: &str, prefix: &str) -> Option<u64> 
 }
 
 impl Session {
+    /// Puts the chat before an agent if the note at `seq` has a refused reply, because no list shows a closed chat's
+    /// notes.
+    pub(crate) fn review_refused_reply(
+        &mut self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+        seq: u64,
+    ) -> Result<(), ApplyError> {
+        let id = self.id;
+        let is_refused_reply = self.log.find(rows, id, seq)?.is_some_and(
+            |note| matches!(&note.body, EventBody::Act { device, .. } if device.as_str() == DEVICE_REFUSED_REPLY),
+        );
+        if !is_refused_reply || self.has_status(SPAM) || self.merged_into.is_some() {
+            return Ok(());
+        }
+        if self.conversations == 0 {
+            // The visitor has signed in, and has not written since.
+            self.log_act(id, work, Party::System, Act::Reopen { conversation: 0 });
+            self.begin(id, work, seq, None, &Default::default());
+        } else {
+            self.return_to_agents(work, timers);
+        }
+        if self.turn() == Turn::Theirs {
+            self.owe_from_now(work);
+            self.report_load(work);
+        }
+        Ok(())
+    }
+
     /// If the note at `seq` quotes an email that was recalled before the note was stored, the email's seq.
     pub(crate) fn recalled_email_of_note(
         &self,

@@ -2,7 +2,7 @@
 
 use super::attachments::{chunk, done};
 use super::world::*;
-use crate::{Effect, Rejection, Reply};
+use crate::{DEVICE_REFUSED_REPLY, Effect, Rejection, Reply, Turn};
 use proto::ids::{AgentId, AttachmentId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
@@ -151,4 +151,34 @@ fn restore_repeats_a_recall_once_and_only_for_the_same_event() {
     }
     let is_internal = |seq| world.shard.event(&world.rows, session(1), seq).unwrap().unwrap().body.is_internal();
     assert_eq!(([4, 5].map(is_internal), world.rows.count(b'M')), ([false, true], 0));
+}
+
+#[test]
+fn note_with_a_refused_reply_brings_the_chat_back_to_agents() {
+    let note = |device: &str| Command::Act {
+        session: session(1),
+        site: Some(SITE),
+        from: Party::System,
+        device: device.into(),
+        n: 0,
+        cid: "n".into(),
+        act: Act::Note { text: "Where is my order?".into(), mentions: Vec::new() },
+    };
+    let is_owed = |world: &World| {
+        let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap();
+        ticket.is_some_and(|ticket| matches!(ticket.turn, Turn::Owed { .. }))
+    };
+    assert!(!is_owed(&with_note(5, note(DEVICE_REFUSED_REPLY))));
+    assert!(!is_owed(&with_note(6, note(DEVICE))));
+    let mut world = with_note(6, note(DEVICE_REFUSED_REPLY));
+    assert!(is_owed(&world));
+    world.apply(close(1, Party::System));
+    world.apply(note(DEVICE_REFUSED_REPLY));
+    assert!(!is_owed(&world), "the same email was delivered again");
+
+    let mut without_conversation = World::single_shard();
+    for command in [Command::SetShardVersion { version: 6 }, open(1), note(DEVICE_REFUSED_REPLY)] {
+        without_conversation.apply(command);
+    }
+    assert!(is_owed(&without_conversation));
 }

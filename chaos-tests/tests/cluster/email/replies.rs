@@ -75,6 +75,8 @@ async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     ensure!(ignored["seq"].is_null() && ignored["ignored"].is_string(), "{ignored}");
     let forged = deliver(&mail, &bearer, &reply_email("eve@example.com", to, 3)).await?;
     ensure!(forged.status == 403 && forged.text().contains("was not given to this sender"), "{}", forged.text());
+    let noted = mail.call_ok("GET", &format!("/v1/conversations/{session}/events"), None).await?.to_string();
+    ensure!(noted.contains("eve@example.com") && noted.contains("may be someone else"), "{noted}");
     mail.call_ok("PUT", &format!("/v1/conversations/{session}/block"), Some(json!({}))).await?;
     let blocked = deliver(&mail, &bearer, &reply_email("ada@example.com", to, 4)).await?;
     ensure!(blocked.status == 403 && blocked.text().contains("blocked"), "{}", blocked.text());

@@ -69,11 +69,17 @@ pub async fn deliver(
 ) -> Result<Stored, Error> {
     let recipient = verified_recipient(host, to, &reply).await?;
     let from = one_line(&reply.from);
-    let stored = async {
-        check_still_valid(to, &reply, &recipient, host.now_ms())?;
-        Box::pin(store_reply(host, to, Arc::new(reply), sent.await?)).await
+    let stored = match check_still_valid(to, &reply, &recipient, host.now_ms()) {
+        Ok(()) => async { Box::pin(store_reply(host, to, Arc::new(reply), sent.await?)).await }.await,
+        Err(reason) => {
+            if Feature::Turns.is_in(host.version())
+                && unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some()
+            {
+                return Err(reason);
+            }
+            Err(reason)
+        }
     };
-    let stored = stored.await;
     if let Err(error) = &stored
         && !error.is_temporary()
     {
@@ -87,8 +93,8 @@ pub async fn deliver(
     stored
 }
 
-/// Stores a reply that may not join its conversation with `in_mailbox`, if its reply address is genuine. A note about a
-/// refusal would not reopen the conversation, so nobody would see the question.
+/// Stores a reply that may not join its conversation with `in_mailbox`, if its reply address is genuine. Agents can
+/// answer its sender there.
 /// `None`: the reply may join its conversation, or the site has no mailbox. Call [`deliver`] then.
 /// # Errors
 /// The reply address is not genuine. After a temporary error, deliver the email again.
@@ -112,6 +118,34 @@ pub async fn redirect(
             .await?;
     }
     Ok(arrival)
+}
+
+/// Stores a reply that may not join its conversation as private notes, which bring that conversation back to agents.
+/// Its sender gets no access to it.
+async fn note_refused(
+    host: &impl Host,
+    to: &Conversation,
+    reply: Reply,
+    sent: impl Future<Output = Result<SentText, Error>>,
+    reason: &str,
+) -> Result<(), Error> {
+    let session = to.merged_into.unwrap_or(to.session);
+    let visitor = Visitor { site: to.site, session, id: to.visitor, is_on_platform: false };
+    let from = one_line(&reply.from);
+    let sent = sent.await?;
+    let (content, reply) = host.parse(move || (reply.content(&sent), reply)).await?;
+    let mut content = content?;
+    // A different email may reuse a Message-ID.
+    let id = format!("refused\n{from}\n{}\n{}", reply.id, short_hash(content.text.as_bytes()));
+    let state = host.find_message(session, &message_cid(&id, 0)).await?;
+    if Box::pin(admit_email(host, visitor, &state, "", &mut content)).await? {
+        let heading = format!(
+            "An email reply from {from} was refused: {reason}. Replies in this chat go only to its visitor, who may be \
+             someone else."
+        );
+        Box::pin(store_as_notes(host, (visitor, chat::DEVICE_REFUSED_REPLY), &id, &heading, content)).await?;
+    }
+    Ok(())
 }
 
 /// There is no Filtered list for replies, so one that may be a duplicate becomes a note.
@@ -146,7 +180,7 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
         }
         if identity.verdict == Some(Verdict::Unsure) {
             let heading = format!("An email reply was left out: {UNSURE_TEXT}.");
-            Box::pin(note_possible_duplicate(host, sender, id, &heading, content)).await?;
+            Box::pin(store_as_notes(host, (sender, DEVICE), id, &heading, content)).await?;
             let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
             return Ok(Stored { seq: first.map(|(_, seq)| seq).or(candidate.duplicate_of).unwrap_or(0), dup: true });
         }
@@ -158,11 +192,10 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
     }
 }
 
-/// Stores the text and files of an email as private notes, which open no conversation and reach no bot. Returns the
-/// seq of the first note.
-pub(super) async fn note_possible_duplicate(
+/// Stores the text and files of an email as private notes, which reach no bot. Returns the seq of the first note.
+pub(super) async fn store_as_notes(
     host: &impl Host,
-    from: Visitor,
+    (from, device): (Visitor, &str),
     id: &str,
     heading: &str,
     mut content: Content,
@@ -181,7 +214,7 @@ pub(super) async fn note_possible_duplicate(
             session,
             site: Some(site),
             from: Party::System,
-            device: DEVICE.into(),
+            device: device.into(),
             n: 0,
             cid: derive_cid(&format!("{id} text {number}")).into(),
             act: Act::Note { text: part.to_owned(), mentions: Vec::new() },
@@ -193,7 +226,7 @@ pub(super) async fn note_possible_duplicate(
             session,
             site,
             from: Party::System,
-            device: DEVICE.into(),
+            device: device.into(),
             cid: derive_cid(&format!("{id} files {number}")).into(),
             text: String::new(),
             mentions: Vec::new(),

@@ -133,6 +133,27 @@ fn a_reply_from_another_sender_leaves_one_note_a_day() {
 }
 
 #[test]
+fn a_refused_reply_is_noted_once_for_review_unless_it_is_blocked() {
+    let host = FakeHost::default();
+    host.state().version = Some(Feature::Turns.since());
+    for _ in 0..2 {
+        assert_eq!(deliver_from(&host, "ada@work.example").unwrap_err().status, 403);
+    }
+    let [text, files] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
+    assert!(
+        text.starts_with("note: An email reply from ada@work.example") && text.ends_with("Blue, please."),
+        "{text}"
+    );
+    assert_eq!(files, "note (1 files)");
+    let first = host.state().events[0].clone();
+    assert!(matches!(first, Command::Act { device, .. } if device.as_str() == chat::DEVICE_REFUSED_REPLY));
+
+    host.state().moderation_error = Some(Error::new(403, "blocked"));
+    assert_eq!(deliver_body(&host, "ada@work.example", "\r\nCasino").unwrap_err().status, 403);
+    assert!(!events(&host).concat().contains("Casino"));
+}
+
+#[test]
 fn only_a_genuine_reply_that_may_not_join_its_conversation_goes_to_a_mailbox() {
     let ticket = || Some(Arrival::Message(SessionId(9), Stored { seq: 1, dup: false }));
     let redirected = |host: &FakeHost, sender: &str, merged_into: Option<SessionId>| {

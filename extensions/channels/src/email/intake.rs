@@ -9,7 +9,7 @@ use super::context::{
     HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
 };
 use super::delivery::{
-    Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, note_possible_duplicate, passes_filters, store,
+    self, Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, passes_filters, store, store_as_notes,
 };
 use super::erased_recipients::remove_erased_from_repeat;
 use super::filtered;
@@ -427,7 +427,7 @@ impl<H: Host> Intake<'_, H> {
         let keeps_original = self.has_headers && passes_filters(host, own.visitor, text.as_deref()).await?;
         if left_out.session.is_some() && !keeps_original {
             let heading = format!("A message was left out: {reason}.\n\nSubject: {}", email.thread.subject);
-            let noted = note_possible_duplicate(host, own.visitor, &email.id, &heading, content);
+            let noted = store_as_notes(host, (own.visitor, delivery::DEVICE), &email.id, &heading, content);
             left_out.seq = Some(Box::pin(noted).await?);
         }
         Ok(Arrival::Ignored(left_out))
