@@ -153,7 +153,8 @@ impl<H: Host> Intake<'_, H> {
         let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
         let state = host.find_message(visitor.session, &cid).await?;
         let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
-        let placement = Placement::new(account, &contact.address, &email, own.clone());
+        let mut placement = Placement::new(account, &contact.address, &email, own.clone());
+        placement.needs_thread = email.is_released && email.contact([account.get("address"), self.sent_from]).is_none();
         if Box::pin(placement.was_erased(host, &contact.address)).await? {
             let reason = "the sender or the thread was erased after this email arrived";
             return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
@@ -206,8 +207,9 @@ impl<H: Host> Intake<'_, H> {
             return Ok(Err(known_arrival(place, &cid)));
         }
         let addresses = [account.get("address"), self.sent_from];
-        let has_contact = email.contact(addresses).is_some();
         let is_exempt = email.is_released || state.earlier.is_some();
+        // A released email may name no customer. An agent then changes the customer of its thread.
+        let has_contact = is_exempt || email.contact(addresses).is_some();
         let is_allowed = is_exempt || own.state.email.as_ref().is_some_and(|sender| sender.is_always_allowed);
         let doubt = self.doubt.filter(|_| !is_exempt).unwrap_or_default();
         let left_out = match (email.automatic, &skip_reason) {

@@ -341,3 +341,28 @@ fn restore_undoes_a_change_of_customer_that_the_thread_never_got() {
     desk.host.restore_without_mail();
     assert_eq!(desk.root_of(thread), desk.sender(BOSS));
 }
+
+#[test]
+fn released_email_from_the_mailbox_is_answered_only_to_its_new_customer() {
+    for (threading, headers) in [("threads", ""), ("threads", "Precedence: bulk\r\n"), ("sender", "")] {
+        let desk = Desk { account: mailbox(threading), ..Desk::with_moves() };
+        let mut order = email(MAILBOX, 1, &format!("{headers}Cc: {MIA}\r\n"), "Mia asks for an invoice");
+        assert!(matches!(desk.try_accept(order.clone()).unwrap(), Arrival::Ignored(_)));
+        order.release(Some(MAILBOX.to_owned()));
+        let session = desk.receive(order);
+        assert_eq!(desk.texts(session), ["Mia asks for an invoice"]);
+        assert_eq!(desk.filtered(), []);
+
+        let (from, device, cid, text) = (Party::System, "rest".into(), "early".into(), "Too early".into());
+        let send = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] };
+        desk.host.apply(send).unwrap();
+        let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
+        let batch = Batch::next(&desk.account, &work, 60_000).unwrap().unwrap();
+        let sender = address(MAILBOX).unwrap();
+        let composed = batch.compose(&desk.account, (session, &work.link.to), ("Shop", &sender), vec![]);
+        assert!(matches!(composed, Err(crate::Failure::Refused(..))));
+
+        desk.give_to(session, Vec::new(), MIA).unwrap();
+        assert_eq!(desk.reply(session, "rest").1, [MIA]);
+    }
+}

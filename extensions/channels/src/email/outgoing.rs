@@ -202,7 +202,7 @@ impl Batch {
     /// Returns the email and its Message-ID without brackets. If `from` is not the mailbox, the mailbox is in
     /// `Reply-To`.
     /// # Errors
-    /// An address is not valid.
+    /// An address is not valid, or the email is to the mailbox itself.
     pub fn compose(
         &self,
         account: &Account,
@@ -214,6 +214,10 @@ impl Batch {
         let mailbox = address(account.get("address")).ok_or_else(invalid)?;
         let usual = ReplyHeaders { to: vec![to.address.clone()], thread: to.thread.clone(), ..ReplyHeaders::default() };
         let headers = self.headers.as_ref().unwrap_or(&usual);
+        if headers.to.iter().any(|to| [&mailbox, from].iter().any(|own| to.eq_ignore_ascii_case(own.as_ref()))) {
+            let detail = "the recipient is the mailbox itself: change the customer, and write a new reply to them";
+            return Err(Failure::Refused(FailureReason::Other, detail.into()));
+        }
         let (text, thread, name) = (self.texts.join("\n\n") + "\n", Thread::parse(&headers.thread), one_line(name));
         let reference =
             Part::new(session, &self.queued_send, Body::Text { text: String::new(), choices: vec![] }).reference();

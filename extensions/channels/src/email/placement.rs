@@ -53,6 +53,8 @@ pub(super) struct Placement<'a> {
     raw: Bytes,
     /// When the mailbox received the email, in milliseconds since 1970. 0: unknown.
     received_ms: u64,
+    /// Whether the email gets a thread even in a mailbox without threads, because only a thread's customer can change.
+    pub needs_thread: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -60,7 +62,16 @@ impl<'a> Placement<'a> {
         let pins = [email_pin(account, author, &email.id), message_pin(account, &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
         let cid = message_cid(&email.id, 0);
-        Placement { account, sender, cid, pins, references, raw: email.raw.clone(), received_ms: email.arrived_ms() }
+        Placement {
+            account,
+            sender,
+            cid,
+            pins,
+            references,
+            raw: email.raw.clone(),
+            received_ms: email.arrived_ms(),
+            needs_thread: false,
+        }
     }
 
     /// Whether the email is from before a restore, and was erased with its sender or its thread.
@@ -119,7 +130,7 @@ impl<'a> Placement<'a> {
                 return Ok(place);
             }
         }
-        if !has_threads {
+        if !has_threads && !self.needs_thread {
             return Ok(sender.clone());
         }
         let visitor = thread_visitor(account, self.pins[0]);
