@@ -5,10 +5,12 @@ import { setTranslator } from '../ui/translator.ts'
 import { LlmSheet } from './bots/llm-sheet.tsx'
 import { ApiKeys } from './integrations/api-keys.tsx'
 import { People } from './people/people.tsx'
+import { Teams } from './people/teams.tsx'
 import { loadAdminTranslator } from './words.ts'
 
 const resources: Record<string, unknown> = {
   agents: { agents: ['a1', 'a2', 'a3'].map(agent => ({ agent, name: agent, role: 'agent' })) },
+  desk: { teams: [{ team: 't1', name: 'Returns' }], seats: [] },
   'sign-in': { with_second_factor: [], with_sso: ['a1'] },
   'agent-emails': {
     emails: [
@@ -32,7 +34,7 @@ vi.mock('./site/use-site.ts', () => ({
 }))
 beforeAll(async () => setTranslator(await loadAdminTranslator('en')))
 
-type Element = VNode<{ class?: string; type?: string; receivesSecrets?: boolean; resource?: unknown }>
+type Element = VNode<{ class?: string; type?: string; receivesSecrets?: boolean; resource?: unknown; texts?: string[] }>
 
 /** Lists the elements. Of the components, it calls only those that render a resource. */
 function elementsOf(children: ComponentChildren): Element[] {
@@ -52,6 +54,10 @@ const tagsOf = (row: Element) =>
 it('marks teammates who have a linked identity or a self-saved address', () => {
   const [, ...rows] = elementsOf(People()).filter(({ type }) => type === 'tr')
   expect(rows.map(tagsOf)).toEqual([['SSO'], ['Self-saved email'], []])
+})
+
+it.each([People, Teams])('warns about a team without members', page => {
+  expect(elementsOf(page()).flatMap(({ props }) => props.texts ?? [])).toEqual([expect.stringContaining('“Returns”')])
 })
 
 it('marks keys whose scopes grant more than their names say', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { newTeamId } from './people-data.ts'
+import { newTeamId, seatOf, unstaffedTeams } from './people-data.ts'
 
 const now_ms = Date.UTC(2027, 0, 2)
 
@@ -10,4 +10,12 @@ it("never gives a new team a removed team's ID", () => {
 
 it('numbers a new team above the others, even with a wrong clock', () => {
   expect(newTeamId([{ team: 't7' }, { team: 't2' }], 0)).toBe('t8')
+})
+
+it('lists a team without members, unless a teammate takes its overflow', () => {
+  const empty = { team: 't1', name: 'Returns', accept_s: 0, helps: true, shares: false }
+  const seats = [{ ...seatOf(null, 'a1'), teams: ['t2'] }]
+  const unstaffed = (helps: boolean) => unstaffedTeams({ teams: [empty, { ...empty, team: 't2', helps }], seats })
+  expect(unstaffed(false)).toEqual([empty])
+  expect(unstaffed(true)).toEqual([])
 })

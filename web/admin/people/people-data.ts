@@ -26,6 +26,16 @@ export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
 
 export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) => ({ capacity, teams, skills, channels })
 
+/** The teams whose conversations stay in the queue, because they have no members and nobody takes overflow. */
+export function unstaffedTeams(
+  desk: { teams: readonly TeamSettings[]; seats: readonly SeatSettings[] } | null,
+): TeamSettings[] {
+  if (!desk) return []
+  const hasMembers = ({ team }: TeamSettings) => desk.seats.some(seat => seat.teams.includes(team))
+  if (desk.teams.some(team => team.helps && hasMembers(team))) return []
+  return desk.teams.filter(team => !hasMembers(team))
+}
+
 const TEAM_IDS_SINCE_MS = Date.UTC(2026, 0, 1)
 
 /**

@@ -11,6 +11,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { TextField } from '../components/form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Warnings } from '../components/warning.tsx'
 import { ImportSheet } from '../import/import-sheet.tsx'
 import { peopleImporter } from '../import/importers.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
@@ -18,7 +19,7 @@ import { useWords } from '../words.ts'
 import { useEmails } from './emails.ts'
 import { Invite } from './invite.tsx'
 import { PasswordLink } from './password-link.tsx'
-import { type Desk, rankOf, seatOf } from './people-data.ts'
+import { type Desk, rankOf, seatOf, unstaffedTeams } from './people-data.ts'
 import { PersonMenu } from './person-menu.tsx'
 import { PersonSheet } from './person-sheet.tsx'
 import { useAuthWords } from './words.ts'
@@ -63,6 +64,7 @@ export function People() {
           {t('teammate.invite')}
         </button>
       </SectionTitle>
+      <Warnings texts={unstaffedTeams(desk).map(({ name }) => t('team.no_members', { name }))} />
       <ErrorMessage problem={problem} />
       <p class="confirmation" role="status">
         {sentTo && !problem && t('teammate.link_sent', { address: sentTo })}

@@ -4,9 +4,10 @@ import { Avatar } from '../../ui/avatar.tsx'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { Warnings } from '../components/warning.tsx'
 import { useResource } from '../site/use-site.ts'
 import { type AdminTranslator, useWords } from '../words.ts'
-import { type Desk, type TeamSettings, useNames } from './people-data.ts'
+import { type Desk, type TeamSettings, unstaffedTeams, useNames } from './people-data.ts'
 import { TeamSheet } from './team-sheet.tsx'
 
 const AVATARS_MAX = 4
@@ -33,6 +34,7 @@ export function Teams() {
           </button>
         )}
       </SectionTitle>
+      <Warnings texts={unstaffedTeams(resource.value).map(({ name }) => t('team.no_members', { name }))} />
       <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (

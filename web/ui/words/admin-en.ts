@@ -287,6 +287,7 @@ export const adminEn = {
   'team.empty': 'No teams yet',
   'team.empty_description':
     'Without teams, any agent can be assigned any conversation. Create a team to group agents who handle the same topics.',
+  'team.no_members': 'The team “{name}” has no members, so its conversations wait in the queue.',
   'team.assignment': 'Assignment',
   'team.accept_within': 'Accept within {n} s',
   'team.automatic': 'Automatic',

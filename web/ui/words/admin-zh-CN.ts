@@ -274,6 +274,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'team.new_title': '新建团队',
   'team.empty': '暂无团队',
   'team.empty_description': '未创建团队时，对话会在所有客服之间分配。你可以按业务类型创建团队',
+  'team.no_members': '团队“{name}”没有成员，分配给它的对话会一直排队',
   'team.assignment': '分配方式',
   'team.accept_within': '{n} 秒内确认接入',
   'team.automatic': '自动分配',
