@@ -185,6 +185,7 @@ test('a reply is kept when the chat ends, and sent after reopening', async () =>
   await field().pressSequentially('Your number is ')
   hal.chat.endConversation()
   await page.getByText('This conversation is resolved').waitFor()
+  await page.getByText("so your draft can't be sent").waitFor()
   await send('R-1234')
   await expectDraft('Your number is R-1234')
   await click('Reopen and send')

@@ -74,7 +74,7 @@ export const visitorEn = {
     'The conversations were linked instead. Merging needs a mailbox with one conversation per email thread.',
   'merged.into': 'Merged into {number}',
   'merged.open': 'Open {number}',
-  'merged.not_sent': "This conversation was merged into {number}. Your reply wasn't sent.",
+  'merged.not_sent': "This conversation was merged into {number}, so your draft can't be sent here.",
   'merged.move_draft': 'Move draft to {number}',
   'merged.from': 'Merged from {number}',
   'merged.continued': 'Continued in {number}',

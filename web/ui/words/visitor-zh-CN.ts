@@ -71,7 +71,7 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'merge_tickets.only_linked': '两个对话已改为相互关联。只有按邮件会话区分对话的邮箱才支持合并。',
   'merged.into': '已合并到 {number}',
   'merged.open': '打开 {number}',
-  'merged.not_sent': '此对话已合并到 {number}，你的回复未发送。',
+  'merged.not_sent': '此对话已合并到 {number}，无法在此发送草稿。',
   'merged.move_draft': '将草稿移至 {number}',
   'merged.from': '合并自 {number}',
   'merged.continued': '后续见 {number}',
