@@ -9,6 +9,10 @@ it('splits pasted recipients, and keeps what is not an address', () => {
   expect(splitAddresses(' , ')).toEqual([])
 })
 
+it('converts the full-width characters of an input method', () => {
+  expect(splitAddresses('Ｄｅｅ＠example。org；a＠b．example')).toEqual(['dee@example.org', 'a@b.example'])
+})
+
 it('holds back an email without a recipient, or with an invalid one', () => {
   expect(envelopeProblem({ cc: ["o'neil+1@example.org"] })).toBeNull()
   expect(envelopeProblem({ to: [], cc: ['a@b.example'] })).toBe('no_recipient')

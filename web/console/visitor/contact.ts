@@ -7,5 +7,8 @@ export const INPUT_MODES = { name: 'text', email: 'email', phone: 'tel' } as con
 export const VALUE_BYTES_MAX = 256
 
 /** Input methods produce full-width characters, which are not valid in an email address or a phone number. */
-export const normalizeContact = (field: string, text: string) =>
-  (field === 'email' || field === 'phone' ? text.normalize('NFKC') : text).trim()
+export function normalizeContact(field: string, text: string): string {
+  // NFKC keeps the ideographic full stop, which Chinese input methods type for a dot.
+  if (field === 'email') return text.normalize('NFKC').replaceAll('。', '.').trim()
+  return (field === 'phone' ? text.normalize('NFKC') : text).trim()
+}
