@@ -24,6 +24,16 @@ test('Chinese words are found without spaces, but scattered characters are not',
   expect(urls('菜', true)).toEqual(['zh-CN/b.html#屏蔽'])
 })
 
+test('a Chinese question finds its answer', () => {
+  for (const query of ['怎么屏蔽访客', '请问我可以在哪里屏蔽访客吗？']) {
+    expect(urls(query, true)).toEqual(['zh-CN/b.html#屏蔽'])
+  }
+})
+
+test('full-width letters match ordinary ones', () => {
+  expect(urls('ＨＴＴＰＳ')).toEqual(['a.html#limits', 'zh-CN/b.html#屏蔽'])
+})
+
 test("results in the reader's language come first", () => {
   expect(urls('https')).toEqual(['a.html#limits', 'zh-CN/b.html#屏蔽'])
   expect(urls('https', true)).toEqual(['zh-CN/b.html#屏蔽', 'a.html#limits'])
