@@ -115,7 +115,7 @@ const LAST_SETTINGS: &[Setting] = &[
         name: LEADER_ZONE,
         kind: Kind::Zone,
         default: Some(""),
-        about: "The --zone whose nodes lead the shards while they can. If unset, leaders are spread over all nodes.",
+        about: "The --zone whose nodes lead the data shards while they can. If unset, leaders are spread over all nodes.",
     },
 ];
 

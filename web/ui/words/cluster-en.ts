@@ -376,7 +376,7 @@ export const clusterEn = {
   'settings.set_by_flags': "Set by each node's startup flags",
   'settings.dead_after_s':
     'Time before an unresponsive node is declared dead and its replicas move to other nodes (seconds)',
-  'settings.leader_zone': 'Zone whose nodes lead the shards while they can (empty: all nodes)',
+  'settings.leader_zone': 'Zone whose nodes lead the data shards while they can (empty: all nodes)',
   'settings.copy_mib_per_s': 'Rate at which a node copies shards to other nodes (MiB per second)',
   'settings.drain_over_s': 'Time a draining node takes to disconnect all clients (seconds)',
   'settings.drain_retry_ms': 'Time that drained clients wait before reconnecting to another node (milliseconds)',

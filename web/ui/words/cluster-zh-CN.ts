@@ -327,7 +327,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'settings.save': '保存',
   'settings.set_by_flags': '以各节点的启动参数为准',
   'settings.dead_after_s': '节点失效判定时间（秒），超时后由其他节点接管其副本',
-  'settings.leader_zone': '优先担任分片 leader 的可用区（留空表示所有节点）',
+  'settings.leader_zone': '优先担任数据分片 leader 的可用区（留空表示所有节点）',
   'settings.copy_mib_per_s': '节点向其他节点复制分片的速率（MiB/秒）',
   'settings.drain_over_s': '排空节点时断开全部客户端所用的时间（秒）',
   'settings.drain_retry_ms': '排空时客户端重连其他节点前的等待时间（毫秒）',
