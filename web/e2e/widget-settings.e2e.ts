@@ -1,4 +1,5 @@
 // Tests the site's settings in the widget of a shop on another origin, against a real node with no agent online.
+import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { TestAgent } from './agent.ts'
@@ -89,6 +90,25 @@ test('with email on, replies and transcripts can be sent by email', async () => 
   await more.click()
   await panel.getByRole('menuitem', { name: 'Email transcript' }).click()
   await expect.poll(() => smtp.emails.map(({ to }) => to)).toContain('kit@work.example')
+})
+
+test('a visitor who signs in without an address is asked for one', async () => {
+  await site.api('PUT', 'mail', { on: true, base_url: site.base })
+  const { secret } = await site.api<{ secret: string }>('PUT', 'identity-keys/shop')
+  const page = await openShop({ email_replies: true })
+  const panel = await openWidget(page)
+  const hmac = { user: 'gus', hash: createHmac('sha256', secret).update('gus').digest('hex') }
+  const signedIn = page.waitForResponse(response => response.request().postData()?.includes(hmac.hash) === true)
+  await page.evaluate(`$everdesk.push(['identify', ${JSON.stringify({ hmac })}])`)
+  await signedIn
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await writeInWidget(panel, 'Where is my parcel?')
+  await panel.getByText('Delivered').waitFor()
+  await panel.getByLabel('Get our reply by email').fill('gus@home.example')
+  await page.keyboard.press('Enter')
+  await panel.getByText("Thanks! We'll reply to gus@home.example.").waitFor()
+  const lines = async () => (await site.api<{ lines: object[] }>('GET', 'inbox')).lines
+  await expect.poll(lines).toContainEqual(expect.objectContaining({ identified: true, email: 'gus@home.example' }))
 })
 
 test('a voice message is recorded, sent and played', async () => {

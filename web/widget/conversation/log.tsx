@@ -122,7 +122,9 @@ export function Log(props: LogProps) {
       ))}
       {typing && <Typing agent={typing} />}
       {botDraft && <BotTyping draft={botDraft} />}
-      {isWaiting && <QueuePosition state={state} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />}
+      {isWaiting && (
+        <QueuePosition state={state} chat={chat} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />
+      )}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
         <Rating chat={chat} submitted={conversation.rating} canComment={!isEncrypted} />
       )}

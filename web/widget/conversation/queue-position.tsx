@@ -1,3 +1,5 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { ChatActions } from '../../protocol/actions.ts'
 import type { ChatState } from '../../protocol/state.ts'
 import { moon } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -14,6 +16,7 @@ const DOTS_BEHIND = 2
 
 interface QueuePositionProps {
   state: ChatState
+  chat: ChatActions
   onEmail: (email: string) => void
   /** Until a message is delivered, the visitor has no place in the queue to keep. */
   hasDelivered: boolean
@@ -23,13 +26,14 @@ interface QueuePositionProps {
  * Shows the visitor's position in the queue, and that they can leave the page. While no agent is online, it asks for
  * their email address.
  */
-export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionProps) {
+export function QueuePosition({ state, chat, onEmail, hasDelivered }: QueuePositionProps) {
   const t = useTranslator()
   const { queue, site, email } = state
   // At position 0 the conversation is being offered to an agent, whatever the site's last status was.
   const isClosed = queue
     ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
     : isUnstaffed(site)
+  const needsEmail = useNeedsEmail(chat, state, isClosed)
   const dotsAhead = Math.min((queue?.position ?? 1) - 1, DOTS_AHEAD_MAX)
   return (
     // A bot may be about to answer, so the card appears after a short delay unless the position is known.
@@ -57,11 +61,25 @@ export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionPro
           {!isClosed && hasDelivered && <p>{t('queue.leave')}</p>}
         </div>
       </div>
-      {isClosed && !email && !state.isIdentified && (
-        <EmailRequest isAutomatic={site.emailsReplies === true} onSave={onEmail} />
-      )}
+      {needsEmail && <EmailRequest isAutomatic={site.emailsReplies === true} onSave={onEmail} />}
     </li>
   )
+}
+
+/** An identity may have no address, and signing in drops the one that the visitor gave before. */
+function useNeedsEmail(chat: ChatActions, state: ChatState, isClosed: boolean): boolean {
+  const { email, isIdentified, site, visitor, connection } = state
+  const [sessionWithoutEmail, setSessionWithoutEmail] = useState<string | null>(null)
+  const isMissing = isClosed && !email
+  const session = isMissing && isIdentified && site.emailsReplies ? visitor?.session : undefined
+  useEffect(() => {
+    if (!session || connection !== 'online') return
+    chat.canMailTranscript().then(
+      hasEmail => setSessionWithoutEmail(hasEmail ? null : session),
+      () => {},
+    )
+  }, [session, connection])
+  return isMissing && (!isIdentified || session === sessionWithoutEmail)
 }
 
 function describePosition(queue: ChatState['queue'], t: Translator): string {
