@@ -353,9 +353,7 @@ fn released_email_from_the_mailbox_is_answered_only_to_its_new_customer() {
         assert_eq!(desk.texts(session), ["Mia asks for an invoice"]);
         assert_eq!(desk.filtered(), []);
 
-        let (from, device, cid, text) = (Party::System, "rest".into(), "early".into(), "Too early".into());
-        let send = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments: vec![] };
-        desk.host.apply(send).unwrap();
+        desk.write(session, "Too early", None);
         let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
         let batch = Batch::next(&desk.account, &work, 60_000).unwrap().unwrap();
         let sender = address(MAILBOX).unwrap();

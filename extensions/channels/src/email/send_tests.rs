@@ -38,7 +38,7 @@ impl Desk {
         }
     }
 
-    fn write(&self, session: SessionId, text: &str, reply_to: Option<u64>) {
+    pub(super) fn write(&self, session: SessionId, text: &str, reply_to: Option<u64>) {
         let (from, device, cid, text) = (Party::System, "rest".into(), text.into(), text.into());
         self.host
             .apply(Command::Send { session, from, device, n: 0, cid, text, reply_to, attachments: vec![] })
