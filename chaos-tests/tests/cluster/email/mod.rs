@@ -490,6 +490,7 @@ async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::R
     mail.ann.client.send(session, "your order has left").await?;
     let confirmation = mail.wait_for_emails("bea@example.com", 1).await?.remove(0);
     ensure!(!confirmation.text.contains("order"), "the confirmation must not contain messages: {confirmation:?}");
+    ensure!(confirmation.text.contains("replying to this email does not confirm"), "{confirmation:?}");
     mail.ann.client.send(session, "and it has arrived").await?;
     wait::pause(MISSED_AFTER * 2).await;
     ensure!(mail.accepted_for("bea@example.com")?.len() == 1, "the confirmation must be sent only once");
