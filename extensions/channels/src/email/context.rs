@@ -7,7 +7,7 @@ use super::inline_images;
 use super::mailbox::Mailbox;
 use super::outgoing_files::{link_label, split_by_size};
 use super::quote::possible_quotes;
-use super::reply_body::{Content, SUBJECT_OMISSION, content_of};
+use super::reply_body::{Content, NO_TEXT_OMISSION, SUBJECT_OMISSION, content_of};
 use super::reply_text::SentText;
 use crate::inbound::derive_cid;
 use crate::{Account, outbound, wire};
@@ -115,6 +115,10 @@ pub(super) fn read_body(email: &Incoming, session: SessionId, sent: SentText) ->
         Ok(mut content) => {
             // The subject is an attribute of the conversation.
             content.omissions.retain(|omission| !omission.starts_with(SUBJECT_OMISSION));
+            if is_subject_only(email, &content) {
+                content.omissions.clear();
+                content.original = None;
+            }
             content.omissions.extend_from_slice(&email.envelope.omissions);
             inline_images::mark(&mut content);
             (content, None)
@@ -132,6 +136,13 @@ pub(super) fn read_body(email: &Incoming, session: SessionId, sent: SentText) ->
             (content, Some(why))
         }
     }
+}
+
+/// Whether the subject, which replaces an empty text, is the whole email. An answer may have lost its quotation.
+fn is_subject_only(email: &Incoming, content: &Content) -> bool {
+    let has_image = content.html.as_ref().is_some_and(|html| html.to_ascii_lowercase().contains("<img"));
+    let is_answer = !email.envelope.headers.references.is_empty();
+    content.omissions == [NO_TEXT_OMISSION] && !email.thread.subject.is_empty() && !is_answer && !has_image
 }
 
 pub(super) async fn set_subject(

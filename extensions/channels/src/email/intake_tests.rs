@@ -354,3 +354,17 @@ fn server_port_or_prefix_selects_encryption() {
         assert!(wrong.platform.validate(&wrong).unwrap_err().starts_with("imap_server"));
     }
 }
+
+#[test]
+fn an_email_with_only_a_subject_is_not_reported_as_incomplete() {
+    let html = "Content-Type: text/html\r\n";
+    for (headers, body) in [("", ""), (html, "<div><br></div>")] {
+        let fixture = fixture();
+        accept_after(&fixture, &[], email(&format!("{PASS}{headers}"), 1, body));
+        assert_eq!(stored(&fixture), ["channel-direct: Order 7", "subject: Order 7"]);
+        assert!(fixture.host.state().files.is_empty());
+    }
+    let fixture = fixture();
+    accept_after(&fixture, &[], email(&format!("{PASS}In-Reply-To: <0@example.org>\r\n"), 1, ""));
+    assert!(stored(&fixture).concat().contains("No new text"));
+}

@@ -37,6 +37,8 @@ const UTF8_HEADER: &[u8] = b"Content-Type: text/plain; charset=utf-8\r\n\r\n";
 
 /// The start of the omission that reports a changed subject.
 pub(super) const SUBJECT_OMISSION: &str = "The subject is:";
+/// The omission for an email without new text and without files.
+pub(super) const NO_TEXT_OMISSION: &str = "No new text was found in the body.";
 
 /// The first line of the note with the trimmed lines. The console does not show it.
 pub(super) const TRIMMED_HEADING: &str = "Trimmed from the email:\n";
@@ -125,7 +127,7 @@ pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentTe
         omissions.push(format!("The text was cut after {} KiB.", TEXT_BYTES_MAX >> 10));
     }
     if own.text.is_empty() && content.files.is_empty() {
-        omissions.push("No new text was found in the body.".to_owned());
+        omissions.push(NO_TEXT_OMISSION.to_owned());
     }
     content.trimmed = without_reply_address(&own.trimmed, session);
     if content.trimmed.len() > TRIMMED_BYTES_MAX {
