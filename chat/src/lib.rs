@@ -49,7 +49,7 @@ pub use desk::{
 };
 pub use directory::{REST_DEVICE, further_identifier, identifier_hash};
 pub use inbox::index::IndexBackfill;
-pub use inbox::line::ListDetails;
+pub use inbox::line::{EarlierMessages, ListDetails};
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use known_customer::{DisclosedView, InternalView, KnownCustomer, names_attribute};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
@@ -61,6 +61,7 @@ pub use session::actions::is_recalled;
 pub use session::audience::{Audience, customer_since, hidden_messages, is_on as is_on_email};
 pub use session::automatic::{AWAY_DEVICE, AutomaticText, Withheld};
 pub use session::beginning::can_begin_conversation;
+pub use session::carried::MERGED_REASON;
 pub use session::channel::{ChannelTask, ChannelWork};
 pub use session::channel_rating::{ORIGINAL_EMAIL_NAME, starts_with_score};
 pub use session::customer::Customer;

@@ -53,6 +53,7 @@ use node_sockets::reads::customer_activity::{self, KeeperRequest, LastActivityRe
 use node_sockets::reads::customers::{
     self, CustomerRequest, DirectoryScanRequest, MatchesRequest, SessionPrefixRequest,
 };
+use node_sockets::reads::earlier_messages;
 use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
 use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
@@ -63,6 +64,7 @@ use node_sockets::site::desk::{self, DeskRequest, TicketOwnersRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
 use node_sockets::site::storage_quota::{self, FileBytesRequest, UsageRequest};
 use node_sockets::sla::departures::{self, PresentSessionsRequest};
+use proto::client::InboxLine;
 use proto::ids::{SessionId, ShardId};
 use std::sync::Arc;
 
@@ -152,15 +154,27 @@ handlers! {
     ArticleImageRequest => |request| article_images::local(node, request).await,
     FramesRequest => |request| Ok(hub.http_connections.take(&request.connection, request.n, request.frames.as_bytes())),
     PollRequest => |request| Ok(forwarded_poll(hub, &request.connection, request.after).await),
-    InboxRequest => |request| read(node, move |node| inbox::local_list(node, &request)).await,
+    InboxRequest => |request| {
+        let page = read(node, move |node| inbox::local_list(node, &request)).await?;
+        with_earlier_messages(node, page, |page| page.lines.iter_mut().map(|(_, line)| line).collect()).await
+    },
     CountsRequest => |request| {
         warm_up_searches(hub, node, request.site);
         read(node, move |node| inbox::local_counts(node, &request)).await
     },
-    LinesRequest => |request| read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await,
+    LinesRequest => |request| {
+        let found = read(node, move |node| inbox::local_lines(node, request.site, &request.sessions)).await?;
+        with_earlier_messages(node, found, |found| found.lines.iter_mut().collect()).await
+    },
     TicketsRequest => |request| read(node, move |node| tickets::local(node, &request)).await,
-    ChangesRequest => |request| read(node, move |node| Ok(inbox::local_changes(node, &[request])?.remove(0))).await,
-    SiteChangesRequest => |request| read(node, move |node| inbox::local_changes(node, &request.sites)).await,
+    ChangesRequest => |request| {
+        let changes = read(node, move |node| Ok(inbox::local_changes(node, &[request])?.remove(0))).await?;
+        with_earlier_messages(node, changes, |changes| changes.lines.iter_mut().collect()).await
+    },
+    SiteChangesRequest => |request| {
+        let sites = read(node, move |node| inbox::local_changes(node, &request.sites)).await?;
+        with_earlier_messages(node, sites, |sites| sites.iter_mut().flat_map(|site| &mut site.lines).collect()).await
+    },
     CustomersRequest => |request| read(node, move |node| inbox::local_customers(node, &request.0)).await,
     CustomerRequest => |request| customers::inspect(node, request.site, request.session).await,
     LastActivityRequest => |request| customer_activity::inspect(node, request.session).await,
@@ -214,6 +228,16 @@ async fn read<T: Send + 'static>(
 ) -> Result<T, Problem> {
     let node = node.clone();
     cluster::blocking(move || read(&node)).await.map_err(|_| stopping())?
+}
+
+/// Completes the inbox rows in a response.
+async fn with_earlier_messages<T>(
+    node: &Arc<ClusterNode>,
+    mut response: T,
+    lines_of: fn(&mut T) -> Vec<&mut InboxLine>,
+) -> Result<T, Problem> {
+    Box::pin(earlier_messages::add_to(node, lines_of(&mut response))).await;
+    Ok(response)
 }
 
 fn replica_report(node: &ClusterNode, shard: ShardId) -> <ReplicaReportRequest as PeerRequest>::Response {

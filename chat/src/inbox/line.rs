@@ -5,12 +5,13 @@ use crate::apply::{Shard, Work};
 use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, INBOX_UNREAD_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::automatic::AutomaticText;
 use crate::session::event_log::event_bytes;
 use crate::session::history::{self, HistoryRange};
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
-use proto::log::command::{EventBody, Party};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
@@ -25,6 +26,41 @@ pub struct ListDetails {
     pub mailbox: Option<String>,
     /// The agent who closed it. `None` if anyone else did, or if the close is not among the latest events.
     pub resolved_by: Option<AgentId>,
+}
+
+/// The messages from before a sign-in that a summary lacks. They stay in the anonymous session, usually on another
+/// shard.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct EarlierMessages {
+    /// The anonymous session, and its last seq.
+    pub session: SessionId,
+    pub upto: u64,
+    needs_agent: bool,
+    /// Whether no agent has read or replied since the sign-in.
+    is_unread: bool,
+    own_unread: u64,
+    /// The summary keeps its own last message unless the earlier one is at least this recent.
+    own_last_ms: u64,
+}
+
+impl EarlierMessages {
+    /// Completes a summary from the anonymous session's newest events, oldest first, which agents have read up to the
+    /// seq `agent_read`.
+    pub fn add_to(self, line: &mut InboxLine, events: &[Event], agent_read: u64) {
+        let mut last = LastMessage {
+            needs_agent: self.needs_agent,
+            is_counting: self.is_unread,
+            unread: self.own_unread,
+            ..LastMessage::default()
+        };
+        events.iter().rev().for_each(|event| last.add(event, agent_read));
+        line.unread = line.unread.max(last.unread);
+        if last.from.is_some() && last.at_ms >= self.own_last_ms {
+            line.by = last.said_by();
+            line.author = last.author();
+            line.text = last.text;
+        }
+    }
 }
 
 impl Shard {
@@ -65,6 +101,24 @@ impl Shard {
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 
+    /// Returns what a session's summary lacks because its visitor has signed in, if anything.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn earlier_messages(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<EarlierMessages>, ApplyError> {
+        let find = |session: &Session| -> Result<Option<EarlierMessages>, ApplyError> {
+            if session.merged.is_empty() {
+                return Ok(None);
+            }
+            let last = LastMessage::of(rows, id, session, needs_agent(session.current_row().standing))?;
+            Ok(last.earlier.map(|earlier| EarlierMessages {
+                own_unread: last.unread,
+                own_last_ms: earlier.own_last_ms.max(last.at_ms),
+                ..earlier
+            }))
+        };
+        self.with_session(rows, id, find)?.unwrap_or(Ok(None))
+    }
+
     /// Whether a session of the site matches these search terms.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
@@ -88,7 +142,7 @@ fn line(
     session: &Session,
     row: InboxRow,
 ) -> Result<InboxLine, ApplyError> {
-    let needs_agent = !matches!(row.standing, Standing::Closed | Standing::Bot);
+    let needs_agent = needs_agent(row.standing);
     let last = LastMessage::of(rows, id, session, needs_agent)?;
     Ok(InboxLine {
         session: id,
@@ -103,16 +157,9 @@ fn line(
         name: session.customer_name().cloned().or_else(|| session.detail("name")),
         email: session.detail("email"),
         identified: session.is_identified(),
+        by: last.said_by(),
+        author: last.author(),
         text: last.text,
-        by: last.from.map(|from| match from {
-            Party::Visitor => SaidBy::Visitor,
-            Party::Agent(_) => SaidBy::Agent,
-            Party::System | Party::Bot(_) => SaidBy::System,
-        }),
-        author: match last.from {
-            Some(Party::Agent(agent)) => Some(agent),
-            _ => None,
-        },
         at_ms: row.last_ms,
         waits_since_ms: (row.waiting_since_ms > 0).then_some(row.waiting_since_ms),
         unread: last.unread.max(u64::from(needs_agent && session.is_marked_unread())),
@@ -122,6 +169,10 @@ fn line(
         sla: session.open.and_then(|_| session.sla_clock(work)),
         left_ms: session.open.and(session.stats.departure()).map(|mark| mark.left_ms),
     })
+}
+
+fn needs_agent(standing: Standing) -> bool {
+    !matches!(standing, Standing::Closed | Standing::Bot)
 }
 
 fn resolver(rows: &dyn Rows, id: SessionId, session: &Session) -> Result<Option<AgentId>, ApplyError> {
@@ -157,51 +208,96 @@ impl Session {
 struct LastMessage {
     text: String,
     from: Option<Party>,
+    at_ms: u64,
     unread: u64,
     comment: Option<String>,
+    earlier: Option<EarlierMessages>,
+    /// If set, automatic texts are skipped, so that the list shows what the agent has to answer.
+    needs_agent: bool,
+    is_counting: bool,
+    is_rated: bool,
+    edits: BTreeMap<u64, String>,
 }
 
 impl LastMessage {
-    /// Reads backward until it has found the last message and all unread ones. Bot messages are skipped if the
-    /// conversation needs an agent.
+    /// Reads backward until it has found the last message and all unread ones.
     fn of(rows: &dyn Rows, id: SessionId, session: &Session, needs_agent: bool) -> Result<LastMessage, ApplyError> {
         let log = &session.log;
         let oldest = log.archived.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
-        let (mut found, mut edits) = (LastMessage::default(), BTreeMap::new());
-        let (mut next, mut bytes, mut is_counting, mut is_rated) = (log.head(), 0, needs_agent, false);
-        while next > oldest && bytes < BYTES_MAX && (found.from.is_none() || is_counting) {
+        let mut found = LastMessage { needs_agent, is_counting: needs_agent, ..LastMessage::default() };
+        let mut next = log.head();
+        let mut bytes = 0;
+        while next > oldest && bytes < BYTES_MAX && found.is_incomplete() {
             let limit = INBOX_LINE_EVENTS.min(usize::try_from(next - oldest).unwrap_or(usize::MAX));
             let page = history::read(rows, id, log, HistoryRange::Before(next + 1), limit, PAGE_BYTES)?;
             next = page.events.first().map_or(0, |event| event.seq - 1);
             for event in page.events.iter().rev() {
                 bytes += event_bytes(event);
-                is_counting &= event.seq > session.agent_cursor.read && found.unread < INBOX_UNREAD_MAX;
-                let (from, text): (Party, &str) = match &event.body {
-                    EventBody::Message { from, text, attachments, .. } if text.is_empty() => {
-                        (*from, attachments.first().map_or("", |file| file.name.as_str()))
-                    }
-                    EventBody::Message { from, text, .. } => (*from, text),
-                    EventBody::Encrypted(sent) if !sent.envelope.note => (sent.from, sent.envelope.placeholder()),
-                    EventBody::Act { from, act: Act::Ask { text, .. }, .. } => (*from, text),
-                    EventBody::Act { act: Act::Edit { seq, text }, .. } => {
-                        edits.entry(*seq).or_insert_with(|| text.clone());
-                        continue;
-                    }
-                    EventBody::Act { act: Act::Rate { comment, .. }, .. } if !is_rated => {
-                        (is_rated, found.comment) = (true, Some(comment.clone()).filter(|text| !text.is_empty()));
-                        continue;
-                    }
-                    _ => continue,
-                };
-                // An agent who replies has read the earlier messages.
-                is_counting &= !matches!(from, Party::Agent(_));
-                found.unread += u64::from(is_counting && from == Party::Visitor);
-                if found.from.is_none() && !(needs_agent && matches!(from, Party::Bot(_))) {
-                    let words: Vec<_> = edits.get(&event.seq).map_or(text, String::as_str).split_whitespace().collect();
-                    (found.text, found.from) = (words.join(" ").chars().take(INBOX_TEXT_CHARS).collect(), Some(from));
-                }
+                found.add(event, session.agent_cursor.read);
             }
         }
         Ok(found)
+    }
+
+    fn is_incomplete(&self) -> bool {
+        self.from.is_none() || self.is_counting
+    }
+
+    /// Takes the next older event. Agents have read up to the seq `agent_read`.
+    fn add(&mut self, event: &Event, agent_read: u64) {
+        self.is_counting &= event.seq > agent_read && self.unread < INBOX_UNREAD_MAX;
+        let (from, text): (Party, &str) = match &event.body {
+            EventBody::Message { from, text, attachments, .. } if text.is_empty() => {
+                (*from, attachments.first().map_or("", |file| file.name.as_str()))
+            }
+            EventBody::Message { from, text, .. } => (*from, text),
+            EventBody::Encrypted(sent) if !sent.envelope.note => (sent.from, sent.envelope.placeholder()),
+            EventBody::Act { from, act: Act::Ask { text, .. }, .. } => (*from, text),
+            EventBody::Act { act: Act::Edit { seq, text }, .. } => {
+                self.edits.entry(*seq).or_insert_with(|| text.clone());
+                return;
+            }
+            EventBody::Act { act: Act::Rate { comment, .. }, .. } if !self.is_rated => {
+                self.is_rated = true;
+                self.comment = Some(comment.clone()).filter(|text| !text.is_empty());
+                return;
+            }
+            EventBody::Act { act: Act::Merge { session, upto }, .. } if self.earlier.is_none() => {
+                self.earlier = self.is_incomplete().then_some(EarlierMessages {
+                    session: *session,
+                    upto: *upto,
+                    needs_agent: self.needs_agent,
+                    is_unread: self.is_counting,
+                    own_unread: 0,
+                    own_last_ms: if self.from.is_some() { u64::MAX } else { 0 },
+                });
+                return;
+            }
+            _ => return,
+        };
+        // An agent who replies has read the earlier messages.
+        self.is_counting &= !matches!(from, Party::Agent(_));
+        self.unread += u64::from(self.is_counting && from == Party::Visitor);
+        if self.from.is_none() && !(self.needs_agent && AutomaticText::of(&event.body).is_some()) {
+            let words: Vec<_> = self.edits.get(&event.seq).map_or(text, String::as_str).split_whitespace().collect();
+            self.text = words.join(" ").chars().take(INBOX_TEXT_CHARS).collect();
+            self.from = Some(from);
+            self.at_ms = event.ts_ms;
+        }
+    }
+
+    fn said_by(&self) -> Option<SaidBy> {
+        self.from.map(|from| match from {
+            Party::Visitor => SaidBy::Visitor,
+            Party::Agent(_) => SaidBy::Agent,
+            Party::System | Party::Bot(_) => SaidBy::System,
+        })
+    }
+
+    fn author(&self) -> Option<AgentId> {
+        match self.from {
+            Some(Party::Agent(agent)) => Some(agent),
+            _ => None,
+        }
     }
 }

@@ -21,7 +21,7 @@ use proto::model::ticket_move::TicketMessage;
 use proto::testing::mutants::Mutant;
 
 /// The close reason of a conversation that continues in another session.
-pub(super) const MERGED_REASON: &str = "merged";
+pub const MERGED_REASON: &str = "merged";
 
 /// Added in version 6.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]

@@ -104,6 +104,15 @@ fn rule_runs_once_per_triggering_event_across_a_restart() {
 }
 
 #[test]
+fn list_shows_the_question_instead_of_a_rules_acknowledgment() {
+    let mut world = queued(About::default());
+    run_rule(&mut world, None, vec![RuleAction::Say("We got your request".into())]);
+    assert_eq!((world.row_of(1).text.as_str(), world.row_of(1).unread), ("I want a REFUND", 1));
+    run(&mut world, close(1, Party::System));
+    assert_eq!(world.row_of(1).text, "We got your request");
+}
+
+#[test]
 fn events_created_by_a_rule_do_not_trigger_rules() {
     let mut world = answered();
     let before = view(&world).head;

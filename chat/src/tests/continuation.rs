@@ -105,6 +105,27 @@ fn queued_chat_keeps_its_number_place_fields_and_deadline_after_signing_in() {
 }
 
 #[test]
+fn list_row_shows_the_unread_question_from_before_signing_in() {
+    let mut world = site();
+    world.play(true, [(1, say(1, VISITOR, 1, "hello")), (1, say(1, VISITOR, 2, "my parcel?")), (2, sign_in())]);
+    let row = |world: &World, agent_read: u64| {
+        let mut line = world.row_of(OWN);
+        if let Some(earlier) = world.shard.earlier_messages(&world.rows, session(OWN)).unwrap() {
+            let (_, events) =
+                world.shard.events_between(&world.rows, earlier.session, (1, earlier.upto), 99).unwrap().unwrap();
+            earlier.add_to(&mut line, &events, agent_read);
+        }
+        (line.text, line.unread)
+    };
+    assert_eq!(row(&world, 0), ("my parcel?".to_owned(), 2));
+    assert_eq!(row(&world, view(&world, 1).head), ("my parcel?".to_owned(), 0));
+    world.play(true, [(3, say(OWN, VISITOR, 1, "it is me"))]);
+    assert_eq!(row(&world, 0), ("it is me".to_owned(), 3));
+    world.play(true, [(4, presence(ANN, true)), (5, say(OWN, agent(ANN), 1, "answer"))]);
+    assert_eq!(row(&world, 0), ("answer".to_owned(), 0));
+}
+
+#[test]
 fn agent_at_capacity_keeps_the_chat_of_a_visitor_who_signs_in() {
     let mut world = site();
     world.play(true, [(1, presence(ANN, true)), (1, say(1, VISITOR, 1, "first")), (2, say(2, VISITOR, 1, "second"))]);

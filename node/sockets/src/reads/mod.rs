@@ -4,6 +4,7 @@ pub mod attachments;
 pub mod customer_activity;
 pub mod customers;
 pub mod desk;
+pub mod earlier_messages;
 pub mod filtered;
 pub mod inbox;
 pub mod known_customer;
