@@ -223,6 +223,16 @@ async fn identifying_merges_the_anonymous_session_despite_a_failover() -> anyhow
         let (before, view) = (desk.show(new.session).await?, desk.show(*session).await?);
         ensure!(view["merged"] == json!([new.session.to_string()]) && view["state"] == "open", "{view}");
         ensure!(before["merged_into"] == json!(session.to_string()) && before["state"] == "closed", "{before}");
+        let question = json!(format!("secret{number}"));
+        let path = format!("/v1/inbox/lines?sessions={session}");
+        let listed = wait::until("the row has the earlier question", DEFAULT_TIMEOUT, async || {
+            let rows = desk.call_ok(&desk.owner, "GET", &path, None).await.ok()?;
+            (rows["lines"][0]["text"] == question).then_some(())
+        });
+        listed.await?;
+        let token = identified["token"].as_str().context("no token")?;
+        let transcript = desk.call_ok(token, "GET", "/v1/visitors/transcript?format=json", None).await?;
+        ensure!(transcript["lines"][0]["text"] == question, "{transcript}");
         // The conversation continues. Agents find earlier messages in the earlier session.
         let verified_device = device(&desk, identified)?;
         verified_device.client.send(*session, format!("it is me {number}")).await?;

@@ -20,7 +20,9 @@ use node_services::http::extractors::Answer;
 use node_services::http::registry::register_public;
 use node_services::http::route::{Open, Route};
 use node_services::transcript::texts::{self, Texts};
-use node_services::transcript::{Format, Reader, answer, clock_and_names, conversation, fact, newest, visitor_name};
+use node_services::transcript::{
+    Earlier, Format, Reader, answer, clock_and_names, conversation, fact, newest_with_earlier, visitor_name,
+};
 use node_sockets::calls::sessions::{SessionView, read_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::compression::compressed;
@@ -124,7 +126,7 @@ async fn transcript(
     };
     let view = read_session(&app, session).await?;
     check_open(&app, view.site)?;
-    let (events, cut) = newest(&app, &view).await?;
+    let (events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
     let (name, rules) = site_email_settings(&app, view.site)?;
     let (clock, names) = clock_and_names(&app, view.site, &events).await;
     let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
@@ -259,7 +261,7 @@ async fn seq_range(app: &App, view: &SessionView, wanted: TranscriptRange) -> Re
     if !app.cluster.has(Feature::PartialTranscripts) {
         return Ok(None);
     }
-    let (events, _) = newest(app, view).await?;
+    let (events, _) = newest_with_earlier(app, view, Earlier::Continued).await?;
     match conversation(&events, number) {
         Some(part) => Ok(Some(part)),
         None if number.is_some() => {

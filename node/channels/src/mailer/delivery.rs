@@ -19,7 +19,7 @@ use node_base::util::circuit_breaker::State;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
-use node_services::transcript::DisplayNames;
+use node_services::transcript::{DisplayNames, Earlier, add_earlier};
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
@@ -403,7 +403,7 @@ impl EmailWorker {
         let replies_to = mailer
             .and_then(|mailer| mailer.replies_to(name))
             .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
-        let Ok(mut facts) = self.facts(email, view, key) else {
+        let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
@@ -440,6 +440,17 @@ impl EmailWorker {
         };
         // Another task may already be testing whether the server is back.
         (!is_trial || mailer.is_some_and(Mailer::try_once)).then_some(next)
+    }
+
+    /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
+    async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
+        let mut facts = self.facts(email, view, key).ok()?;
+        if email.kind == EmailKind::Transcript {
+            // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
+            let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
+            facts.cut |= add_earlier(&self.app, email.site, &mut facts.events, wanted).await.ok()?;
+        }
+        Some(facts)
     }
 
     /// Reads the shard's data about the conversation of an email.

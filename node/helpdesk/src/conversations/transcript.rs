@@ -9,7 +9,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::route::Route;
 use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
-use node_services::transcript::{Format, Transcript, answer, lines, newest};
+use node_services::transcript::{Earlier, Format, Transcript, answer, lines, newest_with_earlier};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use node_sockets::compression::compressed;
@@ -56,7 +56,7 @@ async fn transcript(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let view = read_site_session(&app, site, &path.session).await?;
-    let (events, cut) = newest(&app, &view).await?;
+    let (events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
     let (clock, names) = clock_and_names(&app, site, &events).await;
     let (site, rules) = site_email_settings(&app, site)?;
     let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);

@@ -2,10 +2,12 @@
 //! Invariant: user content adds no markup beyond the Markdown subset, and private notes appear only on request.
 
 pub(crate) mod downloads;
+mod earlier;
 mod page;
 pub mod reader;
 pub mod texts;
 
+pub use earlier::{Earlier, add_earlier};
 pub use page::document;
 pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};
 
@@ -19,7 +21,7 @@ use node_sockets::calls::sessions::SessionView;
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::site_clock::SiteClock;
 use proto::client::limits::HISTORY_LIMIT_MAX;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::attachment::Attachment;
@@ -57,6 +59,7 @@ pub struct Transcript {
 
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Line {
+    /// Messages from before the visitor signed in have the seq of the `merged` event.
     pub seq: u64,
     /// When it was written (RFC 3339).
     pub at: String,
@@ -173,17 +176,41 @@ pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)>
 
 /// The newest events of a session, oldest first, and whether older ones are missing.
 pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool), Problem> {
-    let (session, site) = (view.session, Some(view.site));
-    let (mut before, mut bytes, mut pages) = (view.head + 1, 0, Vec::new());
-    let lowest = view.head.saturating_sub(EVENTS_MAX);
-    while before > lowest + 1 && bytes < BYTES_MAX {
+    let mut bytes = 0;
+    read_back(app, view.site, view.session, view.head, &mut bytes).await
+}
+
+/// Like [`newest`], with the messages from before the visitor signed in.
+pub async fn newest_with_earlier(
+    app: &App,
+    view: &SessionView,
+    wanted: Earlier,
+) -> Result<(Vec<Event>, bool), Problem> {
+    let (mut events, cut) = newest(app, view).await?;
+    let is_earlier_cut = Box::pin(add_earlier(app, view.site, &mut events, wanted)).await?;
+    Ok((events, cut || is_earlier_cut))
+}
+
+/// Reads a session's newest events up to the seq `upto`, until `bytes` has reached its limit.
+async fn read_back(
+    app: &App,
+    site: SiteId,
+    session: SessionId,
+    upto: u64,
+    bytes: &mut usize,
+) -> Result<(Vec<Event>, bool), Problem> {
+    let site = Some(site);
+    let mut before = upto + 1;
+    let mut pages = Vec::new();
+    let lowest = upto.saturating_sub(EVENTS_MAX);
+    while before > lowest + 1 && *bytes < BYTES_MAX {
         let call = ShardCall::History { session, page: Page::Before(before), limit: HISTORY_LIMIT_MAX as u32, site };
         let ShardReply::History { events, .. } = call_session(app, session, call).await? else {
             return Err(node_sockets::calls::meta::unexpected());
         };
         let Some(first) = events.first() else { break };
         before = first.seq;
-        bytes += proto::codec::encode_bare(&events).len();
+        *bytes += proto::codec::encode_bare(&events).len();
         pages.push(events);
     }
     Ok((pages.into_iter().rev().flatten().collect(), before > 1))
@@ -207,7 +234,7 @@ mod tests {
     use super::*;
     use proto::ids::AgentId;
 
-    fn event(seq: u64, body: EventBody) -> Event {
+    pub fn event(seq: u64, body: EventBody) -> Event {
         Event { seq, ts_ms: 1_795_420_800_000 + seq, body }
     }
 
@@ -219,7 +246,7 @@ mod tests {
         )
     }
 
-    fn act(seq: u64, act: Act) -> Event {
+    pub fn act(seq: u64, act: Act) -> Event {
         let (from, device, cid) = (Party::Agent(AgentId(4)), "".into(), "".into());
         event(seq, EventBody::Act { from, device, n: 0, cid, act })
     }
