@@ -159,7 +159,12 @@ impl Reader {
     }
 
     fn push_text(&mut self, c: char) -> Result<(), Error> {
-        self.state.words.push(c, |word| self.links.check(&self.mask.restore(word)))
+        self.state.words.push(c, |word| self.links.check(&self.mask.restore(word)))?;
+        // A small model can write a second JSON object as the text of the first.
+        if matches!(self.shape, OutputShape::Answer { .. }) && self.state.words.text().starts_with('{') {
+            return Err(Error::Unusable);
+        }
+        Ok(())
     }
 
     /// If a key is repeated, its first value wins, because text may already have been shown based on it.

@@ -105,6 +105,7 @@ fn unusable_output_is_not_an_outage() {
         &format!(r#"{START}A "b" c"}}"#),
         &format!("{START} \"}}"),
         &format!("{START}...\"}}"),
+        &format!(r#"{START}{{\"text\": \"Yes\"}}"}}"#),
     ] {
         assert_eq!(read_output(Format::Openai, output).1, Err(Error::Unusable), "{output}");
     }
