@@ -47,7 +47,9 @@ async fn submitted_ticket_survives_a_failover_once_and_continues_by_email() -> a
     let mut body = ticket(json!({ "email": MIA, "name": "Mia" }));
     body["files"] = json!([{ "name": "scan.bin", "content": Base64::encode_string(&bytes) }]);
     let created = create(&mail, &key, "form-1", &body).await?;
-    ensure!(created["number"] == 1 && created["subject"].is_null(), "{created}");
+    ensure!(created["number"] == 1 && created["subject"].is_null() && created["turn"] == "owed", "{created}");
+    let refused = call_any(&mail.cluster, &mail.owner, "GET", "/v1/tickets?state=x", None).await?;
+    ensure!(refused.status == 400 && json_of(&refused)?.to_string().contains("snoozed, bot or closed"));
     let session: SessionId = created["session"].as_str().context("no session")?.parse()?;
     mail.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
 

@@ -185,7 +185,7 @@ pub fn states(text: Option<&str>) -> Result<Vec<SessionState>, Problem> {
     let state = |name: &str| SessionState::deserialize(name.into_deserializer());
     let states = text.map_or(Ok(Vec::new()), |text| text.split(',').map(state).collect());
     states.map_err(|_: serde::de::value::Error| {
-        Problem::bad_request("state must be open, waiting, snoozed or closed, or a comma-separated list of these")
+        Problem::bad_request("state must be open, waiting, snoozed, bot or closed, or a comma-separated list of these")
     })
 }
 

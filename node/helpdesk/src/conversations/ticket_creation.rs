@@ -21,7 +21,7 @@ use node_services::http::extractors::{Answer, read_body};
 use node_services::http::route::Route;
 use node_services::http::{body, idempotency};
 use node_sockets::calls::meta::catch_up;
-use node_sockets::reads::tickets::TicketView;
+use node_sockets::reads::tickets::{TicketTurn, TicketView};
 use node_sockets::site::storage_quota;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
@@ -78,10 +78,10 @@ async fn create(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, p
     if caller.can_read_conversations() {
         return Ok(Json(view));
     }
-    // A retry must not reveal what has happened to the ticket since.
+    // A retry must not reveal what has happened to the ticket since, so this is the turn of every new ticket.
     let TicketView { session, conversation, number, customer, mailbox, .. } = view;
     let empty = TicketView::of(session, chat::Ticket { conversation, ..chat::Ticket::default() });
-    Ok(Json(TicketView { number, customer, mailbox, ..empty }))
+    Ok(Json(TicketView { number, customer, mailbox, turn: Some(TicketTurn::Owed), ..empty }))
 }
 
 /// An idempotency key belongs to one credential. A request without one gets a random key.
