@@ -128,6 +128,11 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
             } => {
                 let place = BackupLocation::open(&place, false)?;
                 let manifest = backup::find(&place, id.as_deref()).await?;
+                if id.is_none() {
+                    let effect =
+                        format!("The newest is of cluster {}. To restore another, pass its ID.", manifest.name);
+                    warn_if_shared(&place, &effect).await?;
+                }
                 check_encrypted(&manifest, &masters, require_encrypted)?;
                 let options = RestoreOptions {
                     keeps_credentials: keep_credentials,
@@ -260,6 +265,7 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
 
 async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     let place = BackupLocation::open(place, false)?;
+    warn_if_shared(&place, "--keep counts them together, so give each cluster its own location.").await?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
         "deleted {} backups and {} chunks; {} backups and {} chunks remain",
@@ -270,6 +276,15 @@ async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     );
     if pruned.objects_deleted + pruned.objects_kept > 0 {
         println!("deleted {} archive objects; {} remain", pruned.objects_deleted, pruned.objects_kept);
+    }
+    Ok(())
+}
+
+/// Only warns, because a location may hold the backups of a cluster that a new one has replaced.
+async fn warn_if_shared(place: &BackupLocation, effect: &str) -> anyhow::Result<()> {
+    let names: Vec<String> = backup::cluster_names(place).await?.iter().map(ToString::to_string).collect();
+    if names.len() > 1 {
+        println!("WARNING: this location has backups of several clusters ({}). {effect}", names.join(", "));
     }
     Ok(())
 }

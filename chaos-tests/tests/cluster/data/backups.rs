@@ -237,7 +237,10 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     ensure!(format!("{error:#}").contains("there is no directory"), "{error:#}");
     let error = cluster.offline(&["backup", "verify", &location, "2027"], "").await.expect_err("a wrong ID");
     ensure!(format!("{error:#}").contains("there is no backup 2027 at"), "{error:#}");
-    cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
+    let other = Cluster::start(1).await?;
+    create(&other, &location, &[]).await?;
+    let pruned = cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
+    ensure!(pruned.contains("backups of several clusters"), "{pruned}");
     let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(verify_output.contains("1 backups"), "{verify_output}");
     Ok(())

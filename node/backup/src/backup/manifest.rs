@@ -9,6 +9,7 @@ use proto::ids::{ClusterId, NodeId, ShardId};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 
 /// The format of a plain backup.
 pub const FORMAT: u16 = 1;
@@ -239,6 +240,20 @@ pub async fn ids(place: &BackupLocation) -> Result<Vec<String>, BackupError> {
     Ok(ids)
 }
 
+/// The names of the clusters that have a readable backup at this location.
+/// # Errors
+/// `Location`.
+pub async fn cluster_names(place: &BackupLocation) -> Result<BTreeSet<ClusterId>, BackupError> {
+    let mut names = BTreeSet::new();
+    for id in ids(place).await? {
+        // A damaged backup must not prevent restoring another one, or deleting it.
+        if let Ok(manifest) = Manifest::read(place, &id).await {
+            names.insert(manifest.name);
+        }
+    }
+    Ok(names)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -311,6 +326,19 @@ mod tests {
         std::fs::write(&file, text.replacen("\"format\":1", "\"format\":4", 1)).unwrap();
         let message = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
         assert!(message.contains("use a newer version"), "{message}");
+    }
+
+    #[tokio::test]
+    async fn cluster_names_count_a_restored_cluster_once_and_skip_damage() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        for (at_ms, cluster, name) in [(1_000, 7, 7), (2_000, 8, 7), (3_000, 9, 9)] {
+            let id = new_id(at_ms).unwrap();
+            let manifest = Manifest { id, cluster: ClusterId(cluster), name: ClusterId(name), ..manifest() };
+            manifest.write(&place).await.unwrap();
+        }
+        place.put(&format!("manifests/{}.json", new_id(0).unwrap()), b"{".to_vec()).await.unwrap();
+        assert_eq!(cluster_names(&place).await.unwrap(), BTreeSet::from([ClusterId(7), ClusterId(9)]));
     }
 
     /// The fuzz target `backup_manifest` found that such sizes overflowed the sums in `everdesk backup list`.

@@ -29,7 +29,7 @@ mod verify;
 mod work;
 
 pub use create::{BackupOptions, create};
-pub use manifest::{Group, Manifest, ids, new_id};
+pub use manifest::{Group, Manifest, cluster_names, ids, new_id};
 pub use objects::{ArchiveCopy, DeletedObject, Successor};
 pub use place::{BackupLocation, Listing};
 pub use prune::{Pruned, prune};
