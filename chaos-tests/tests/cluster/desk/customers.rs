@@ -44,7 +44,10 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
     ensure!(view["attributes"]["visitor"]["email"] == "mia@home.example", "{view}");
     ensure!(names(&desk, "555-0147").await? == ["Mia"]);
 
-    let (new, _, unverified_visitor) = desk.start_chat("I am Mia").await?;
+    let (created, unverified_visitor) = Person::visitor(&desk.cluster, 2).await?;
+    let new = created.session;
+    unverified_visitor.client.send(new, "I am Mia").await?;
+    desk.ann.wait("ann is assigned", |received| received.assignee(new)).await?;
     let merge = async |from, into: Value| {
         desk.call(&desk.owner, "POST", &format!("/v1/customers/{from}/merge"), Some(json!({ "into": into }))).await
     };
@@ -53,6 +56,9 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
     ensure!(json_of(&merge(old, json!(new)).await?)?["name"] == "Mia");
     let history = unverified_visitor.client.history(old, HistoryFrom::After(0), None).await;
     ensure!(code(history)? == ErrorCode::Forbidden, "an unverified visitor read the merged history");
+    let transcript = desk.call_ok(&created.token, "GET", "/v1/visitors/transcript?format=json", None).await?;
+    let lines = transcript["lines"].to_string();
+    ensure!(lines.contains("I am Mia") && !lines.contains("secret"), "{transcript}");
 
     desk.ann.client.close(new).await?;
     let imported =

@@ -445,7 +445,8 @@ impl EmailWorker {
     /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
     async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
         let mut facts = self.facts(email, view, key).ok()?;
-        if email.kind == EmailKind::Transcript {
+        // An unverified visitor might be impersonating the customer who was merged into them.
+        if email.kind == EmailKind::Transcript && view.is_identified {
             // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
             let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
             facts.cut |= add_earlier(&self.app, email.site, &mut facts.events, wanted).await.ok()?;

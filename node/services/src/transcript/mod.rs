@@ -180,14 +180,15 @@ pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool),
     read_back(app, view.site, view.session, view.head, &mut bytes).await
 }
 
-/// Like [`newest`], with the messages from before the visitor signed in.
+/// Like [`newest`], with the messages from before the visitor signed in. An unverified visitor gets none, because
+/// they might be impersonating the customer who was merged into them.
 pub async fn newest_with_earlier(
     app: &App,
     view: &SessionView,
     wanted: Earlier,
 ) -> Result<(Vec<Event>, bool), Problem> {
     let (mut events, cut) = newest(app, view).await?;
-    let is_earlier_cut = Box::pin(add_earlier(app, view.site, &mut events, wanted)).await?;
+    let is_earlier_cut = view.identified && Box::pin(add_earlier(app, view.site, &mut events, wanted)).await?;
     Ok((events, cut || is_earlier_cut))
 }
 
