@@ -199,6 +199,23 @@ test('identify switches sessions without moving earlier messages', async () => {
   reloaded.stop()
 })
 
+test("a draft and its files stay at a sign-in, but not at another user's", async () => {
+  setup(8)
+  const identify = async (chat: Chat, user: string) => {
+    void chat.identify({ hmac: { user, hash: '00' } })
+    await vi.advanceTimersByTimeAsync(2000)
+  }
+  const chat = await openTab()
+  chat.typing('Private')
+  chat.upload(new File([], 'private.txt'))
+  await identify(chat, 'ada')
+  expect(chat.state).toMatchObject({ draft: 'Private', uploads: [{ name: 'private.txt' }] })
+  await identify(chat, 'bob')
+  expect(chat.state).toMatchObject({ draft: '', uploads: [] })
+  expect(await store.get(['draft', 'demo'])).toBeUndefined()
+  chat.stop()
+})
+
 test.each([
   [{}, 'https://shop.example/cart'],
   [{ page: 'checkout' }, 'checkout'],

@@ -169,6 +169,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const online = new Online(onlineOptions, {
       onChange: () => this.#changed(),
       onLive: event => this.#handleLiveEvent(event),
+      onUserLeft: () => this.typing(''),
     })
     const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
     // A separate statement, because the draft may be set during the read.

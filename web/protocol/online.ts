@@ -61,6 +61,8 @@ export interface OnlineEvents {
   onChange(): void
   /** Called for each new event in the session. */
   onLive(event: SessionEvent): void
+  /** Called when the draft belongs to a user who has left this device. */
+  onUserLeft(): void
 }
 
 export class Online {
@@ -344,10 +346,19 @@ export class Online {
     }
   }
 
-  /** If this replaces a verified visitor, their facts are removed from the profile. */
+  /** The next person on this device must not read or send what the previous user has not sent. */
+  #discardDraft() {
+    for (const { key } of this.uploads.list) this.uploads.cancel(key)
+    this.#events.onUserLeft()
+  }
+
+  /** If this replaces a verified visitor, their facts and their draft are discarded. */
   async #setAccount(account: Account): Promise<void> {
     if (this.#ready === null) return
-    if (this.account?.user && account.session !== this.account.session) this.profile.replaceVisitor()
+    if (this.account?.user && account.session !== this.account.session) {
+      this.profile.replaceVisitor()
+      this.#discardDraft()
+    }
     if (account.session !== this.session?.id) {
       this.session?.stop()
       const { onChange, onLive } = this.#events
@@ -381,7 +392,7 @@ export class Online {
     if (this.#options.linkToken) {
       this.refused = 'link_expired'
       outbox.clear()
-    }
+    } else if (this.account?.user) this.#discardDraft()
     this.profile.replaceVisitor()
     await this.#clearAccount()
     if (logIn || outbox.unsent.length) await this.ensureVisitor()
