@@ -1,6 +1,6 @@
 //! Reads what automation rules need to know about a conversation: which triggers apply, and the facts for conditions.
-//! Invariant: the event that triggers a rule (its anchor) always comes from a visitor or an agent, so no rule triggers
-//! another. Nothing reads the archive.
+//! Invariant: the event that triggers a rule (its anchor) always comes from a visitor or an agent, or is a sign-in, so
+//! no rule triggers another. Nothing reads the archive.
 
 use crate::apply::{Shard, Work};
 use crate::automation::{RuleCondition, wording};
@@ -19,6 +19,7 @@ use proto::model::customer::SessionDetails;
 use proto::model::desk::Channel;
 use proto::model::ticket::{Priority, SPAM, WAITING};
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use std::sync::Arc;
 
 /// How many events are read at a time when scanning backward. The wanted one is usually among the newest.
@@ -207,7 +208,7 @@ impl Session {
                 }
                 _ => {}
             }
-            is_from_person(event)
+            is_from_person(event) || self.continues_at(work, event)
         })?;
         let Some(anchor) = last else { return Ok(None) };
         let since_ms = anchor.ts_ms.max(reopened_ms);
@@ -227,6 +228,13 @@ impl Session {
         triggers.extend(self.sla_clock(work).map(|clock| (Trigger::SlaBreached, clock.due_ms.saturating_add(1))));
         let text = self.text_ending_at(rows, id, &anchor)?;
         Ok(Some(self.context_at(&anchor, text, triggers)))
+    }
+
+    /// Whether this is a merge that precedes the open conversation. It stands for the messages in the merged session.
+    pub(super) fn continues_at(&self, work: &Work, event: &Event) -> bool {
+        matches!(event.body, EventBody::Act { act: Act::Merge { .. }, .. })
+            && self.open.is_some_and(|open| event.seq <= open.first_seq)
+            && work.has(Feature::TicketMoves)
     }
 
     /// The text of a message, preceded by the earlier parts of the same email.

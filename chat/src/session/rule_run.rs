@@ -178,7 +178,8 @@ impl Session {
             return Ok(Err(Rejection::ActInvalid));
         }
         let events = self.events_after(rows, id, run.anchor.saturating_sub(1))?;
-        let is_anchor = |event: &Event| event.seq == run.anchor && !possible_triggers(&event.body).is_empty();
+        let is_trigger = |event: &Event| !possible_triggers(&event.body).is_empty() || self.continues_at(work, event);
+        let is_anchor = |event: &Event| event.seq == run.anchor && is_trigger(event);
         let Some((anchor, later)) = events.split_first().filter(|(first, _)| is_anchor(first)) else {
             return Ok(Err(Rejection::TargetInvalid));
         };

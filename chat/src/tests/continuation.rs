@@ -14,6 +14,7 @@ use proto::codec::encode;
 use proto::ids::{AgentId, VisitorId};
 use proto::log::command::{Command, EventBody, Party};
 use proto::model::action::Act;
+use proto::model::automation::{AutomationTrigger as Trigger, RuleAction, RuleRun};
 use proto::model::bot::{BotAnswer, BotRecord, Step};
 use proto::model::desk::SeatRules;
 use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
@@ -123,6 +124,30 @@ fn list_row_shows_the_unread_question_from_before_signing_in() {
     assert_eq!(row(&world, 0), ("it is me".to_owned(), 3));
     world.play(true, [(4, presence(ANN, true)), (5, say(OWN, agent(ANN), 1, "answer"))]);
     assert_eq!(row(&world, 0), ("answer".to_owned(), 0));
+}
+
+#[test]
+fn rules_on_elapsed_time_run_after_signing_in() {
+    let mut world = site();
+    world.play(true, [(1, say(1, VISITOR, 1, "my parcel?")), (2, sign_in())]);
+    let context = world.shard.rule_context(&world.rows, session(OWN), None).unwrap().unwrap();
+    assert_eq!(context.due_ms(Trigger::AgentSilent, 0), Some(2 * MINUTE_MS));
+    assert!(context.due_ms(Trigger::SlaBreached, 0).is_some());
+    let actions = vec![RuleAction::Priority(Priority::Urgent)];
+    let run = Box::new(RuleRun { rule: "Escalate".into(), anchor: context.anchor, seen: context.seen, actions });
+    world.play(true, [(3, Command::RunRule { session: session(OWN), site: SITE, run })]);
+    assert_eq!(ticket(&world, OWN).priority, Priority::Urgent);
+}
+
+#[test]
+fn silence_after_signing_in_does_not_count_from_an_earlier_conversation() {
+    let mut world = site();
+    world.play(true, [(1, presence(ANN, true)), (1, say(OWN, VISITOR, 1, "old question"))]);
+    world.play(true, [(2, say(OWN, agent(ANN), 1, "old answer")), (2, close(OWN, Party::System))]);
+    world.play(true, [(3, say(1, VISITOR, 1, "my parcel?")), (4, say(1, agent(ANN), 1, "please sign in"))]);
+    world.play(true, [(5, sign_in())]);
+    let context = world.shard.rule_context(&world.rows, session(OWN), None).unwrap().unwrap();
+    assert_eq!(context.due_ms(Trigger::VisitorSilent, 0), Some(5 * MINUTE_MS));
 }
 
 #[test]
