@@ -1,14 +1,15 @@
-// Applies one action to many conversations, with one API request for each.
+// Applies one action to many conversations, with one write for each.
 // Invariant: a conversation is changed only if it still matches the view in which it was selected.
 
 import { isTemporary } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { ApiError, retryAfterMs } from '../../protocol/api.ts'
+import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
 import type { Desk, Recipient } from '../desk/desk.ts'
 import { rowFromView } from '../desk/inbox-row.ts'
-import { isClaimable } from '../desk/ownership.ts'
+import { isClaimable, isTicket } from '../desk/ownership.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange } from '../permissions.ts'
 import type { Screen } from '../screen.ts'
@@ -17,6 +18,7 @@ import type { Screen } from '../screen.ts'
 export const CONCURRENCY = 4
 /** The limit of `GET /v1/inbox/lines`. */
 const BATCH = 100
+const RECENT_EVENTS = 30
 const ATTEMPTS_MAX = 6
 const RETRY_MS = 400
 /** The agent's replies share the rate limit. A longer pause than the server asks for leaves room for them. */
@@ -31,7 +33,7 @@ export type BulkAction =
 export interface Failure {
   session: string
   name: string | null
-  reason: 'changed' | 'closed' | 'not_yours' | 'unassigned' | 'network' | 'refused'
+  reason: 'changed' | 'new_message' | 'closed' | 'not_yours' | 'unassigned' | 'network' | 'refused'
   /** The server's explanation of a refusal. */
   detail?: string | undefined
 }
@@ -47,9 +49,9 @@ export interface BulkJob {
 
 /** Applies the action to the checked conversations. */
 export function runBulk(screen: Screen, action: BulkAction): void {
-  const { state, filters } = screen.selection
+  const { state, filters, checkedAt } = screen.selection
   screen.open(null)
-  void runnerOf(screen).run(action, [...state.sessions], filters)
+  void runnerOf(screen).run(action, [...state.sessions], filters, checkedAt)
   // Labeling leaves the conversations in the list, and is often followed by another action.
   if (action.kind !== 'label') screen.selection.clear()
 }
@@ -64,6 +66,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   #state: { job: BulkJob | null } = { job: null }
   /** After one worker is rate limited, all workers wait until this time. */
   #pausedUntil = 0
+  #checkedAt: ReadonlyMap<string, number> = new Map()
 
   constructor(desk: Desk) {
     super()
@@ -78,8 +81,14 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     return this.#state.job !== null && this.#state.job.status !== 'ended'
   }
 
-  async run(action: BulkAction, sessions: readonly string[], filters: Filters | null): Promise<void> {
+  async run(
+    action: BulkAction,
+    sessions: readonly string[],
+    filters: Filters | null,
+    checkedAt: ReadonlyMap<string, number>,
+  ): Promise<void> {
     if (this.isBusy) return
+    this.#checkedAt = checkedAt
     this.#set({ action, filters, status: 'running', total: sessions.length, succeeded: 0, failures: [] })
     for (let at = 0; at < sessions.length && this.#isRunning; at += BATCH) {
       await this.#runBatch(action, sessions.slice(at, at + BATCH), filters)
@@ -96,7 +105,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     const { job } = this.#state
     if (!job) return
     const sessions = job.failures.map(({ session }) => session)
-    void this.run(job.action, sessions, job.filters)
+    void this.run(job.action, sessions, job.filters, this.#checkedAt)
   }
 
   dismiss(): void {
@@ -136,6 +145,8 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     try {
       // A reply that is still being sent would be rejected after the change.
       if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
+      if (action.kind === 'resolve' && isTicket(line) && (await this.#hasNewMessage(session)))
+        return this.#fail({ session, name: row.name, reason: 'new_message' })
       await this.#retry(() => this.#desk.api.write('POST', `conversations/${session}/${route}`, body, key))
       this.#update(({ succeeded }) => ({ succeeded: succeeded + 1 }))
     } catch (error) {
@@ -143,6 +154,14 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
       const detail = error instanceof ApiError && !error.isTemporary ? (await error.problem()).detail : undefined
       this.#fail({ session, name: row.name, reason: isTemporary(error) ? 'network' : 'refused', detail })
     }
+  }
+
+  /** Whether the customer has written since the row was checked. A row's own time also changes with a label. */
+  async #hasNewMessage(session: string): Promise<boolean> {
+    const path = `conversations/${session}/events?limit=${RECENT_EVENTS}`
+    const { events } = await this.#retry(() => this.#desk.api.get<{ events: SessionEvent[] }>(path))
+    const checkedAt = this.#checkedAt.get(session) ?? 0
+    return events.some(({ kind, from, ts }) => kind === 'message' && from?.kind === 'visitor' && ts > checkedAt)
   }
 
   #requestFor(action: BulkAction, line: LineView): [route: string, body: object] | Failure['reason'] {

@@ -20,6 +20,7 @@ export class Selection extends Observable<SelectionState> {
   #lists: Lists
   #state: SelectionState = { sessions: new Set(), all: null }
   #anchor: string | null = null
+  #checkedAt: ReadonlyMap<string, number> = new Map()
 
   constructor(desk: Desk, lists: Lists) {
     super()
@@ -40,6 +41,11 @@ export class Selection extends Observable<SelectionState> {
   /** The row that was checked last, where a Shift+click starts its range. */
   get anchor(): string | null {
     return this.#anchor
+  }
+
+  /** When each conversation was checked, by the server's clock. */
+  get checkedAt(): ReadonlyMap<string, number> {
+    return this.#checkedAt
   }
 
   get isAvailable(): boolean {
@@ -110,6 +116,8 @@ export class Selection extends Observable<SelectionState> {
   }
 
   #set(sessions: ReadonlySet<string>, all: SelectionState['all'] = null) {
+    const now = Date.now() + this.#desk.api.skewMs
+    this.#checkedAt = new Map(Array.from(sessions, session => [session, this.#checkedAt.get(session) ?? now]))
     this.#state = { sessions, all }
     this.notify(() => this.#state)
   }

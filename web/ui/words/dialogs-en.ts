@@ -44,6 +44,7 @@ export const dialogsEn = {
   'bulk.more': 'And {n} more',
   'bulk.retry': 'Retry failed',
   'bulk.error_changed': 'No longer in this view',
+  'bulk.error_new_message': 'Has a new message',
   'bulk.error_closed': 'Already resolved',
   'bulk.error_not_yours': 'Not one of your open conversations',
   'bulk.error_unassigned': 'A queued or snoozed conversation can only be assigned to a teammate',

@@ -44,6 +44,7 @@ export const dialogsZhCN: Record<keyof typeof dialogsEn, Word> = {
   'bulk.more': '还有 {n} 个',
   'bulk.retry': '重试失败项',
   'bulk.error_changed': '已不在此视图中',
+  'bulk.error_new_message': '有新消息',
   'bulk.error_closed': '对话已结束',
   'bulk.error_not_yours': '不是你正在接待的对话',
   'bulk.error_unassigned': '排队中或稍后处理的对话只能分配给成员',
