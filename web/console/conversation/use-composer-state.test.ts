@@ -294,6 +294,20 @@ test('a macro names the shown recipients, unless the node cannot send composed e
   expect(bodiesOf('macros/thanks')).toEqual([{ ...recipients, cc: ['kim@a.example'] }, {}])
 })
 
+test('a macro whose reply lacks a value becomes a draft instead of running', async () => {
+  await draftInQueue()
+  const run = async (say: string) => {
+    void render().runMacro({ name: 'refund', actions: [{ say }, { close: 'done' }] })
+    await settle()
+  }
+  await run('Order {{visitor.order}} is refunded. {{agent.name}}')
+  expect(bodiesOf('macros/refund')).toEqual([])
+  expect(render().text).toBe('Order {{visitor.order}} is refunded. fern')
+  expect(render().problem).toBe('composer.macro_not_run')
+  await run('{{visitor.order|Your order}} is refunded.')
+  expect(bodiesOf('macros/refund')).toHaveLength(1)
+})
+
 test('choosing an email replaces the recipients that an undo has restored', async () => {
   await draftInQueue()
   screen.desk.drafts.setAudience('s1', { to: ['dee@home.example'], cc: [] })

@@ -14,6 +14,7 @@ import { isEmailTicket, needsReopening } from '../desk/ownership.ts'
 import type { MessageItem, TimelineItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
+import { fillVariables, findUnfilled, valuesOf } from './variables.ts'
 
 /** A message that is being quoted in a reply, or edited. */
 export type Target = { kind: 'quote' | 'edit'; item: MessageItem }
@@ -238,8 +239,15 @@ export function useComposerState(conversation: Conversation) {
     },
     async runMacro(macro: MacroView) {
       if (!checkRecipients()) return
+      // The node would send the reply with a gap where a value is missing.
+      const texts = macro.actions.flatMap(action => ('say' in action ? [action.say] : []))
+      const reply = fillVariables(texts.join('\n\n'), valuesOf(desk, conversation.state))
+      if (findUnfilled(reply)) {
+        drafts.setText(session, 'reply', reply)
+        return setProblem('composer.macro_not_run')
+      }
       const email = emailDefaults ? envelopeOf(emailDefaults, drafts.get(session).envelope) : undefined
-      const hasText = macro.actions.some(action => 'say' in action)
+      const hasText = texts.length > 0
       // The node takes a queued ticket for a macro, but does not reopen a snoozed or resolved one.
       if (hasText && needsReopening(conversation.state.view) && !(await screen.claim(session))) return
       const isDone = await desk.replies.runMacro(session, macro, email)

@@ -3,7 +3,7 @@ import type { ConversationState } from '../desk/conversation.ts'
 import type { Mode } from '../desk/drafts.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { findSuggestions, queryAtCaret, type Suggestion } from './suggest.ts'
-import { fillVariables } from './variables.ts'
+import { fillVariables, valuesOf } from './variables.ts'
 
 export interface Suggestions {
   kind: 'canned' | 'macro' | 'colleague'
@@ -19,13 +19,14 @@ export interface Suggestions {
 
 /** Returns the suggestions for the text before the caret, or null if there is no query or the agent closed the list. */
 export function useSuggestions(
-  { session, view, customer }: ConversationState,
+  conversation: ConversationState,
   text: string,
   caret: number,
   mode: Mode,
   canRunMacros: boolean,
 ): Suggestions | null {
-  const { replies, account, tickets } = useScreen().desk
+  const { desk } = useScreen()
+  const { replies } = desk
   const { people } = useDesk()
   const [, setLoaded] = useState(replies.cached)
   const [at, setAt] = useState(0)
@@ -39,14 +40,7 @@ export function useSuggestions(
   }, [queryKey])
   useEffect(() => setAt(0), [queryKey, activeQuery?.query])
   if (!activeQuery || closed === queryKey) return null
-  const values = {
-    view,
-    customer: customer?.customer,
-    ticketNumber: tickets.get(session)?.number,
-    site: account.site,
-    username: account.name,
-    displayName: replies.cached.displayName,
-  }
+  const values = valuesOf(desk, conversation)
   const choices = findSuggestions(activeQuery, { ...replies.cached, people }).map(choice =>
     choice.canned ? { ...choice, text: fillVariables(choice.text, values) } : choice,
   )

@@ -1,6 +1,8 @@
 // Fills the variables of canned replies by the server's rules (node/helpdesk/src/content/canned.rs), with one difference:
 // a variable without a value stays in the text, so that the agent notices it.
 import type { ConversationCustomer, ConversationView } from '../../api/types.ts'
+import type { ConversationState } from '../desk/conversation.ts'
+import type { Desk } from '../desk/desk.ts'
 import { factOf } from '../desk/inbox-row.ts'
 
 export interface VariableValues {
@@ -15,6 +17,20 @@ export interface VariableValues {
 const VARIABLE = /\{\{([^{}|]{0,256})(?:\|([^{}]{0,256}))?\}\}/g
 /** Code is skipped, so that an agent can still send a template as an example. */
 const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*(?:visitor\.[^{}|]{1,256}|ticket\.number\s*)\}\})/g
+
+export function valuesOf(
+  { account, replies, tickets }: Desk,
+  { session, view, customer }: ConversationState,
+): VariableValues {
+  return {
+    view,
+    customer: customer?.customer,
+    ticketNumber: tickets.get(session)?.number,
+    site: account.site,
+    username: account.name,
+    displayName: replies.cached.displayName,
+  }
+}
 
 export function fillVariables(text: string, values: VariableValues): string {
   const { site, displayName, username, ticketNumber } = values

@@ -308,6 +308,7 @@ export const consoleEn = {
   'composer.key_insert': 'insert',
   'composer.key_close': 'close',
   'composer.macros_hint': 'Type {key} for macros',
+  'composer.macro_not_run': "None of the macro's steps ran. You can complete its reply here.",
   'composer.macro_failed': "The macro didn't finish. The steps before the error were still applied.",
   'composer.key_run': 'run',
   'composer.files_not_allowed': "You can't attach files to this message.",

@@ -299,6 +299,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'composer.key_insert': '插入',
   'composer.key_close': '关闭',
   'composer.macros_hint': '输入 {key} 使用快捷操作',
+  'composer.macro_not_run': '快捷操作的步骤均未执行，可在此补全回复',
   'composer.macro_failed': '快捷操作未全部完成，之前的步骤已生效',
   'composer.key_run': '执行',
   'composer.files_not_allowed': '这条消息不能添加附件',
