@@ -24,6 +24,14 @@ it('replies to the newest email, or to the chosen one', () => {
   expect([0, 1].map(quoted => replyOf({ thread, emails }, quoted)?.audience)).toEqual([fitter, both])
 })
 
+it('replies to the customer after a colleague has forwarded their email from a mail program', () => {
+  const audience = (author: string, quoted: number) => {
+    const all = emails.map(email => (email.of === 2 ? { ...email, author, message_id: '2@example.org' } : email))
+    return replyOf({ thread, emails: all }, quoted)?.audience
+  }
+  expect([audience('support', 0), audience('support', 2), audience('fitter', 0)]).toEqual([both, fitter, fitter])
+})
+
 it('replies to the new customer after a change of customer', () => {
   expect(replyOf({ thread, emails, customer_since: 3 }, 0)?.audience).toEqual({ to: ['dee'], cc: ['noa'] })
 })

@@ -16,10 +16,18 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
   if (typeof thread?.signature !== 'string') return null
   const chosen = emails.find(({ of, last }) => of && of <= quoted && quoted <= (last ?? of))
   // Emails from before a change of customer would address the earlier one.
-  const reply = (chosen ?? findLast(emails, ({ reply, of }) => Boolean(reply) && (of ?? 0) > customer_since))?.reply
+  const current = emails.filter(({ reply, of }) => reply && (of ?? 0) > customer_since)
+  const reply = (chosen ?? findLast(current, email => !isColleaguesForward(email, thread.to)))?.reply
   const customer = { to: [thread.to], cc: thread.cc }
   const { to, cc } = reply ?? customer
   return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }
+}
+
+/** Whether staff sent it from a mail program without the customer. Everdesk's own emails have no `message_id`. */
+function isColleaguesForward({ message_id, author, reply }: ThreadEmails['emails'][number], customer: string): boolean {
+  const audience = [...(reply?.to ?? []), ...(reply?.cc ?? [])]
+  // A reply to an incoming email goes to its author.
+  return Boolean(message_id) && !audience.includes(author) && !audience.includes(customer)
 }
 
 export type Hints = ReturnType<typeof hintsOf>

@@ -29,6 +29,7 @@ export interface ThreadEmails {
     cc: Addresses
     bcc: Addresses
     has_signature: boolean
+    message_id?: string
     reply?: SiteSchema<'EmailAudience'> | null
   }[]
   thread: { subject: string; to: string; cc: readonly string[]; signature: string | null; quoting?: boolean } | null
