@@ -36,7 +36,7 @@ fn reply_email(from: &str, to: &str, id: u32) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn email_reply_is_stored_once_despite_a_failover() -> anyhow::Result<()> {
     let mut mail = MailSite::start().await?;
-    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "mail", &["mail:receive"]).await?;
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["mail:receive"]).await?;
     let bearer = format!("Bearer {key}");
     let (session, _, visitor) = mail.visitor("ada@example.com").await?;
     drop(visitor);
