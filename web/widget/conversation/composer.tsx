@@ -19,6 +19,7 @@ import { useSuggestions } from '../suggestions/use-suggestions.ts'
 import './composer.css'
 import type { Files } from '../../ui/use-files.ts'
 import { remainingChars } from './draft.ts'
+import { sendAfterUploads } from './send-after-uploads.ts'
 import { Uploads } from './uploads.tsx'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(module => module.EmojiPicker))
@@ -85,9 +86,14 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   useEffect(() => {
     if (!isSendPending || isUploading) return
     // If an upload has failed since, the text may not make sense without the file.
-    if (failedKeys.some(key => !failedBeforeSend.current.includes(key))) setSendPending(false)
+    if (!canSend || failedKeys.some(key => !failedBeforeSend.current.includes(key))) setSendPending(false)
     else send()
   }, [isSendPending, isUploading])
+  const onLeave = useRef(() => {})
+  onLeave.current = () => {
+    if (isSendPending && isUploading) sendAfterUploads(chat, target?.item.seq ?? undefined)
+  }
+  useLayoutEffect(() => () => onLeave.current(), [])
 
   const insert = (emoji: string) => {
     const { selectionStart = text.length, selectionEnd = text.length } = field.current ?? {}

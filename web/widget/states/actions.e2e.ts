@@ -164,33 +164,38 @@ it('chosen, dropped and pasted files are sent with the text', async () => {
   await expect.poll(() => page.locator('.uploads').count()).toBe(0)
 })
 
-it('a file that was refused earlier does not stop a message that waits for an upload', async () => {
-  const { page } = await screens.window()
-  let finishUpload = () => {}
-  const canFinish = new Promise<void>(done => {
-    finishUpload = done
-  })
-  await page.route('**/attachments?name=*', async route => {
-    await canFinish
-    await route.fulfill({ json: { id: 'f', name: 'one.txt', type: 'text/plain', bytes: 1, url: '/v1/files/f' } })
-  })
-  await screens.show(page, { live: '1' })
-  await page.getByRole('button', { name: 'Send us a message' }).click()
-  const [chooser] = await Promise.all([
-    page.waitForEvent('filechooser'),
-    page.getByRole('button', { name: 'Attach a file' }).click(),
-  ])
-  await chooser.setFiles([
-    { name: 'empty.txt', mimeType: 'text/plain', buffer: Buffer.from('') },
-    { name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') },
-  ])
-  await page.getByText('empty.txt').waitFor()
-  await field(page).fill('Here it is')
-  await field(page).press('Enter')
-  await page.locator('.composer').getByText('Sending').waitFor()
-  finishUpload()
-  await expect.poll(() => messageTexts(page)).toContain('Here it is')
-})
+it.each(['stays', 'goes back'])(
+  'a message waits for its upload, beside a refused file, if the visitor %s',
+  async does => {
+    const { page } = await screens.window()
+    let finishUpload = () => {}
+    const canFinish = new Promise<void>(done => {
+      finishUpload = done
+    })
+    await page.route('**/attachments?name=*', async route => {
+      await canFinish
+      await route.fulfill({ json: { id: 'f', name: 'one.txt', type: 'text/plain', bytes: 1, url: '/v1/files/f' } })
+    })
+    await screens.show(page, { live: '1' })
+    await page.getByRole('button', { name: 'Send us a message' }).click()
+    const [chooser] = await Promise.all([
+      page.waitForEvent('filechooser'),
+      page.getByRole('button', { name: 'Attach a file' }).click(),
+    ])
+    await chooser.setFiles([
+      { name: 'empty.txt', mimeType: 'text/plain', buffer: Buffer.from('') },
+      { name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') },
+    ])
+    await page.getByText('empty.txt').waitFor()
+    await field(page).fill('Here it is')
+    await field(page).press('Enter')
+    await page.locator('.composer').getByText('Sending').waitFor()
+    if (does === 'goes back') await page.getByRole('button', { name: 'Back' }).click()
+    finishUpload()
+    if (does === 'goes back') await page.getByRole('button', { name: /Here it is/ }).click()
+    await expect.poll(() => messageTexts(page)).toContain('Here it is')
+  },
+)
 
 /** The globals that the test of large photos stores on the window. */
 type PhotoWindow = Window & { photo: Blob; sent: File[] }
