@@ -24,10 +24,10 @@ pub(super) use tokens::retries_since_ms;
 
 use super::accounts::{self, LiveAccount};
 use super::receive::{count, record, report_deferred};
-use crate::site::{Site, site_email_settings};
+use crate::site::{Site, sender_name, site_email_settings};
 use actix_web::web::Data;
 use bytes::Bytes;
-use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, probe};
+use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, one_line, probe};
 use channels::gate::Permit;
 use channels::inbound::Outcome;
 use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
@@ -227,10 +227,11 @@ pub async fn send(
     let (name, rules) = site_email_settings(app, account.site).map_err(|problem| Failure::retry(problem.detail))?;
     let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
-    let name = if MailServer::smtp(account).is_some() { site.sender() } else { site.sender_name() };
+    let brand = brand_of(account, &site);
     if let Some(agent) = batch.signer {
-        batch.signature = signature_at(app, account, agent, &site.sender());
+        batch.signature = signature_at(app, account, agent, &brand);
     }
+    let name = if MailServer::smtp(account).is_some() { brand } else { sender_name(site.name, &brand) };
     let host = NodeHost(app.clone());
     batch.add_links(&rules.base_url, |file| node_sockets::attachment_urls::for_email(session, file, host.now_ms()))?;
     let erased = Box::pin(batch.remove_erased(&host, account, work)).await?;
@@ -258,7 +259,12 @@ pub async fn signature(app: &App, account: &Account, author: Party) -> String {
     let (name, rules) = site_email_settings(app, account.site).unwrap_or_default();
     let (clock, names) = Box::pin(clock_and_names(app, account.site, &[])).await;
     let site = Site { id: account.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
-    signature_at(app, account, author, &site.sender())
+    signature_at(app, account, author, &brand_of(account, &site))
+}
+
+/// The name under which a mailbox writes: its own, or else the site's.
+fn brand_of(account: &Account, site: &Site) -> String {
+    Some(one_line(account.get("sender_name"))).filter(|name| !name.is_empty()).unwrap_or_else(|| site.sender())
 }
 
 fn signature_at(app: &App, account: &Account, author: Party, site: &str) -> String {

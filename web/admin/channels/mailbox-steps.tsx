@@ -140,6 +140,13 @@ function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
         <p class="muted">{t('mailbox.trusted_server_hint')}</p>
       </Collapsible>
       <TextField
+        label={t('mailbox.sender_name')}
+        hint={t('mailbox.sender_name_hint')}
+        maxBytes={1024}
+        value={fields.sender_name ?? ''}
+        onText={sender_name => change({ fields: { ...fields, sender_name } })}
+      />
+      <TextField
         label={t('mailbox.signature')}
         hint={t('mailbox.signature_hint', { agent: '{{agent.name}}', site: '{{site}}' })}
         isMultiline

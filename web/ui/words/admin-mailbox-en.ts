@@ -40,6 +40,8 @@ export const adminMailboxEn = {
     "Leave empty to use the email address, also for a shared mailbox. This user's inbox is read.",
   'mailbox.optional.trusted_authserv': 'If this is empty, no sender is verified.',
   'mailbox.servers': 'Servers',
+  'mailbox.sender_name': 'Sender name',
+  'mailbox.sender_name_hint': "Customers see this name on replies. If it is empty, they see the site's name.",
   'mailbox.signature': 'Signature',
   'mailbox.signature_hint': "Added below agents' replies. You can use {agent} and {site}.",
   'mailbox.threads': 'One conversation per email thread',

@@ -35,6 +35,8 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'mailbox.optional.username': '留空则使用邮箱地址，共享邮箱也请留空。填写后读取的是该用户的收件箱。',
   'mailbox.optional.trusted_authserv': '留空则不验证任何发件人。',
   'mailbox.servers': '服务器',
+  'mailbox.sender_name': '发件人名称',
+  'mailbox.sender_name_hint': '客户在回复邮件中看到的名称。留空则使用站点名称。',
   'mailbox.signature': '签名',
   'mailbox.signature_hint': '添加在客服回复的末尾。可使用 {agent} 和 {site}。',
   'mailbox.threads': '每个邮件线程一个对话',

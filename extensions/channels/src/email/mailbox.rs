@@ -22,6 +22,7 @@ static SPEC: Spec = Spec {
         Field::setting("trusted_authserv").optional(),
         Field::setting("threading").optional(),
         Field::setting("folders").optional(),
+        Field::setting("sender_name").optional(),
         Field::setting("signature").optional(),
         Field::setting("acknowledgment").optional(),
         Field::setting("quoting").optional(),

@@ -25,6 +25,21 @@ async fn wait_until_sent(mail: &MailSite, session: SessionId) -> anyhow::Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn second_brand_replies_under_its_own_name() -> anyhow::Result<()> {
+    let mail = MailSite::with_flags(1, &LOOPBACK).await?;
+    let fields = json!({ "address": MAILBOX, "threading": "threads", "sender_name": "Kayaks",
+        "signature": "Regards\n{{site}}", "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
+    let path = format!("/v1/conversations/{}/emails", open_thread(&mail, &bearer, SLOW).await?);
+    call_ok(&mail.cluster, &key, "POST", &path, Some(json!({ "text": "It has left." }))).await?;
+    let sent = wait::until("the server has the email", EMAIL_TIMEOUT, async || emails_to(&mail, SLOW).pop()).await?;
+    let raw = String::from_utf8_lossy(&sent.text).replace('"', "");
+    ensure!(raw.contains("From: Kayaks <") && raw.contains("Regards\r\nKayaks"), "{raw}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow::Result<()> {
     let mut mail = MailSite::with_flags(3, &LOOPBACK).await?;
     let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}",
