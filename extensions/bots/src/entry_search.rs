@@ -14,8 +14,9 @@ const COMBINED_BYTES_MAX: usize = 8 << 10;
 const SENT_MAX: usize = 3;
 /// The number of clauses in which entities are searched separately. The matcher reads only the start of a long text.
 const STRIPPED_CLAUSES_MAX: usize = 50;
-/// An email with more requests goes to agents without being ranked sentence by sentence.
+/// An email with more requests goes to agents without being ranked clause by clause.
 const REQUESTS_MAX: usize = 6;
+const WRAPPED_CHARS_MIN: usize = 60;
 const SENTENCE_ENDS: [char; 6] = ['.', '?', '!', '。', '？', '！'];
 const PRONOUNS: [&str; 8] = ["it", "its", "this", "that", "they", "them", "它", "这"];
 
@@ -70,8 +71,8 @@ impl<S: Services> Turn<'_, S> {
     /// Whether the entries leave nothing in an email unseen. Its sender does not repeat a request that was skipped.
     pub(crate) async fn covers_email(&self, found: &Found, text: &str) -> bool {
         let hands_off = found.entries.iter().filter_map(|name| self.entry(name)).any(has_handoff);
-        let mut requests = sentences(text);
-        requests.retain(|sentence| may_be_request(sentence) && self.listed_class(sentence).is_none());
+        let mut requests = clauses(&unwrapped(text));
+        requests.retain(|clause| may_be_request(clause.trim()) && self.listed_class(clause).is_none());
         if requests.len() <= 1 || hands_off {
             return true;
         }
@@ -79,7 +80,7 @@ impl<S: Services> Turn<'_, S> {
             return false;
         }
         for request in &requests {
-            if !self.matching(request).await.is_some_and(|own| found.entries.contains(&own.entries[0])) {
+            if !self.matching(request.trim()).await.is_some_and(|own| found.entries.contains(&own.entries[0])) {
                 return false;
             }
         }
@@ -134,19 +135,16 @@ fn has_handoff(entry: &Entry) -> bool {
     entry.actions.iter().any(|action| matches!(action, knowledge::Action::Handoff(_)))
 }
 
-/// Mail programs wrap lines, so a single line break does not end a sentence.
-fn sentences(text: &str) -> Vec<String> {
-    let paragraphs = text.split("\n\n").map(|paragraph| paragraph.replace('\n', " ").replace(". ", ".\n"));
-    let ends = |c: char| c == '\n' || c != '.' && SENTENCE_ENDS.contains(&c);
-    let split =
-        |paragraph: String| paragraph.split_inclusive(ends).map(|one| one.trim().to_owned()).collect::<Vec<_>>();
-    paragraphs.flat_map(split).collect()
+/// Joins the lines that a mail program has wrapped. The sender has ended a shorter line on purpose.
+fn unwrapped(text: &str) -> String {
+    text.lines().flat_map(|line| [line, if line.chars().count() < WRAPPED_CHARS_MIN { "\n" } else { " " }]).collect()
 }
 
 /// A salutation or a signature is short, and has no final punctuation.
-fn may_be_request(sentence: &str) -> bool {
-    let words_min = if sentence.ends_with(SENTENCE_ENDS) { 2 } else { 5 };
-    detect::has_question_mark(sentence) || detect::words(sentence).len() >= words_min
+fn may_be_request(clause: &str) -> bool {
+    let words_min = if clause.ends_with(SENTENCE_ENDS) { 2 } else { 4 };
+    let words = detect::words(clause).len();
+    words >= words_min || words > 0 && detect::is_question(clause)
 }
 
 fn clauses(text: &str) -> Vec<String> {

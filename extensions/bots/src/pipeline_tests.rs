@@ -172,6 +172,10 @@ fn an_email_is_answered_only_if_no_request_is_left() {
     shop.is_email = true;
     assert_eq!(step(&shop, &two), Some(Step::Suggestions));
     assert_eq!(step(&shop, "Where can I park my bike? Also cancel order 99."), Some(Step::Suggestions));
+    for rest in [", and please make it blue.", "\nplease make it blue", "，另外帮我换成蓝色。", "?\n\n另请退款"]
+    {
+        assert_eq!(step(&shop, &format!("Where can I park my bike{rest}")), Some(Step::Suggestions), "{rest}");
+    }
     assert_eq!(step(&shop, "Hello,\n\nwhere can I park my bike?\n\nThanks,\nLu"), Some(Step::Knowledge));
 }
 
