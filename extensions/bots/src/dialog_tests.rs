@@ -198,6 +198,8 @@ fn closed_site_offers_a_message_or_more_questions() {
     let kept = [(UNKNOWN, "Miss"), (UNKNOWN, "Our team can"), ("2", "Hi!"), (BIKE, "In the yard.")];
     assert_eq!(play(&shop, &kept).answer.record.handoff, None);
     assert!(play(&shop, &[("转人工", "这需要人工"), ("留言", "现在是非工作时间")]).answer.record.handoff.is_some());
+    let typed = [("转人工", "这需要人工"), ("我的包裹丢了", "现在是非工作时间")];
+    assert!(play(&shop, &typed).answer.record.handoff.is_some());
 }
 
 #[test]

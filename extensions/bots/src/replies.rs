@@ -153,9 +153,11 @@ impl<S: Services> Turn<'_, S> {
     /// Responds to a question without an answer: with suggestions the first time, and then with a handoff.
     /// A tie has an answer, so the bot always asks which one is meant.
     pub(crate) fn miss(&self, ranking: &Ranking, mut response: Response) -> Response {
-        if self.dialog.has_missed && !ranking.is_tied || !self.bot.steps.suggestions {
+        // Visitors who are offered to leave a message often type it without choosing the button.
+        let is_left_message = self.dialog.step() == Some(&DialogStep::Closed);
+        if (self.dialog.has_missed || is_left_message) && !ranking.is_tied || !self.bot.steps.suggestions {
             response.answer.record.steps.push(Step::Fallback);
-            if !self.bot.is_closed {
+            if !self.bot.is_closed || is_left_message {
                 return self.hand_off(HandoffReason::LowConfidence, TextName::NoAnswer, response);
             }
             response.answer.record.step = Some(Step::Suggestions);
