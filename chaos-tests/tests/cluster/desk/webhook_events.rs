@@ -153,6 +153,8 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
         let answer = call_any(&shop.cluster, key, "PUT", "/v1/webhooks/crm", Some(body)).await?;
         ensure!(answer.status == expected, "{}", answer.text());
     }
+    // A repeated resume keeps them too.
+    shop.put("/v1/webhooks/crm", json!({ "url": receiver.url(), "on": true })).await?;
     for (answer, status) in [(Answer::Status(410, String::new()), 410), (Answer::Accept, 204)] {
         receiver.answer(move |_, _| answer.clone());
         let result = call_ok(&shop.cluster, &narrow, "POST", "/v1/webhooks/crm/test", None).await?;

@@ -166,12 +166,9 @@ pub struct Webhook {
     #[schema(minimum = 1, maximum = 604800, nullable = false)]
     pub give_up_s: Option<u32>,
     /// Set to false to pause the webhook. Events are held until you resume it. Default: true, also if it is paused.
-    #[serde(default = "is_on")]
-    pub on: bool,
-}
-
-fn is_on() -> bool {
-    true
+    #[serde(default)]
+    #[schema(nullable = false)]
+    pub on: Option<bool>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -307,7 +304,7 @@ impl WebhookView {
         let WebhookRules { url, give_up_s, on, .. } = row.rules.clone();
         let Subscription { kinds, has_details } = Subscription::of(&row.rules);
         let details = has_details.then_some(true);
-        let rules = Webhook { url, kinds: Some(kinds), details, give_up_s: Some(give_up_s), on };
+        let rules = Webhook { url, kinds: Some(kinds), details, give_up_s: Some(give_up_s), on: Some(on) };
         WebhookView { webhook, name: row.name.clone(), rules, has_secret }
     }
 }
@@ -369,7 +366,10 @@ async fn set(
     catch_up(&app).await;
     let current = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(_, row)| row.rules.clone()))?;
     // Pausing and resuming keep omitted options, or they would add private notes. Other updates replace all options.
-    let current = current.filter(|rules| !(rules.on && on));
+    // A resume that is retried finds the webhook enabled.
+    let is_switch = on.is_some() && kinds.is_none();
+    let on = on.unwrap_or(true);
+    let current = current.filter(|rules| is_switch || !(rules.on && on));
     let kept = current.as_ref().map(Subscription::of);
     let subscription = Subscription {
         has_details: details.unwrap_or(kept.as_ref().is_some_and(|kept| kept.has_details)),
