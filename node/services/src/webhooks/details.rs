@@ -12,6 +12,8 @@ use node_sockets::reads::tickets::{TicketPriority, TicketView};
 use node_sockets::site::desk::ChannelName;
 use proto::client::EventKind;
 use proto::ids::SessionId;
+use proto::model::customer::Trust;
+use proto::model::desk::Channel;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -108,8 +110,14 @@ fn customer_of(session: SessionId, view: &SessionView, known: &KnownCustomer) ->
         name: value("name"),
         email: value("email"),
         phone: value("phone"),
-        trust: known.trust,
+        trust: trust_in_address(known.trust, view.channel, value("email").is_some()),
     }
+}
+
+/// A messaging platform verifies its user, but not the email address that they enter.
+fn trust_in_address(trust: Trust, channel: Channel, has_email: bool) -> Trust {
+    let is_platform = channel != Channel::EMAIL && !channel.is_visitor_selectable();
+    if trust == Trust::Verified && is_platform && has_email { Trust::Unverified } else { trust }
 }
 
 fn ticket_of(
@@ -131,4 +139,16 @@ fn ticket_of(
         team: view.team.filter(|team| team.0 > 0),
         labels: view.labels.clone(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn platform_does_not_verify_an_email_address() {
+        let trust = |channel: &str, has_email| trust_in_address(Trust::Verified, channel.parse().unwrap(), has_email);
+        assert_eq!(trust("api", true), Trust::Unverified);
+        assert_eq!([trust("api", false), trust("email", true), trust("web", true)], [Trust::Verified; 3]);
+    }
 }
