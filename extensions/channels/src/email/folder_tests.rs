@@ -152,6 +152,21 @@ fn released_junk_is_not_doubled_by_a_move_to_the_inbox() {
 }
 
 #[test]
+fn reply_to_an_email_from_a_mail_program_skips_bots() {
+    let desk = Desk::with_folders();
+    let is_for_bots = |id: u32, headers: &str| {
+        let session = desk.receive(email(MIA, id, &format!("{PASS}{headers}"), "When will it arrive?"));
+        let events = desk.host.events(session);
+        find_message_device(&events, &message_cid(&format!("{id}@example.org"), 0)).unwrap() == DEVICE
+    };
+    assert!(is_for_bots(1, ""));
+    assert!(is_for_bots(2, &answering(1)));
+    desk.echo(sent(MIA, 3, &answering(2), "It is six weeks late.")).unwrap();
+    assert!(!is_for_bots(4, &answering(3)));
+    assert!(!is_for_bots(6, &answering(5)), "Everdesk does not have email 5");
+}
+
+#[test]
 fn backlog_has_only_unanswered_threads_that_are_not_stored_or_erased() {
     let desk = Desk::with_folders();
     let erased = "eve@example.org";

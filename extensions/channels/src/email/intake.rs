@@ -272,7 +272,8 @@ impl<H: Host> Intake<'_, H> {
         let may_be_answered = is_exempt || host.takeover(session).follows(email.received_ms);
         let is_own = email.mailboxes.iter().any(|own| own.eq_ignore_ascii_case(&contact.address));
         let is_direct = !email.is_relayed && !is_own;
-        let mut is_for_bots = is_trusted && is_direct && !is_over_limit && has_text && !may_be_answered;
+        let is_for_staff = may_be_answered || continues_outside_exchange(&place, &headers, &events);
+        let mut is_for_bots = is_trusted && is_direct && !is_over_limit && has_text && !is_for_staff;
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
@@ -455,6 +456,15 @@ impl<H: Host> Intake<'_, H> {
 pub(super) fn sender_of(Contact { address: user, name }: Contact) -> Sender {
     let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: false };
     Sender { facts: vec![("email", user.clone()), ("name", name)], user, to }
+}
+
+/// Whether the email answers one that Everdesk does not have, or staff have written in its thread from a mail program.
+/// A bot does not know what they said.
+fn continues_outside_exchange(place: &Place, headers: &EmailHeaders, events: &[Event]) -> bool {
+    let is_echo = |event: &Event| {
+        event.body.message_author().is_some() && matches!(event.body.sent_by(), Some((Party::System, DEVICE, _)))
+    };
+    (place.state.head == 0 && !headers.references.is_empty()) || (place.is_thread && events.iter().any(is_echo))
 }
 
 /// The result for an email that an earlier delivery stored, or whose session was erased.
