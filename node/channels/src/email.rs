@@ -263,7 +263,7 @@ pub async fn signature(app: &App, account: &Account, author: Party) -> String {
 }
 
 /// The name under which a mailbox writes: its own, or else the site's.
-fn brand_of(account: &Account, site: &Site) -> String {
+fn brand_of(account: &Account, site: &Site<'_>) -> String {
     Some(one_line(account.get("sender_name"))).filter(|name| !name.is_empty()).unwrap_or_else(|| site.sender())
 }
 
