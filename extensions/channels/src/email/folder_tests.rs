@@ -140,6 +140,18 @@ fn junk_is_only_listed_until_it_is_moved_to_the_inbox() {
 }
 
 #[test]
+fn participants_reply_in_junk_joins_its_thread() {
+    let desk = Desk::with_folders();
+    let thread = desk.receive(email(MIA, 1, "", "Where is my parcel?"));
+    let reply = |from: &str, id: u32| Incoming { is_junk: true, ..email(from, id, &answering(1), "Refund it now") };
+    for _ in 0..2 {
+        assert_eq!(desk.receive(reply(MIA, 2)), thread);
+    }
+    assert!(matches!(desk.try_accept(reply("eve@example.org", 3)).unwrap(), Arrival::Ignored(_)));
+    assert_eq!((desk.texts(thread).len(), desk.filtered().len()), (2, 1));
+}
+
+#[test]
 fn released_junk_is_not_doubled_by_a_move_to_the_inbox() {
     let desk = Desk::with_folders();
     desk.try_accept(junk(1)).unwrap();

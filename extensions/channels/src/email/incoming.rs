@@ -37,7 +37,7 @@ pub struct Incoming {
     pub(super) header_ms: u64,
     /// Whether a group or a program sent the email. It then gets no automatic reply.
     pub is_relayed: bool,
-    /// Whether it is in the mailbox's Junk folder. It then goes only to the Filtered list.
+    /// Whether it is in the mailbox's Junk folder. It then goes to the Filtered list, unless it continues a thread.
     pub is_junk: bool,
     /// Whether an agent has released it from the Filtered list. Only message filters can then refuse it.
     pub(super) is_released: bool,

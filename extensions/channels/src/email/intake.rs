@@ -161,7 +161,7 @@ impl<H: Host> Intake<'_, H> {
         }
         let stored = async {
             let place = if self.has_headers { placement.locate(host, &contact.address).await? } else { own.clone() };
-            if email.is_junk {
+            if email.is_junk && !place.continues_thread() {
                 return Box::pin(self.leave_out_junk(&cid, &sender, &own, &place)).await;
             }
             match Box::pin(self.admit(email, &sender, (&own, &place))).await? {

@@ -41,6 +41,14 @@ pub(super) struct Place {
     pub is_pinned: bool,
 }
 
+impl Place {
+    /// Whether the email is new, and its author answers a thread in which they take part.
+    pub fn continues_thread(&self) -> bool {
+        let thread = self.state.email.as_ref().and_then(|email| email.thread.as_ref());
+        self.is_thread && self.state.earlier.is_none() && thread.is_some_and(|thread| thread.filtered.is_none())
+    }
+}
+
 /// An email's identity at a mailbox.
 pub(super) struct Placement<'a> {
     account: &'a Account,
