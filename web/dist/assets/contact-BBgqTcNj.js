@@ -1,0 +1,1 @@
+var e=[`name`,`email`,`phone`],t={name:`text`,email:`email`,phone:`tel`};function n(e,t){return e===`email`?t.normalize(`NFKC`).replaceAll(`。`,`.`).trim():(e===`phone`?t.normalize(`NFKC`):t).trim()}export{t as n,n as r,e as t};

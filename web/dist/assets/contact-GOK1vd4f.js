@@ -1,1 +1,0 @@
-var e=[`name`,`email`,`phone`],t={name:`text`,email:`email`,phone:`tel`},n=(e,t)=>(e===`email`||e===`phone`?t.normalize(`NFKC`):t).trim();export{t as n,n as r,e as t};

@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-Diuc-NhR.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-RHGDtRLg.js";var t=()=>e();export{t};
