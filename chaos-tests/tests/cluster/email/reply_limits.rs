@@ -132,20 +132,22 @@ async fn oversized_reply_is_truncated_and_erased_with_its_original() -> anyhow::
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::Result<()> {
+async fn refused_and_automatic_replies_are_counted_and_become_no_messages() -> anyhow::Result<()> {
     let mailbox = Mailbox::start().await?;
     let cluster = &mailbox.mail.cluster;
-    for (from, header, status, result) in [
-        ("noa@home.example", "X-QQ-AUTO-REPLY: true", 200, "ignored"),
-        ("noa@work.example", "Subject: Re", 403, "refused"),
+    for (from, email, status, result) in [
+        ("noa@home.example", "X-QQ-AUTO-REPLY: true\r\n\r\nI am on holiday", 200, "ignored"),
+        ("noa@work.example", "Subject: Re\r\n\r\nI am at the office", 403, "refused"),
     ] {
-        let response = mailbox.reply(from, &mailbox.reply_to, &format!("{header}\r\n\r\nI am on holiday")).await?;
+        let response = mailbox.reply(from, &mailbox.reply_to, email).await?;
         let count = cluster.metric(1, &format!(r#"chat_email_received_total{{result="{result}"}}"#)).await?;
         ensure!(response.status == status && count > 0.0, "{result}: {count}, {}", response.text());
     }
     let events = mailbox.events(mailbox.session).await?;
     ensure!(events.contains("reply from noa@work.example was refused") && !events.contains("holiday"), "{events}");
     ensure!(events.contains("reply from noa@home.example was ignored"), "{events}");
+    let refused: Vec<&str> = events.split(r#"{"session""#).filter(|event| event.contains("at the office")).collect();
+    ensure!(refused.len() == 1 && refused[0].contains(r#""kind":"note""#), "{events}");
     ensure!(std::fs::read_to_string(&cluster.node(1).log)?.contains("refused an inbound email"));
     Ok(())
 }
