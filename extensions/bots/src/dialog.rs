@@ -5,6 +5,7 @@ use crate::Message;
 use knowledge::detect;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::attachment::Attachment;
 use proto::model::bot::{BotRecord, Step};
 use proto::model::dialog::{ChoiceTarget, DialogRecord, DialogStep};
 
@@ -22,6 +23,8 @@ const ORDINALS: [[&str; 5]; 6] = [
 /// The words that can surround a position, as in "the first one, please".
 const AROUND_ORDINALS: [&str; 16] =
     ["the", "option", "number", "choice", "please", "yes", "ok", "第", "个", "個", "项", "条", "选", "是", "我", "吧"];
+/// A smaller image is taken for the logo in a signature.
+const PHOTO_PIXELS_MIN: u64 = 250_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Dialog {
@@ -39,6 +42,10 @@ pub struct Dialog {
     pub unanswered: Vec<Message>,
     /// Whether the bot has failed to answer a question since its last answer.
     pub has_missed: bool,
+    /// The seq of a request for a person outside business hours, until the visitor chooses to keep asking the bot.
+    pub person_request_seq: Option<u64>,
+    /// Whether the visitor has sent a document or a photo since the bot's latest message.
+    pub has_new_file: bool,
     /// Whether the visitor has said that an answer helped.
     pub has_confirmed: bool,
     /// The visitor's language, if their writing system identifies it.
@@ -88,8 +95,9 @@ impl Dialog {
                 EventBody::BotTurn(turn) => (&turn.record, turn.dialog.clone()),
                 body => {
                     match body {
-                        EventBody::Message { from: Party::Visitor, text, .. } => {
+                        EventBody::Message { from: Party::Visitor, text, attachments, .. } => {
                             dialog.note_language(text);
+                            dialog.has_new_file |= attachments.iter().any(is_document_or_photo);
                             lines.push(Message::new(event.seq, text));
                         }
                         EventBody::Act { from: Party::Visitor, act: Act::Edit { seq, text }, .. } => {
@@ -198,6 +206,8 @@ impl Dialog {
     fn add_turn(&mut self, record: &BotRecord, stored: &DialogRecord, mut lines: Vec<Message>) {
         self.is_flow_amended = false;
         self.may_have_run = false;
+        self.has_new_file = false;
+        self.update_person_request(record, stored, &lines);
         self.has_confirmed |= matches!(stored.step, DialogStep::Helped { .. });
         let is_same_flow = self.last_turn.as_ref().is_some_and(|last| last.record.entries == record.entries);
         let flow_question = self.flow_question.take().filter(|_| is_same_flow);
@@ -221,6 +231,20 @@ impl Dialog {
             }
         }
     }
+
+    fn update_person_request(&mut self, record: &BotRecord, stored: &DialogRecord, lines: &[Message]) {
+        let declines = |line: &Message| matches!(self.choice(&line.text), Some((_, ChoiceTarget::Cancel)));
+        // After a second miss, the same offer has the step `Suggestions`.
+        if stored.step == DialogStep::Closed && record.step.is_none() {
+            self.person_request_seq = stored.missed_seq.or(Some(record.question_seq));
+        } else if self.step() == Some(&DialogStep::Closed) && lines.iter().any(declines) {
+            self.person_request_seq = None;
+        }
+    }
+}
+
+fn is_document_or_photo(file: &Attachment) -> bool {
+    !file.is_image() || u64::from(file.width) * u64::from(file.height) >= PHOTO_PIXELS_MIN
 }
 
 fn is_prompt(step: &DialogStep) -> bool {

@@ -2,9 +2,10 @@
 
 use crate::pipeline_tests::{Shop, UNKNOWN};
 use crate::{CustomText, Dialog, LlmOutcome, Message, Question, Response, TextName};
-use proto::ids::{BotId, SessionId};
+use proto::ids::{AttachmentId, BotId, SessionId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::attachment::{Attachment, UrlSecret};
 use proto::model::bot::{BotRecord, Step};
 use proto::model::dialog::{BotTurn, ChoiceTarget, DialogRecord, DialogStep};
 use serde_json::json;
@@ -40,13 +41,14 @@ impl<'a> Chat<'a> {
 
     /// Sends lines together. They are separated by `|`.
     pub(crate) fn say(&mut self, lines: &str) -> Response {
-        let mut messages = Vec::new();
-        for line in lines.split('|') {
-            let (from, device, cid, text) = (Party::Visitor, "".into(), "".into(), line.to_owned().into());
-            let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() };
-            messages.push(Message::new(self.append(body), line));
-        }
+        let messages = lines.split('|').map(|line| self.send(line, Vec::new())).collect();
         self.answer(messages)
+    }
+
+    fn send(&mut self, line: &str, attachments: Vec<Attachment>) -> Message {
+        let (from, device, cid, text) = (Party::Visitor, "".into(), "".into(), line.to_owned().into());
+        let body = EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments };
+        Message::new(self.append(body), line)
     }
 
     /// Runs the bot again for the lines that its last response did not cover.
@@ -208,6 +210,41 @@ fn request_for_a_person_at_a_closed_site_stays_open_and_an_email_is_handed_off()
     assert_eq!(play(&shop, &[("转人工", "这需要人工")]).dialog.missed_seq, Some(1));
     shop.is_email = true;
     assert!(play(&shop, &[("转人工", "现在是非工作时间")]).answer.record.handoff.is_some());
+}
+
+#[test]
+fn request_for_a_person_outlasts_answers_unless_it_is_withdrawn() {
+    let shop = Shop { is_closed: true, ..with_miss_text(shop()) };
+    let request = ("agent please", "Our team can");
+    let answers = [(BIKE, "In the yard."), (DOG, "On a leash.")];
+    let missed_after = |start: &[(&str, &str)]| play(&shop, &[start, &answers[..]].concat()).dialog.missed_seq;
+    assert_eq!(missed_after(&[request]), Some(1));
+    assert_eq!(missed_after(&[request, ("hello", "Hi!")]), Some(1));
+    assert_eq!(missed_after(&[request, ("2", "Hi!")]), None);
+    assert_eq!(missed_after(&[(UNKNOWN, "Miss"), (UNKNOWN, "Our team can")]), None);
+}
+
+#[test]
+fn email_with_a_document_or_photo_is_handed_off() {
+    for (is_email, pixels, is_handed_off) in [(true, 0, true), (true, 800, true), (true, 120, false), (false, 0, false)]
+    {
+        let shop = Shop { is_email, ..shop() };
+        let file = Attachment {
+            id: AttachmentId(1),
+            name: "file".into(),
+            media: String::new(),
+            bytes: 1,
+            width: pixels,
+            height: pixels,
+            thumbnail: 0,
+            secret: UrlSecret([0; 16]),
+        };
+        let mut chat = Chat::new(&shop);
+        let message = chat.send(BIKE, vec![file]);
+        let answer = chat.answer(vec![message]).answer;
+        assert_eq!(answer.record.handoff.is_some(), is_handed_off, "{answer:?}");
+        assert_eq!(answer.text.is_empty(), is_handed_off, "{answer:?}");
+    }
 }
 
 #[test]

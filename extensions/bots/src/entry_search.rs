@@ -72,6 +72,9 @@ impl<S: Services> Turn<'_, S> {
     pub(crate) async fn covers_email(&self, found: &Found, text: &str) -> bool {
         let hands_off = found.entries.iter().filter_map(|name| self.entry(name)).any(has_handoff);
         let mut requests = clauses(&unwrapped(text));
+        // Later emails only repeat the subject.
+        let is_new = |subject: &&str| self.dialog.last_turn.is_none() && !text.contains(subject);
+        requests.extend(self.services.email_subject().filter(is_new).map(clauses).unwrap_or_default());
         requests.retain(|clause| may_be_request(clause.trim()) && self.listed_class(clause).is_none());
         if requests.len() <= 1 || hands_off {
             return true;

@@ -96,6 +96,7 @@ pub trait Services: Sync {
     fn identity(&self, claim: &str) -> Option<String>;
     fn origin(&self) -> Origin;
     fn is_email(&self) -> bool;
+    fn email_subject(&self) -> Option<&str>;
     fn action(&self, name: &str) -> Option<HttpAction>;
     /// Whether an action changes something. It need not be the action of this run.
     fn is_changing(&self, name: &str) -> bool {
@@ -182,10 +183,15 @@ impl Pipeline<'_> {
             let is_delivered = services.call_webhook().await;
             return (!is_delivered).then(|| turn.hand_off(HandoffReason::Llm, TextName::Handoff, response));
         }
-        if let Some(resumed) = Box::pin(turn.resume(&question.messages[0], &response)).await {
-            return Some(resumed);
+        // A bot cannot read the file, and the sender of an email does not ask about it again.
+        if question.dialog.has_new_file && services.is_email() {
+            return Some(turn.leave_flow(hand_off_files(response)));
         }
-        Some(turn.leave_flow(Box::pin(turn.respond(&question.messages, response)).await))
+        let response = match Box::pin(turn.resume(&question.messages[0], &response)).await {
+            Some(resumed) => resumed,
+            None => turn.leave_flow(Box::pin(turn.respond(&question.messages, response)).await),
+        };
+        Some(turn.keep_person_request(response))
     }
 }
 
@@ -195,6 +201,14 @@ impl<S: Services> Turn<'_, S> {
             Some((_, target)) => *target == ChoiceTarget::Person,
             None => detect::requests_human(text) || self.listed_class(text) == Some(LineClass::Person),
         }
+    }
+
+    /// An answer clears the missed questions. A request for a person stays among them, so that agents still get it.
+    fn keep_person_request(&self, mut response: Response) -> Response {
+        if matches!(response.answer.record.step, Some(Step::Knowledge | Step::Llm)) {
+            response.dialog.missed_seq = response.dialog.missed_seq.or(self.dialog.person_request_seq);
+        }
+        response
     }
 
     /// Responds to the first of the messages that need it. The pipeline runs again for the rest.
@@ -266,12 +280,10 @@ impl<S: Services> Turn<'_, S> {
     }
 
     pub(crate) async fn answer(&self, text: &str, mut response: Response) -> Response {
-        let record = &mut response.answer.record;
         if text.is_empty() {
-            record.steps.push(Step::Fallback);
-            record.handoff = Some(HandoffReason::LowConfidence);
-            return response;
+            return hand_off_files(response);
         }
+        let record = &mut response.answer.record;
         record.steps.extend(self.bot.steps.knowledge.then_some(Step::Knowledge));
         let ranking = self.services.rank(text).await;
         let found = self.search(text, &ranking).await;
@@ -299,6 +311,12 @@ impl<S: Services> Turn<'_, S> {
             None => Response { can_wait: true, ..self.miss(&ranking, response) },
         }
     }
+}
+
+fn hand_off_files(mut response: Response) -> Response {
+    response.answer.record.steps.push(Step::Fallback);
+    response.answer.record.handoff = Some(HandoffReason::LowConfidence);
+    response
 }
 
 pub(crate) fn join_messages(messages: &[Message]) -> String {

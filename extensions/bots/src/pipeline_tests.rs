@@ -29,6 +29,7 @@ pub(crate) struct Shop {
     pub user: Option<&'static str>,
     pub origin: Origin,
     pub is_email: bool,
+    pub subject: Option<&'static str>,
     pub action: Option<HttpAction>,
     pub status: u16,
     /// The URL of each call, and the seq of its confirmation.
@@ -69,6 +70,10 @@ impl Services for Shop {
 
     fn is_email(&self) -> bool {
         self.is_email
+    }
+
+    fn email_subject(&self) -> Option<&str> {
+        self.subject
     }
 
     fn action(&self, _: &str) -> Option<HttpAction> {
@@ -112,6 +117,7 @@ impl Shop {
             user: None,
             origin: Origin::Site,
             is_email: false,
+            subject: None,
             action: None,
             status: 200,
             calls: Mutex::default(),
@@ -177,6 +183,15 @@ fn an_email_is_answered_only_if_no_request_is_left() {
         assert_eq!(step(&shop, &format!("Where can I park my bike{rest}")), Some(Step::Suggestions), "{rest}");
     }
     assert_eq!(step(&shop, "Hello,\n\nwhere can I park my bike?\n\nThanks,\nLu"), Some(Step::Knowledge));
+    for (subject, expected) in [
+        ("Bikes", Step::Knowledge),
+        ("Where can I park my bike", Step::Knowledge),
+        ("Please make my order blue", Step::Suggestions),
+        ("请帮我换成蓝色", Step::Suggestions),
+    ] {
+        shop.subject = Some(subject);
+        assert_eq!(step(&shop, "where can I park my bike?"), Some(expected), "{subject}");
+    }
 }
 
 #[test]

@@ -250,6 +250,19 @@ impl Run<'_> {
         self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| Feature::Dialog.is_in(state.version())))
     }
 
+    /// The messages for an LLM. The first email starts with its subject, which can be a request of its own.
+    fn history_up_to(&self, seq: u64) -> Vec<Turn> {
+        let earlier = self.history.iter().filter(|(known, _)| *known <= seq);
+        let mut turns: Vec<Turn> = earlier.map(|(_, turn)| turn.clone()).collect();
+        if let Some(subject) = self.email_subject()
+            && let Some(first) = turns.iter_mut().find(|turn| turn.from_visitor)
+            && !first.text.contains(subject)
+        {
+            first.text = format!("{subject}\n\n{}", first.text);
+        }
+        turns
+    }
+
     fn pages_in_view(&self, base: &KnowledgeBase) -> Vec<String> {
         let facts = self.conversation.iter().flat_map(|(_, _, view)| &view.facts);
         let mut page = facts.filter(|(name, _)| name == "page").map(|(_, address)| address.as_str());
@@ -339,12 +352,7 @@ impl Services for Run<'_> {
             flows: sources.iter().filter(is_flow).map(|source| source.name.clone()).collect(),
             bot_name: self.bot.display_name().to_owned(),
             instructions: settings.instructions.clone(),
-            history: self
-                .history
-                .iter()
-                .filter(|(seq, _)| *seq <= question_seq)
-                .map(|(_, turn)| turn.clone())
-                .collect(),
+            history: self.history_up_to(question_seq),
             sources,
             allow_unsourced: settings.allow_unsourced,
             user: user_of(self.conversation.map_or(SessionId(0), |(_, session, _)| session), false),
@@ -401,6 +409,11 @@ impl Services for Run<'_> {
 
     fn is_email(&self) -> bool {
         self.conversation.is_some_and(|(_, _, view)| view.channel.name() == "email")
+    }
+
+    fn email_subject(&self) -> Option<&str> {
+        let link = self.conversation?.2.link.as_ref().filter(|_| self.is_email())?;
+        link.to.thread.lines().next().filter(|subject| !subject.is_empty())
     }
 
     fn action(&self, name: &str) -> Option<HttpAction> {

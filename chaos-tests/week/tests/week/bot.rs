@@ -116,6 +116,10 @@ impl Services for Faq {
         false
     }
 
+    fn email_subject(&self) -> Option<&str> {
+        None
+    }
+
     fn action(&self, _: &str) -> Option<HttpAction> {
         None
     }
