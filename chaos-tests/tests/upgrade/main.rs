@@ -260,6 +260,9 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
     upgrade.switch_binary(3, &new).await?;
 
     // The release must be able to read what this build has written.
+    if let Some(shop) = &upgrade.shop {
+        shop.set_sender_name().await?;
+    }
     for build in [&old, &new] {
         for node in 1..=3 {
             upgrade.switch_binary(node, build).await?;

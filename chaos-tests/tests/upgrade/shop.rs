@@ -1,5 +1,5 @@
 //! A site with files, a mailbox and a bot. Its customers and its agent keep working during an upgrade.
-//! Invariant: it uses only requests that the release 0.3.0 supports, within that release's limits.
+//! Invariant: on the old build, it needs only requests that the release 0.3.0 supports, within that release's limits.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +27,8 @@ const MAILBOX: &str = "support@shop.example";
 const QUESTION: &str = "When are you open?";
 const ANSWER: &str = "From 9 to 5.";
 const REPLY: &str = "It has left.";
+/// The first tickets stay open and unanswered until the upgrade is finalized.
+const OPEN_TICKETS: usize = 3;
 /// The release accepts files of up to 10 MiB.
 const FILE_MEGABYTES: usize = 8;
 /// The pause between two emails. The mock mailbox lists all its emails, and a node reads only the first 1,000.
@@ -45,7 +47,8 @@ pub struct Shop {
     files: Vec<(String, Digest)>,
     /// In each round, an email arrives and the bot answers a visitor.
     rounds: Cell<usize>,
-    replies: Cell<usize>,
+    /// The number of emails that the agent has answered or keeps open.
+    handled: Cell<usize>,
     is_stopping: Cell<bool>,
 }
 
@@ -78,13 +81,14 @@ impl Shop {
             files.push(add_file(&nodes, &login.token).await?);
         }
         let agent = Person::start(Config::new(nodes.clone(), login.token.clone(), Party::Agent(login.agent)));
-        let (rounds, replies, is_stopping) = (Cell::new(0), Cell::new(0), Cell::new(false));
-        Ok(Shop { nodes, token: login.token, agent, imap, smtp, files, rounds, replies, is_stopping })
+        let (rounds, handled, is_stopping) = (Cell::new(0), Cell::new(0), Cell::new(false));
+        Ok(Shop { nodes, token: login.token, agent, imap, smtp, files, rounds, handled, is_stopping })
     }
 
     /// Receives emails, asks the bot and replies to the emails. After `stop`, returns once every email has a reply.
     pub async fn run(&self) -> anyhow::Result<()> {
         let mut answered = BTreeSet::new();
+        let mut open = BTreeMap::new();
         while !self.is_stopping.get() || answered.len() < self.rounds.get() {
             if !self.is_stopping.get() {
                 let round = self.rounds.replace(self.rounds.get() + 1);
@@ -93,26 +97,40 @@ impl Shop {
                 self.ask_bot().await?;
             }
             for session in self.sessions(&self.nodes, "&state=open").await? {
-                if answered.insert(session) {
+                if self.handled.get() < OPEN_TICKETS && !open.contains_key(&session) {
+                    // Release 0.3.0 has no tickets.
+                    open.insert(session, self.ticket(session).await.ok());
+                }
+                if (self.is_stopping.get() || !open.contains_key(&session)) && answered.insert(session) {
+                    if let Some(before) = open.remove(&session) {
+                        self.check_open_ticket(session, before).await?;
+                    }
                     timeout(TIMEOUT, self.agent.client.send(session, REPLY)).await??;
                     timeout(TIMEOUT, self.agent.client.close(session)).await??;
-                    self.replies.set(answered.len());
                 }
+                self.handled.set(answered.len() + open.len());
             }
             wait::pause(ROUND_INTERVAL).await;
         }
         self.agent.check()
     }
 
-    /// Waits until the bot has answered a new question, and the agent the email that came with it.
+    /// Waits until the open tickets exist, the bot has answered a new question, and the agent the email that came with
+    /// it.
     pub async fn wait_for_round(&self) -> anyhow::Result<()> {
-        self.wait_for_replies(self.rounds.get() + 1).await
+        self.wait_for_emails(self.rounds.get().max(OPEN_TICKETS) + 1).await
+    }
+
+    /// Stores a setting that only this build knows. The release must still use the mailbox after a rollback.
+    pub async fn set_sender_name(&self) -> anyhow::Result<()> {
+        let body = json!({ "fields": { "sender_name": "Shop support" } });
+        call(&self.nodes, &self.token, "PUT", "/v1/channel-accounts/support", body).await
     }
 
     /// Starts no more rounds, and waits until the SMTP server has a reply for every email.
     pub async fn stop(&self) -> anyhow::Result<()> {
         self.is_stopping.set(true);
-        self.wait_for_replies(self.rounds.get()).await?;
+        self.wait_for_emails(self.rounds.get()).await?;
         let is_sent = async || (self.smtp.accepted().len() >= self.rounds.get()).then_some(());
         wait::until("every reply is sent", TIMEOUT, is_sent).await
     }
@@ -148,9 +166,31 @@ impl Shop {
         Ok(())
     }
 
-    async fn wait_for_replies(&self, count: usize) -> anyhow::Result<()> {
-        let has_replies = async || (self.replies.get() >= count).then_some(());
-        wait::until(&format!("the agent has replied to {count} emails"), TIMEOUT, has_replies).await
+    async fn wait_for_emails(&self, count: usize) -> anyhow::Result<()> {
+        let is_handled = async || (self.handled.get() >= count).then_some(());
+        wait::until(&format!("the agent has handled {count} emails"), TIMEOUT, is_handled).await
+    }
+
+    async fn ticket(&self, session: SessionId) -> anyhow::Result<Value> {
+        let is_whole = |page: &Value| page["partial"] == false;
+        let path = format!("/v1/tickets?sessions={session}");
+        let mut page = self.get(&self.nodes, &path).await?;
+        if !is_whole(&page) {
+            let read = async || self.get(&self.nodes, &path).await.ok().filter(is_whole);
+            page = wait::until("every shard has a leader", TIMEOUT, read).await?;
+        }
+        Ok(page["tickets"][0].take())
+    }
+
+    /// Checks that a ticket still waits for its reply, and is what the release reported `before` the upgrade.
+    async fn check_open_ticket(&self, session: SessionId, before: Option<Value>) -> anyhow::Result<()> {
+        let ticket = self.ticket(session).await?;
+        ensure!(ticket["turn"] == "owed" && ticket["subject"] == "Order", "{ticket}");
+        if let Some(before) = before {
+            ensure!(before["number"].is_u64() && ticket["number"] == before["number"], "{before} became {ticket}");
+        }
+        println!("ticket {} stayed open through the upgrade", ticket["number"]);
+        Ok(())
     }
 
     async fn ask_bot(&self) -> anyhow::Result<()> {
