@@ -512,7 +512,7 @@ dist: build ## make a tarball with a stripped binary for other machines, the sys
 	@bash docker/dist.sh '$(EVERDESK_BIN)' '$(CARGO_TARGET_DIR)/dist'
 
 .PHONY: dist-test
-dist-test: dist deb ## install the tarball and the .deb on a clean Debian 12, and use them over HTTPS with curl and h2load (needs root)
+dist-test: setup dist deb ## install the tarball and the .deb on a clean Debian 12, use them over HTTPS with curl and h2load, and check the help links (needs root)
 	@bash docker/dist-test.sh '$(CARGO_TARGET_DIR)'/dist/*.tar.gz '$(CARGO_TARGET_DIR)'/debian/*.deb
 
 .PHONY: cross

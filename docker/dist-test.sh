@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs each tarball, .deb or binary on a clean Debian 12 as the deployment guide says, and uses it over HTTPS: dist-test.sh FILE...
-# Needs root. Each runs under systemd in a container that has only a loopback interface.
+# Needs root and `make setup`. Each runs under systemd in a container that has only a loopback interface.
 set -euo pipefail
 [ $# -gt 0 ] || { echo 'usage: dist-test.sh FILE...' >&2; exit 2; }
 repository=$(realpath "$(dirname "$0")/..")
@@ -74,6 +74,7 @@ INSTALL
   pid=$(pgrep -P "$container" -x systemd)
   nsenter --target "$pid" --net bash "$repository/scripts/import-document.sh" http://127.0.0.1:8080 \
     nsenter --target "$pid" --all env -i PATH=/usr/sbin:/usr/bin EVERDESK_DATA_DIR=/var/lib/everdesk everdesk
+  nsenter --target "$pid" --net env -C "$repository/web" npx vitest run --config e2e/stories/vitest.config.ts installed.story
   inside everdesk status --data-dir /var/lib/everdesk | grep HTTPS >&2
   stop
   say "ok: $(basename "$file")"

@@ -1,8 +1,7 @@
 // The pages' help links open the manual that a real node serves.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { manualPath } from '../ui/manual.ts'
-import { clusterTargets, siteTargets } from './help-targets.ts'
+import { brokenHelpLinks } from './help-targets.ts'
 import { TestSite } from './test-site.ts'
 
 const site = new TestSite()
@@ -20,18 +19,7 @@ async function openHelp(page: Page, name: string): Promise<Page> {
 
 test('a node serves the page and the anchor of every help link', async () => {
   const adminBase = `http://127.0.0.1:${site.cluster.nodes[0]?.admin}/`
-  const urls = ['en', 'zh-CN'].flatMap(language => [
-    ...siteTargets.map(target => site.base + manualPath(target, language)),
-    ...clusterTargets.map(target => adminBase + manualPath(target, language)),
-  ])
-  const broken: string[] = []
-  for (const url of new Set(urls)) {
-    const response = await fetch(url)
-    const html = await response.text()
-    const anchor = url.split('#')[1]
-    if (!response.ok || (anchor && !html.includes(`id="${anchor}"`))) broken.push(url)
-  }
-  expect(broken).toEqual([])
+  expect(await brokenHelpLinks(site.base, adminBase)).toEqual([])
 })
 
 test.each([
