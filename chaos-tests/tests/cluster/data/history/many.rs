@@ -33,7 +33,8 @@ async fn imported_customers_fill_the_first_page_and_their_export_survives_a_fail
     ensure!(page["customers"][0]["name"] == "Mia 1000" && page["customers"][49]["name"] == "Mia 951", "{page}");
 
     let mut child = site.command(&["export"], &copy).spawn()?;
-    let has_page = async || (std::fs::metadata(copy.join("export.progress")).ok()?.len() > 0).then_some(());
+    // The file is written in several parts, and an export that is killed between them starts again.
+    let has_page = async || serde_json::from_slice::<Value>(&std::fs::read(copy.join("export.progress")).ok()?).ok();
     wait::until("the export has written a page", 4 * DEFAULT_TIMEOUT, has_page).await?;
     child.kill().await?;
     let Site { admin, importer, exporter, .. } = site;
