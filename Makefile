@@ -181,6 +181,8 @@ verify: setup ## check formatting, lints, licenses and project rules without cha
 	@# `--all-targets` leaves out these two, even if they are named.
 	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --test lab --test upgrade -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
+	@# The fuzz targets have their own lock file. If it is outdated, run this command without `--locked`.
+	cargo metadata --locked --format-version 1 --manifest-path chaos-tests/fuzz/Cargo.toml >/dev/null
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/pack-widget.mjs --check && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check
 	@scripts/source-times.sh save
@@ -220,7 +222,7 @@ chaos: build ## inject seeded faults into real nodes during chats, and check the
 SECONDS ?= 60
 .PHONY: fuzz
 fuzz: setup-build ## fuzz each parser for SECONDS (default: 60): make fuzz SECONDS=600 TARGET=client_frame (needs cargo-fuzz; ARGS goes to libFuzzer)
-	@SECONDS_EACH='$(SECONDS)' TARGET='$(TARGET)' scripts/fuzz.sh $(ARGS)
+	@SECONDS_EACH='$(SECONDS)' TARGET='$(TARGET)' $(ROCKSDB_ENV) scripts/fuzz.sh $(ARGS)
 
 .PHONY: api-test
 api-test: build ## test a node with valid and invalid requests generated from its OpenAPI documents (ARGS goes to schemathesis)
