@@ -18,6 +18,9 @@ const STRIPPED_CLAUSES_MAX: usize = 50;
 const REQUESTS_MAX: usize = 6;
 const WRAPPED_CHARS_MIN: usize = 60;
 const SENTENCE_ENDS: [char; 6] = ['.', '?', '!', '。', '？', '！'];
+/// A clause with one of these words is a request, however short it is.
+const ACTION_WORDS: &str =
+    "cancel refund return exchange replace change update delete remove stop resend 取消 退 换 修改 删除 注销 补发";
 const PRONOUNS: [&str; 8] = ["it", "its", "this", "that", "they", "them", "它", "这"];
 
 pub(crate) struct Found {
@@ -146,8 +149,10 @@ fn unwrapped(text: &str) -> String {
 /// A salutation or a signature is short, and has no final punctuation.
 fn may_be_request(clause: &str) -> bool {
     let words_min = if clause.ends_with(SENTENCE_ENDS) { 2 } else { 4 };
-    let words = detect::words(clause).len();
-    words >= words_min || words > 0 && detect::is_question(clause)
+    let words = detect::words(clause);
+    let has_action =
+        ACTION_WORDS.split(' ').map(detect::words).any(|action| words.windows(action.len()).any(|part| part == action));
+    words.len() >= words_min || has_action || !words.is_empty() && detect::is_question(clause)
 }
 
 fn clauses(text: &str) -> Vec<String> {

@@ -178,7 +178,8 @@ fn an_email_is_answered_only_if_no_request_is_left() {
     shop.is_email = true;
     assert_eq!(step(&shop, &two), Some(Step::Suggestions));
     assert_eq!(step(&shop, "Where can I park my bike? Also cancel order 99."), Some(Step::Suggestions));
-    for rest in [", and please make it blue.", "\nplease make it blue", "，另外帮我换成蓝色。", "?\n\n另请退款"]
+    for rest in
+        [", and please make it blue.", "\nplease make it blue", "，另外帮我换成蓝色。", "?\n\n另请退款", "?\nRefund me"]
     {
         assert_eq!(step(&shop, &format!("Where can I park my bike{rest}")), Some(Step::Suggestions), "{rest}");
     }
@@ -188,6 +189,9 @@ fn an_email_is_answered_only_if_no_request_is_left() {
         ("Where can I park my bike", Step::Knowledge),
         ("Please make my order blue", Step::Suggestions),
         ("请帮我换成蓝色", Step::Suggestions),
+        ("Cancel order 99", Step::Suggestions),
+        ("Please refund", Step::Suggestions),
+        ("退款", Step::Suggestions),
     ] {
         shop.subject = Some(subject);
         assert_eq!(step(&shop, "where can I park my bike?"), Some(expected), "{subject}");
