@@ -89,6 +89,8 @@ impl Shop {
     pub async fn run(&self) -> anyhow::Result<()> {
         let mut answered = BTreeSet::new();
         let mut open = BTreeMap::new();
+        // Release 0.3.0 has no tickets.
+        let has_tickets = self.get(&self.nodes, "/v1/openapi.json").await?["paths"].get("/v1/tickets").is_some();
         while !self.is_stopping.get() || answered.len() < self.rounds.get() {
             if !self.is_stopping.get() {
                 let round = self.rounds.replace(self.rounds.get() + 1);
@@ -98,8 +100,7 @@ impl Shop {
             }
             for session in self.sessions(&self.nodes, "&state=open").await? {
                 if self.handled.get() < OPEN_TICKETS && !open.contains_key(&session) {
-                    // Release 0.3.0 has no tickets.
-                    open.insert(session, self.ticket(session).await.ok());
+                    open.insert(session, if has_tickets { Some(self.ticket(session).await?) } else { None });
                 }
                 if (self.is_stopping.get() || !open.contains_key(&session)) && answered.insert(session) {
                     if let Some(before) = open.remove(&session) {
@@ -174,12 +175,9 @@ impl Shop {
     async fn ticket(&self, session: SessionId) -> anyhow::Result<Value> {
         let is_whole = |page: &Value| page["partial"] == false;
         let path = format!("/v1/tickets?sessions={session}");
-        let mut page = self.get(&self.nodes, &path).await?;
-        if !is_whole(&page) {
-            let read = async || self.get(&self.nodes, &path).await.ok().filter(is_whole);
-            page = wait::until("every shard has a leader", TIMEOUT, read).await?;
-        }
-        Ok(page["tickets"][0].take())
+        let read =
+            async || Some(self.get(&self.nodes, &path).await).filter(|page| page.as_ref().map_or(true, is_whole));
+        Ok(wait::until("every shard has a leader", TIMEOUT, read).await??["tickets"][0].take())
     }
 
     /// Checks that a ticket still waits for its reply, and is what the release reported `before` the upgrade.
