@@ -64,7 +64,9 @@ it('gives one notice about the recipients, with its fix', () => {
     const shown = { ...audience, bcc: [], subject: '', signature: true }
     return reply && noticeOf(reply, shown, hintsOf(reply, shown, kept, { awaiting }))
   }
-  expect([notice(2, fitter), notice(1, both), notice(1, { ...both, cc: [] })]).toEqual([null, null, null])
+  expect([notice(2, { ...fitter, cc: ['kim'] }), notice(1, { ...both, cc: [] })]).toEqual([null, null])
+  expect(notice(2, fitter)).toEqual({ kind: 'left_out', address: 'kim', fix: { cc: ['kim'] } })
+  expect(notice(1, both)).toEqual({ kind: 'left_out', address: 'kim', fix: { cc: ['fitter', 'kim'] } })
   expect(notice(2, both, both, ['kim'])).toMatchObject({ kind: 'outdated', fix: fitter })
   expect(notice(2, both, undefined, ['kim'])).toMatchObject({ kind: 'awaiting', fix: { cc: ['fitter', 'kim'] } })
   expect(notice(2, { to: ['dee'], cc: [] })).toMatchObject({ kind: 'customer_added', fix: fitter })

@@ -72,7 +72,10 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
     return { kind: 'customer_added', address: added, fix: { to, cc: without(shown.cc), bcc: without(shown.bcc) } }
   }
   // An empty Cc is what Reply means, as opposed to Reply all.
-  const missing = (shown.cc.length > 0 ? expected : audience.to).find(address => !hasRecipient(shown, address))
+  const isReplyAll = shown.cc.length > 0 || audience.cc.length === 0
+  const missing = (isReplyAll ? [...expected, ...hints.offered] : audience.to).find(
+    address => !hasRecipient(shown, address),
+  )
   return missing ? { kind: 'left_out', ...adding(missing) } : null
 }
 
