@@ -246,6 +246,25 @@ test.each([
 })
 
 test.each([
+  [0, 'open'],
+  [300, 'open'],
+  [1000, 'closed'],
+])('a chat that is resolved %i ms after a message is %s', async (delay, state) => {
+  site.desk = { ...site.desk, rules: { ticket_ownership: false } } as DeskView
+  await showFirstOfThree()
+  void screen.desk.refresh()
+  const hide = screen.desk.conversation('s1').subscribe(() => {})
+  await vi.advanceTimersByTimeAsync(1000)
+  site.visitor('s1', 'Please cancel my order')
+  if (delay) await vi.advanceTimersByTimeAsync(delay)
+  screen.resolve()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(site.sessions.get('s1')?.view.state).toBe(state)
+  expect(screen.state.actionError).toBe(state === 'open' ? 'new_message' : null)
+  hide()
+})
+
+test.each([
   ['Resolve', () => screen.resolve()],
   ['Send and resolve', () => screen.resolveAfterReply('s1')],
 ])('%s keeps a ticket open and shows the email that has just arrived', async (_, act) => {

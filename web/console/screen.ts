@@ -398,7 +398,7 @@ export class Screen extends Observable<ScreenState> {
    * Resolves a conversation once its queued reply is stored. It stays open if the reply is rejected, or if a customer
    * wrote after `read`, the last event that was on screen at the click.
    */
-  resolveAfterReply(session: string, email?: EmailEnvelope, read = this.desk.conversation(session).head): void {
+  resolveAfterReply(session: string, email?: EmailEnvelope, read = this.desk.conversation(session).noticedHead): void {
     const conversation = this.desk.conversation(session)
     const emailAfter = conversation.state.view?.channel === 'email' ? (conversation.head ?? 0) : undefined
     const isAccepted = conversation.whenAccepted()
@@ -475,7 +475,7 @@ export class Screen extends Observable<ScreenState> {
       return this.open('awaiting')
     }
     const name = this.lists.row(session)?.name ?? null
-    const { emailAfter, read = this.desk.conversation(session).head ?? 0 } = reply
+    const { emailAfter, read = this.desk.conversation(session).noticedHead ?? 0 } = reply
     const sides = new Map(undo === 'resolved' ? this.shownSides : [])
     const resolveSides = () => {
       for (const [side, seen] of sides) this.desk.resolve(side, seen).catch(() => {})

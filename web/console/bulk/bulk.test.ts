@@ -86,27 +86,30 @@ test('select all covers unloaded rows, and skips those that changed since', asyn
   expect([closed(), inFlight.max]).toEqual([249, CONCURRENCY])
 })
 
-test('a ticket stays open if its customer has written since it was checked', async () => {
-  await openQueue(0)
-  for (const session of ['quiet', 'writes', 'read']) {
-    site.add(session, {}, { channel: 'email' })
-    site.visitor(session, 'Thanks')
-  }
-  await advanceTime(1000)
-  screen.selection.toggle('quiet')
-  screen.selection.toggle('writes')
-  await advanceTime(2000)
-  for (const session of ['writes', 'read']) site.visitor(session, 'Please also cancel my order')
-  await advanceTime(2000)
-  screen.selection.toggle('read')
-  await advanceTime(2000)
-  runBulk(screen, { kind: 'label', label: 'done', on: true })
-  await advanceTime(500)
-  runBulk(screen, { kind: 'resolve' })
-  await advanceTime(500)
-  expect(runnerOf(screen).state.job?.failures).toMatchObject([{ session: 'writes', reason: 'new_message' }])
-  expect(closed()).toBe(2)
-})
+test.each(['email', 'web'] as const)(
+  'a conversation by %s stays open if its customer has written since it was checked',
+  async channel => {
+    await openQueue(0)
+    for (const session of ['quiet', 'writes', 'read']) {
+      site.add(session, {}, { channel })
+      site.visitor(session, 'Thanks')
+    }
+    await advanceTime(1000)
+    screen.selection.toggle('quiet')
+    screen.selection.toggle('writes')
+    await advanceTime(2000)
+    for (const session of ['writes', 'read']) site.visitor(session, 'Please also cancel my order')
+    await advanceTime(2000)
+    screen.selection.toggle('read')
+    await advanceTime(2000)
+    runBulk(screen, { kind: 'label', label: 'done', on: true })
+    await advanceTime(500)
+    runBulk(screen, { kind: 'resolve' })
+    await advanceTime(500)
+    expect(runnerOf(screen).state.job?.failures).toMatchObject([{ session: 'writes', reason: 'new_message' }])
+    expect(closed()).toBe(2)
+  },
+)
 
 test('a rate limit pauses every worker, and cancel ends the job', async () => {
   await openQueue(20)

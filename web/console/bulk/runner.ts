@@ -9,7 +9,7 @@ import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
 import type { Desk, Recipient } from '../desk/desk.ts'
 import { rowFromView } from '../desk/inbox-row.ts'
-import { isClaimable, isTicket } from '../desk/ownership.ts'
+import { isClaimable } from '../desk/ownership.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange } from '../permissions.ts'
 import type { Screen } from '../screen.ts'
@@ -145,7 +145,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
     try {
       // A reply that is still being sent would be rejected after the change.
       if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
-      if (action.kind === 'resolve' && isTicket(line) && (await this.#hasNewMessage(session)))
+      if (action.kind === 'resolve' && (await this.#hasNewMessage(session)))
         return this.#fail({ session, name: row.name, reason: 'new_message' })
       await this.#retry(() => this.#desk.api.write('POST', `conversations/${session}/${route}`, body, key))
       this.#update(({ succeeded }) => ({ succeeded: succeeded + 1 }))

@@ -35,6 +35,8 @@ const REFRESH_DELAY_MS = 150
 const RETRY_MS = 3000
 const POLL_MS = 50
 const ASSIGNMENT_TIMEOUT_MS = 5000
+/** A message that has been on screen for less than this is not read yet. */
+const NOTICE_MS = 800
 const FILES_FRESH_MS = 50 * 60_000
 
 /** The size of the largest file that can be delivered to the visitor. */
@@ -114,6 +116,8 @@ export class Conversation extends Observable<ConversationState> {
   #heads = { needed: 0, fetched: 0 }
   #isOutdated = false
   #typedAt = 0
+  /** The visitor's last message, if it arrived on screen and has no reply yet. */
+  #arrival: { seq: number; at: number } | null = null
   #fileUrlsLoadedAt = Date.now()
 
   constructor(session: string, options: ConversationOptions) {
@@ -174,6 +178,11 @@ export class Conversation extends Observable<ConversationState> {
   /** The seq of the last event that has no gap before it. Undefined until events have loaded. */
   get head(): number | undefined {
     return this.#log.cursor
+  }
+
+  /** Like `head`, but before a visitor's message that has only just appeared. */
+  get noticedHead(): number | undefined {
+    return this.#arrival && Date.now() - this.#arrival.at < NOTICE_MS ? this.#arrival.seq - 1 : this.head
   }
 
   get isMine(): boolean {
@@ -422,7 +431,10 @@ export class Conversation extends Observable<ConversationState> {
 
   push(event: SessionEvent): void {
     if (event.from?.kind === 'visitor') this.#setVisitorDraft(null)
-    if (event.seq > (this.#log.cursor ?? 0)) this.#botStream.handleEvent(event)
+    const isNew = event.seq > (this.#log.cursor ?? 0)
+    if (isNew) this.#botStream.handleEvent(event)
+    if (isNew && event.kind === 'message')
+      this.#arrival = event.from?.kind === 'visitor' && this.hasListeners ? { seq: event.seq, at: Date.now() } : null
     // There is a gap if events happened while the conversation was not this agent's, because those are not pushed.
     const isContiguous = this.#log.push(event)
     if (isContiguous && this.#view) this.#view = applyEvent(this.#view, event)

@@ -33,7 +33,7 @@ import { Conversation } from './conversation.ts'
 import { Drafts } from './drafts.ts'
 import { DeskEncryption } from './encryption.ts'
 import type { InboxRow } from './inbox-row.ts'
-import { isClaimable, isTicket } from './ownership.ts'
+import { isClaimable } from './ownership.ts'
 import { MAX_AGE_MS, PUSH_TIMEOUT_MS, pollInterval, reloadInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
 import { limitResume } from './resume.ts'
@@ -540,8 +540,8 @@ export class Desk extends Observable<DeskState> {
 
   // --- Resolving, transferring and reopening
 
-  /** Resolves the conversation once all its messages are sent. A ticket stays open if a customer wrote after `read`. */
-  async resolve(session: string, seen?: number, read = seen ?? this.conversation(session).head): Promise<void> {
+  /** Resolves the conversation once all its messages are sent. It stays open if a customer wrote after `read`. */
+  async resolve(session: string, seen?: number, read = seen ?? this.conversation(session).noticedHead): Promise<void> {
     const conversation = this.conversation(session)
     await conversation.whenSent()
     if (seen) {
@@ -550,8 +550,7 @@ export class Desk extends Observable<DeskState> {
       if (conversation.state.items.some(({ kind, seq }) => kind === 'message' && (seq ?? 0) > seen)) return
     }
     // Until an upgrade is finalized, the rules lack this setting, and nodes refuse `read`.
-    const checksRead =
-      isTicket(conversation.state.view) && typeof this.#state.site?.rules?.ticket_ownership === 'boolean'
+    const checksRead = typeof this.#state.site?.rules?.ticket_ownership === 'boolean'
     await this.#change(session, 'close', { seen: conversation.head ?? 0, ...(checksRead && { read }) })
   }
 
