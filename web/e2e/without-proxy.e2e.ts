@@ -58,6 +58,9 @@ test('visitor and agent fail over to another node and keep writing', async () =>
   await chat.getByRole('log').getByText('We have two').waitFor()
   await write(toAgent, 'I take both')
   await consolePage.getByRole('log').getByText('I take both').waitFor()
+  // An unanswered message that has just arrived would keep the conversation open.
+  await write(toVisitor, 'They are yours')
+  await chat.getByRole('log').getByText('They are yours').waitFor()
   for (const log of [chat.getByRole('log'), consolePage.getByRole('log')])
     for (const text of ['Let me look', 'We have two', 'I take both']) expect(await log.getByText(text).count()).toBe(1)
   // Resolving uses HTTP instead of the socket, so it must fail over too.
