@@ -24,8 +24,8 @@ use crate::target::metric_sum;
 const LEAD_IN: Duration = Duration::from_secs(2);
 /// The search index counts as up to date if it finds a new message within this time.
 const SEARCH_DELAY_MAX: Duration = Duration::from_secs(3);
-/// The longest wait for an overloaded cluster to recover.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
+/// The longest wait for an overloaded cluster to recover. A node sheds load for 30 s after the overload ends.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(100);
 /// The time after which every node uses a new automation rule.
 const RULES_DELAY: Duration = Duration::from_secs(5);
 /// The rate at which the first conversations open.
