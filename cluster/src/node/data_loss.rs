@@ -80,6 +80,9 @@ pub(super) fn finish_creating(dir: &Path) -> Result<(), FileError> {
 mod tests {
     use super::*;
     use crate::node::test_cluster::TestCluster;
+    use crate::node::test_node::until;
+    use proto::version::VERSION_MAX;
+    use std::sync::atomic::Ordering;
 
     const PARTS: [&str; 5] = ["db", "watermarks", "identity", "tls", "version"];
 
@@ -90,6 +93,9 @@ mod tests {
             let missing: Vec<&str> =
                 (0..PARTS.len()).filter(|bit| subset >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();
             let mut cluster = TestCluster::start(1).await;
+            // The version is the last file that a new node writes. In one process, that write could outlive `stop`.
+            let is_marked = || cluster.node(1).marked.load(Ordering::Acquire) == VERSION_MAX;
+            until("the directory has the newest version", || is_marked().then_some(())).await;
             cluster.stop(1).await;
             let machine = &cluster.machines[0];
             for part in &missing {
