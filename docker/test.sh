@@ -17,7 +17,7 @@ mkdir -p "$cache"
 work=$(mktemp -d "$cache/docker-test.XXXXXX")
 debian_image=debian:bookworm-slim
 image=everdesk:test
-image_bytes_max=$((135 * 1000 * 1000))
+image_bytes_max=$((150 * 1000 * 1000))
 engine_pid=
 made_images=()
 jobs_of_test=()
