@@ -9,7 +9,7 @@ use at_rest::MasterKeys;
 use cluster::meta::{NewClusterParams, RevokedCredentials};
 use cluster::shard::now_ms;
 use node_backup::archive::Archive;
-use node_backup::backup::{self, ArchiveTarget, BackupLocation, Manifest, Restored, RestoredObjects};
+use node_backup::backup::{self, ArchiveTarget, BackupLocation, Counting, Manifest, Restored, RestoredObjects};
 use node_backup::encryption::{EncryptionSettings, KeySource};
 use node_base::util::secrets::{self, Secret};
 use serde_json::{Value, json};
@@ -55,9 +55,12 @@ pub enum BackupCommand {
     /// Delete all but the newest backups, along with any data that is no longer referenced.
     Prune {
         place: String,
-        /// Number of backups to keep.
+        /// Number of backups to keep of each cluster.
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
         keep: u32,
+        /// Count the backups of all clusters together. This can delete every backup of a cluster.
+        #[arg(long)]
+        across_clusters: bool,
     },
     /// Restore a backup into the data directory of a new single-node cluster. Uses the newest backup unless you specify an ID.
     Restore {
@@ -113,7 +116,9 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
             BackupCommand::Schedule(args) => super::backup_schedule::main(&args),
             BackupCommand::List { place } => list(&place).await,
             BackupCommand::Verify { place, id, .. } => verify(&place, id.as_deref(), &masters).await,
-            BackupCommand::Prune { place, keep } => prune(&place, keep as usize).await,
+            BackupCommand::Prune { place, keep, across_clusters } => {
+                prune(&place, keep as usize, across_clusters).await
+            }
             BackupCommand::Restore {
                 place,
                 id,
@@ -263,10 +268,15 @@ async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::
     Ok(())
 }
 
-async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
+async fn prune(place: &str, keep: usize, is_across_clusters: bool) -> anyhow::Result<()> {
     let place = BackupLocation::open(place, false)?;
-    warn_if_shared(&place, "--keep counts them together, so give each cluster its own location.").await?;
-    let pruned = backup::prune(&place, keep, now_ms()).await?;
+    let counting = if is_across_clusters { Counting::Together } else { Counting::PerCluster };
+    let pruned = backup::prune(&place, keep, counting, now_ms()).await?;
+    if !is_across_clusters {
+        let effect =
+            "The newest of each are kept. If all but one are retired, pass --across-clusters to delete theirs.";
+        warn_if_shared(&place, effect).await?;
+    }
     println!(
         "deleted {} backups and {} chunks; {} backups and {} chunks remain",
         pruned.deleted.len(),

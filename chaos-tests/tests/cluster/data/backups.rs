@@ -241,6 +241,11 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     create(&other, &location, &[]).await?;
     let pruned = cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
     ensure!(pruned.contains("backups of several clusters"), "{pruned}");
+    let listed = cluster.offline(&["backup", "list", &location], "").await?;
+    ensure!(listed.contains(&third.id) && !listed.contains(&second.id), "{listed}");
+    let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
+    ensure!(verify_output.contains("2 backups"), "{verify_output}");
+    cluster.offline(&["backup", "prune", &location, "--keep", "1", "--across-clusters"], "").await?;
     let verify_output = cluster.offline(&["backup", "verify", &location], "").await?;
     ensure!(verify_output.contains("1 backups"), "{verify_output}");
     Ok(())

@@ -32,7 +32,7 @@ pub use create::{BackupOptions, create};
 pub use manifest::{Group, Manifest, cluster_names, ids, new_id};
 pub use objects::{ArchiveCopy, DeletedObject, Successor};
 pub use place::{BackupLocation, Listing};
-pub use prune::{Pruned, prune};
+pub use prune::{Counting, Pruned, prune};
 pub use recorder::{flush, list_failures, list_unrecorded, watch};
 pub use restore::{Restored, find, restore};
 pub use restore_archive::{ArchiveTarget, RestoredObjects};

@@ -5,7 +5,8 @@
 use super::manifest::{self, Manifest};
 use super::work::{JobKind, mark, remove_marker};
 use super::{BackupError, BackupLocation, chunk, manifest_file, new_id, objects};
-use std::collections::HashSet;
+use proto::ids::ClusterId;
+use std::collections::{HashMap, HashSet};
 
 /// The maximum number of paths that are collected before they are deleted.
 const DELETIONS_MAX: usize = 1_000;
@@ -22,16 +23,29 @@ pub struct Pruned {
     pub objects_kept: usize,
 }
 
+/// How the backups to keep are counted at a location that several clusters use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Counting {
+    /// A restored cluster counts as the original, because it keeps its name.
+    PerCluster,
+    Together,
+}
+
 /// Keeps the newest `keep` backups and their chunks, and deletes all others.
 /// # Errors
 /// `Invalid`: no backup would be kept. `Busy`: a backup is being made. `Damaged`: the manifest or an object list of a
 /// backup to keep cannot be read, so its contents are not known. `Location`.
-pub async fn prune(place: &BackupLocation, keep: usize, now_ms: u64) -> Result<Pruned, BackupError> {
+pub async fn prune(
+    place: &BackupLocation,
+    keep: usize,
+    counting: Counting,
+    now_ms: u64,
+) -> Result<Pruned, BackupError> {
     if keep == 0 {
         return Err(BackupError::Invalid("at least one backup must be kept".into()));
     }
     let id = new_id(now_ms)?;
-    Box::pin(run_marked(place, Selection::AllButNewest(keep), &id, now_ms)).await
+    Box::pin(run_marked(place, Selection::AllButNewest(keep, counting), &id, now_ms)).await
 }
 
 /// Deletes the backups `ids` and the chunks that no other backup needs. `marker` is the ID of this prune.
@@ -48,7 +62,7 @@ pub(super) async fn prune_listed(
 
 /// The backups to delete.
 enum Selection<'a> {
-    AllButNewest(usize),
+    AllButNewest(usize, Counting),
     Listed(&'a [String]),
 }
 
@@ -69,7 +83,11 @@ async fn run_marked(
 async fn run(place: &BackupLocation, selection: Selection<'_>) -> Result<Pruned, BackupError> {
     let mut ids = manifest::ids(place).await?;
     let kept: Vec<String> = match selection {
-        Selection::AllButNewest(keep) => ids.split_off(ids.len().saturating_sub(keep)),
+        Selection::AllButNewest(keep, Counting::Together) => ids.split_off(ids.len().saturating_sub(keep)),
+        Selection::AllButNewest(keep, Counting::PerCluster) => {
+            let newest = Box::pin(newest_per_cluster(place, &ids, keep)).await?;
+            ids.extract_if(.., |id| newest.contains(id)).collect()
+        }
         Selection::Listed(listed) => ids.extract_if(.., |id| !listed.contains(id)).collect(),
     };
     let (mut needed, mut lists, mut copies) = (HashSet::new(), HashSet::new(), HashSet::new());
@@ -94,6 +112,29 @@ async fn run(place: &BackupLocation, selection: Selection<'_>) -> Result<Pruned,
     Ok(Pruned { deleted: ids, kept, chunks_deleted, chunks_kept, objects_deleted, objects_kept })
 }
 
+/// The newest `keep` backups of each cluster. `ids` are oldest first.
+async fn newest_per_cluster(
+    place: &BackupLocation,
+    ids: &[String],
+    keep: usize,
+) -> Result<HashSet<String>, BackupError> {
+    let mut counts: HashMap<ClusterId, usize> = HashMap::new();
+    let mut newest = HashSet::new();
+    for (age, id) in ids.iter().rev().enumerate() {
+        let manifest = match Manifest::read(place, id).await {
+            // An old backup with a damaged manifest cannot be restored, and must remain deletable.
+            Err(BackupError::Damaged(_)) if age >= keep => continue,
+            read => read?,
+        };
+        let count = counts.entry(manifest.name).or_default();
+        *count += 1;
+        if *count <= keep {
+            newest.insert(id.clone());
+        }
+    }
+    Ok(newest)
+}
+
 /// Deletes the copies or lists below `folder` that are not needed, and returns their number.
 async fn delete_unneeded(place: &BackupLocation, folder: &str, needed: &HashSet<u128>) -> Result<usize, BackupError> {
     let (mut listing, mut unneeded, mut count) = (place.listing(folder).await?, Vec::new(), 0);
@@ -116,7 +157,7 @@ mod tests {
     use crate::backup::chunk::Chunk;
     use crate::backup::manifest::{ChunkRef, Group};
     use crate::backup::verify;
-    use proto::ids::{ClusterId, NodeId, ShardId};
+    use proto::ids::{NodeId, ShardId};
 
     async fn backup(place: &BackupLocation, at_ms: u64, values: &[&str]) -> Manifest {
         let mut groups = Vec::new();
@@ -158,12 +199,44 @@ mod tests {
         let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
         let old = backup(&place, 1_000, &["same", "old"]).await;
         let new = backup(&place, 9_000, &["same", "new"]).await;
-        assert!(prune(&place, 0, 10_000).await.is_err());
-        let pruned = prune(&place, 1, 10_000).await.unwrap();
+        assert!(prune(&place, 0, Counting::PerCluster, 10_000).await.is_err());
+        let pruned = prune(&place, 1, Counting::PerCluster, 10_000).await.unwrap();
         assert_eq!((pruned.deleted, pruned.kept), (vec![old.id], vec![new.id]));
         assert_eq!((pruned.chunks_deleted, pruned.chunks_kept), (1, 2));
         let verified = verify(&place, None, &Default::default()).await.unwrap();
         assert_eq!((verified.backups, verified.chunks, verified.damage.len()), (1, 2, 0));
+    }
+
+    #[tokio::test]
+    async fn prune_keeps_each_clusters_newest_unless_counted_together() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        let damaged = new_id(0).unwrap();
+        place.put(&format!("manifests/{damaged}.json"), b"{".to_vec()).await.unwrap();
+        let mut ids = Vec::new();
+        // Cluster 3 was restored from a backup of cluster 1.
+        for (at_ms, cluster, name) in [(1_000, 2, 2), (2_000, 1, 1), (3_000, 3, 1)] {
+            let manifest = backup(&place, at_ms, &["same", &at_ms.to_string()]).await;
+            ids.push(manifest.id.clone());
+            Manifest { cluster: ClusterId(cluster), name: ClusterId(name), ..manifest }.write(&place).await.unwrap();
+        }
+        let pruned = prune(&place, 1, Counting::PerCluster, 10_000).await.unwrap();
+        assert_eq!(pruned.deleted, [damaged, ids[1].clone()]);
+        let verified = verify(&place, None, &Default::default()).await.unwrap();
+        assert_eq!((verified.backups, verified.damage.len()), (2, 0));
+        let pruned = prune(&place, 1, Counting::Together, 10_000).await.unwrap();
+        assert_eq!(pruned.kept, [ids[2].clone()]);
+    }
+
+    #[tokio::test]
+    async fn prune_deletes_nothing_if_a_new_manifest_is_damaged() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = BackupLocation::open(dir.path().to_str().unwrap(), true).unwrap();
+        backup(&place, 1_000, &["same", "old"]).await;
+        backup(&place, 2_000, &["same", "new"]).await;
+        place.put(&format!("manifests/{}.json", new_id(3_000).unwrap()), b"{".to_vec()).await.unwrap();
+        assert!(matches!(prune(&place, 1, Counting::PerCluster, 10_000).await, Err(BackupError::Damaged(_))));
+        assert_eq!(manifest::ids(&place).await.unwrap().len(), 3);
     }
 
     #[tokio::test]
