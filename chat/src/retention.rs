@@ -1,6 +1,6 @@
 //! Decides what a session's leader proposes for retention.
 //! Invariant: a customer's details expire only if all their sessions and email threads were read, and are idle. A merged
-//! source or a side conversation loses nothing while its ticket is open.
+//! source, a side conversation or a chat from before a sign-in loses nothing while its ticket is open.
 
 use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::{ApplyError, Rows, SessionSummary, Shard};

@@ -159,12 +159,15 @@ impl Shard {
         Ok(())
     }
 
-    /// The ticket that keeps a merged source or a side conversation from expiring while it is open.
+    /// The session whose open conversation keeps this one from expiring: the target of a merged source, the original of
+    /// a side conversation, or the session in which a visitor continues after signing in.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn kept_with(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<SessionId>, ApplyError> {
         let original = |one: &Session| one.link.ticket().filter(|ticket| ticket.is_side)?.original;
-        Ok(self.with_session(rows, id, |one| one.merge_target().or_else(|| original(one)))?.flatten())
+        Ok(self
+            .with_session(rows, id, |one| one.merge_target().or_else(|| original(one)).or(one.merged_into))?
+            .flatten())
     }
 }
 

@@ -176,3 +176,17 @@ fn merge_revokes_the_old_token_and_can_be_retried() {
     let elsewhere = Command::Merge { session: session(1), token: TOKEN, into: SessionId(3) };
     assert_eq!(world.reply(elsewhere), Reply::Rejected(Rejection::NotYours));
 }
+
+#[test]
+fn messages_from_before_a_sign_in_are_kept_with_the_continued_chat() {
+    let mut world = with_conversation();
+    world.apply(merge(TOKEN));
+    world.deliver_all();
+    let is_kept = |world: &World| {
+        let target = world.shard.kept_with(&world.rows, session(1)).unwrap();
+        target.is_some_and(|target| world.shard.keeper(&world.rows, target).unwrap().is_open)
+    };
+    assert!(is_kept(&world));
+    world.apply(close(2, Party::System));
+    assert!(!is_kept(&world));
+}
