@@ -255,6 +255,10 @@ features! {
     Websites = 6,
     /// A bot can let its LLM decide, leave out the links to sources, and replace the texts `source` and `pages`.
     LlmDecides = 6,
+    /// A chat returns to agents if their reply cannot be emailed.
+    ChatBounces = 6,
+    /// The tickets of a user follow their email address.
+    UserAddresses = 6,
 }
 
 /// The versions that a build supports, both ends included.

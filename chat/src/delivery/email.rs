@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 const HOUR_MS: u64 = 3_600_000;
 const OVERFLOW_REASON: &str = "the email queue was full";
-const OVERFLOW_RETENTION_MS: u64 = 7 * 24 * HOUR_MS;
+pub(super) const UNDELIVERABLE_RETENTION_MS: u64 = 7 * 24 * HOUR_MS;
 
 /// The session, kind and number of an email.
 pub(crate) type EmailKey = (SessionId, EmailKind, u64);
@@ -112,7 +112,7 @@ impl Emails {
         }
     }
 
-    fn load(&mut self, rows: &dyn Rows, tick: u64) -> Result<(), ApplyError> {
+    pub(super) fn load(&mut self, rows: &dyn Rows, tick: u64) -> Result<(), ApplyError> {
         if self.is_loaded {
             return Ok(());
         }
@@ -140,7 +140,7 @@ impl Emails {
         self.waiting.range(from).filter_map(|(_, row)| row.as_ref().map(|row| &row.email))
     }
 
-    fn for_session(&self, session: SessionId) -> impl Iterator<Item = &Email> {
+    pub(super) fn for_session(&self, session: SessionId) -> impl Iterator<Item = &Email> {
         let rows = self.waiting.range((session, EmailKind::Missed, 0)).take_while(move |(key, _)| key.0 == session);
         rows.filter_map(|(_, row)| row.as_ref().map(|row| &row.email))
     }
@@ -168,7 +168,7 @@ impl Emails {
     }
 
     /// True if the site cannot queue another email. The per-site limit leaves room for other sites.
-    fn is_full(&self, site: SiteId) -> bool {
+    pub(super) fn is_full(&self, site: SiteId) -> bool {
         self.is_over_limit_by(site, 0)
     }
 
@@ -238,12 +238,15 @@ impl Shard {
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
-            EmailChange::Retry { session, number } => self.resolve_dead_email(session, number, true),
-            EmailChange::Discard { session, number } => self.resolve_dead_email(session, number, false),
+            EmailChange::Retry { session, number } => self.resolve_dead_email(rows, session, number, true),
+            EmailChange::Discard { session, number } => self.resolve_dead_email(rows, session, number, false),
+            EmailChange::Bounced { session, site, first, reason } => {
+                self.email_bounced(rows, site, session, first, reason)
+            }
         }
     }
 
-    fn put_email(&mut self, email: Email) {
+    pub(super) fn put_email(&mut self, email: Email) {
         self.work.journal.note_bytes(Note::Email, email.number, &proto::codec::encode_bare(&email));
         self.emails.put(self.work.tick, email);
     }
@@ -257,6 +260,13 @@ impl Shard {
         let EmailProgressRow { version, after, numbers, missed } = progress;
         self.work.journal.note(Note::Email, &[version, after, numbers, missed]);
         self.emails.progress.put((), self.work.tick, progress);
+    }
+
+    pub(super) fn next_email_number(&mut self, rows: &dyn Rows) -> Result<u64, ApplyError> {
+        let mut progress = self.emails.progress(rows)?.unwrap_or_default();
+        progress.numbers += 1;
+        self.put_progress(progress);
+        Ok(progress.numbers)
     }
 
     fn email_step(&mut self, rows: &dyn Rows, step: EmailStep) -> Result<Reply, ApplyError> {
@@ -312,7 +322,7 @@ impl Shard {
         } else if !self.emails.is_over_limit_by(site, EMAILS_OVERFLOW_MAX) {
             progress.numbers += 1;
             let (stage, reason) = (EmailStage::Dead, OVERFLOW_REASON.to_owned());
-            let due_ms = self.work.clock_ms + OVERFLOW_RETENTION_MS;
+            let due_ms = self.work.clock_ms + UNDELIVERABLE_RETENTION_MS;
             self.put_email(Email { stage, reason, due_ms, ..new(site, session, kind, progress.numbers, (seq, seq)) });
         }
     }
@@ -331,8 +341,11 @@ impl Shard {
                 self.put_email(Email { due_ms, since_ms, tries, reason: sanitize(reason), ..email });
             }
             EmailOutcome::Dead { reason, due_ms } => {
-                let stage = EmailStage::Dead;
-                self.put_email(Email { due_ms, since_ms, tries, reason: sanitize(reason), stage, ..email });
+                let reason = sanitize(reason);
+                if email.kind == EmailKind::Missed && self.work.has(Feature::ChatBounces) {
+                    self.return_chat(rows, email.session, email.first, &reason)?;
+                }
+                self.put_email(Email { due_ms, since_ms, tries, reason, stage: EmailStage::Dead, ..email });
             }
             EmailOutcome::ConfirmationRequested { due_ms } => {
                 let (stage, reason) = (EmailStage::Collecting, AWAITING_CONFIRMATION_TEXT.to_owned());
@@ -405,10 +418,19 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    fn resolve_dead_email(&mut self, session: SessionId, number: u64, retry: bool) -> Result<Reply, ApplyError> {
+    pub(super) fn resolve_dead_email(
+        &mut self,
+        rows: &dyn Rows,
+        session: SessionId,
+        number: u64,
+        retry: bool,
+    ) -> Result<Reply, ApplyError> {
         let is_match = |email: &&Email| email.number == number && email.stage == EmailStage::Dead;
         let Some(email) = self.emails.for_session(session).find(is_match).cloned() else { return Ok(Reply::Done) };
         if retry {
+            if email.kind == EmailKind::Missed && self.work.has(Feature::ChatBounces) {
+                self.on_missed_email_retried(rows, session)?;
+            }
             let due_ms = self.work.clock_ms;
             // Keep the attempt count, so that late results of earlier attempts are ignored.
             self.put_email(Email { stage: EmailStage::Sealed, due_ms, since_ms: 0, ..email });
@@ -460,7 +482,7 @@ impl Shard {
     }
 }
 
-fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, upto): (u64, u64)) -> Email {
+pub(super) fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, upto): (u64, u64)) -> Email {
     let (to, reason, stage) = (String::new(), String::new(), EmailStage::Sealed);
     Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, reason, stage }
 }
@@ -469,7 +491,7 @@ fn is_overflow(email: &Email) -> bool {
     email.stage == EmailStage::Dead && email.reason == OVERFLOW_REASON
 }
 
-fn sanitize_reason(mut reason: String) -> String {
+pub(super) fn sanitize_reason(mut reason: String) -> String {
     reason.retain(|c| !c.is_control());
     let mut end = reason.len().min(EMAIL_ERROR_BYTES_MAX);
     while !reason.is_char_boundary(end) {

@@ -89,6 +89,9 @@ impl Shard {
                 self.ticket_message(rows, session, site, from, *message)?
             }
             Mail::Continued { site, continuation } => self.desk_continued(rows, site, &continuation)?,
+            Mail::Readdress { site, session, change, next } => {
+                self.desk_readdress(rows, site, session, change, next)?
+            }
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

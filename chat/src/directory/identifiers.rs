@@ -5,6 +5,7 @@ use super::store::{DirectoryRow, Key};
 use crate::apply::Shard;
 use crate::limits::REPORTS_PER_COMMAND_MAX;
 use crate::outcome::{ApplyError, Reply};
+use crate::session::merge::EMAIL;
 use crate::session::{Session, customer, import};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
@@ -13,6 +14,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{Identifier, IdentifierKind, Identifiers, Source};
 use proto::model::import::ImportChange;
+use proto::model::ticket_move::AddressChange;
 use proto::peer::search::Standing;
 use proto::version::Feature;
 use sha2::{Digest, Sha256};
@@ -103,6 +105,10 @@ impl Edit {
 impl Session {
     fn is_on_channel(&self) -> bool {
         !self.about.channel.is_visitor_selectable() && self.link.get().is_some()
+    }
+
+    fn email_address(&self) -> Option<String> {
+        self.detail(EMAIL).map(|address| address.trim_ascii().to_ascii_lowercase())
     }
 
     /// Whether no visitor has used this session, so that its own attributes come from the site.
@@ -224,6 +230,7 @@ pub(crate) struct Watched {
     session: SessionId,
     before: Identifiers,
     former: Vec<Held>,
+    address: Option<String>,
     edit: Edit,
 }
 
@@ -253,9 +260,9 @@ impl Shard {
             return Ok(None);
         };
         let unedited = Edit::default();
-        let read = |session: &Session| (session.identifiers(&unedited), session.held_identifiers(&unedited));
-        let (before, former) = self.with_session(rows, session, read)?.unwrap_or_default();
-        Ok(Some(Watched { session, before, former, edit: Edit::of(command) }))
+        let read = |one: &Session| (one.identifiers(&unedited), one.held_identifiers(&unedited), one.email_address());
+        let (before, former, address) = self.with_session(rows, session, read)?.unwrap_or_default();
+        Ok(Some(Watched { session, before, former, address, edit: Edit::of(command) }))
     }
 
     /// Mails the identifiers if the command has changed them.
@@ -265,19 +272,39 @@ impl Shard {
         watched: Watched,
         reply: &Reply,
     ) -> Result<(), ApplyError> {
-        let Watched { session, before, former, mut edit } = watched;
+        let Watched { session, before, former, address, mut edit } = watched;
         if !matches!(reply, Reply::Done | Reply::Sent { dup: false, .. }) {
             edit.entered.clear();
         }
         let revoked = self.with_session(rows, session, |one| one.revoked(rows, session, &edit, &former))?;
         edit.revoked = revoked.transpose()?.unwrap_or_default();
         self.report_unless(rows, session, &edit, Some(&before))?;
+        if let Some(address) = address {
+            self.follow_address(rows, session, &edit, address)?;
+        }
         if edit.revoked.is_empty() {
             return Ok(());
         }
         // The first report left these out, so that the directory forgets their trust. The second lists them as typed.
         edit.revoked.clear();
         self.report_unless(rows, session, &edit, Some(&Identifiers::default()))
+    }
+
+    /// If the session's address is no longer `before`, its failed emails and its threads use the new one.
+    fn follow_address(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        edit: &Edit,
+        before: String,
+    ) -> Result<(), ApplyError> {
+        let read = |session: &Session| {
+            let after = session.email_address().filter(|after| *after != before)?;
+            Some((session.site, session.identifiers(edit), after))
+        };
+        let Some((site, identifiers, after)) = self.with_session(rows, id, read)?.flatten() else { return Ok(()) };
+        self.report_address(site, id, &identifiers, AddressChange { before, after });
+        self.retry_missed_emails(rows, id)
     }
 
     fn report_unless(

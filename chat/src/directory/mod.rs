@@ -3,6 +3,7 @@
 //! Invariant: a session has one root, and a link never joins two user IDs. A link changes nothing in a session except
 //! its block, so it never widens what a visitor can read.
 
+mod addresses;
 pub(crate) mod counts;
 mod identifiers;
 mod links;

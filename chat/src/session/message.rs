@@ -238,6 +238,9 @@ impl Shard {
                     Party::Agent(agent) => session.on_answer(work, agent, sent.seq, &people),
                     Party::System | Party::Bot(_) => {}
                 }
+                if matches!(from, Party::Visitor | Party::Agent(_)) {
+                    session.clear_unemailed(work);
+                }
                 Vec::new()
             }
         };

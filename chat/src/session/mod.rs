@@ -52,6 +52,7 @@ mod ticket_notes;
 pub(crate) mod ticket_state;
 pub(crate) mod turn;
 mod undelivered;
+mod unemailed;
 pub(crate) mod unread;
 mod verification;
 pub(crate) mod visitor_facts;

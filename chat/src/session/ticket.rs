@@ -43,6 +43,8 @@ pub struct Ticket {
     pub awaiting: Vec<String>,
     /// Whether it is a live chat whose visitor is gone.
     pub has_left: bool,
+    /// Whether the visitor wants no emails about missed messages.
+    pub is_unsubscribed: bool,
 }
 
 impl Shard {
@@ -50,6 +52,7 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn ticket(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<Ticket>, ApplyError> {
+        let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let ticket = |session: &Session| {
             // A merged session has left the lists, but its number must still lead somewhere.
             let has_moved = session.merged_into.is_some() && session.conversations > 0 && !session.is_forgotten();
@@ -66,6 +69,7 @@ impl Shard {
                 merge_sources: session.merge_sources().iter().map(|source| source.session).collect(),
                 awaiting: session.awaiting(),
                 has_left: session.has_left(),
+                is_unsubscribed,
                 is_unread: session.is_marked_unread(),
                 undelivered: session.undelivered().map(str::to_owned),
             })

@@ -416,6 +416,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         // A merged thread reopens unless its target lists it, and the directory follows each thread's parent. Signing in
         // is recovered like `Merged`.
         Mail::Ticket { .. } | Mail::Continued { .. } => {}
+        // The user's threads keep the earlier address.
+        Mail::Readdress { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

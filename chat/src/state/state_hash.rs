@@ -219,6 +219,7 @@ impl Journal {
             | Mail::Linked { .. }
             | Mail::Ticket { .. }
             | Mail::Continued { .. }
+            | Mail::Readdress { .. }
             | Mail::Erased { .. }
             | Mail::ScanMerges { .. }
             | Mail::ReviewMerge { .. }
@@ -275,6 +276,7 @@ impl Journal {
             | Mail::Linked { .. }
             | Mail::Ticket { .. }
             | Mail::Continued { .. }
+            | Mail::Readdress { .. }
             | Mail::Encrypted { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }

@@ -18,6 +18,7 @@ mod directory;
 mod directory_addresses;
 mod directory_restore;
 mod dry_run;
+mod email_failures;
 mod emails;
 mod encrypted;
 mod erase;

@@ -5,7 +5,7 @@ use crate::ids::{AgentId, SessionId, SiteId, TeamId};
 use crate::model::desk::{About, RoutingRequest, SeatState};
 use crate::model::directory::Identifiers;
 use crate::model::ownership::{Load, OwnerRequest};
-use crate::model::ticket_move::{Continuation, TicketMessage};
+use crate::model::ticket_move::{AddressChange, Continuation, TicketMessage};
 use crate::placement::Target;
 use bincode::{Decode, Encode};
 
@@ -103,6 +103,8 @@ pub enum Mail {
         before: Box<RoutingRequest>,
         after: Box<RoutingRequest>,
     },
+    /// Session to desk: pass a user's new address to their threads, from `next` on. Since version 6.
+    Readdress { site: SiteId, session: SessionId, change: Box<AddressChange>, next: SessionId },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -171,6 +173,7 @@ impl Mail {
             | Mail::ReviewMerge { site, .. }
             | Mail::Load { site, .. }
             | Mail::Continued { site, .. }
+            | Mail::Readdress { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }

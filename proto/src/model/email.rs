@@ -3,7 +3,7 @@
 
 use crate::ids::{SessionId, SiteId};
 use crate::log::command::SecretBytes;
-use crate::version::VERSION_FIRST;
+use crate::version::{Feature, VERSION_FIRST};
 use bincode::{Decode, Encode};
 
 /// Whether and how a site sends e-mails.
@@ -190,12 +190,20 @@ pub enum EmailChange {
         address: String,
         proof: SecretBytes,
     },
+    /// A mail server has returned the e-mail about the missed messages from `first` on. Idempotent. Version 6.
+    Bounced {
+        session: SessionId,
+        site: SiteId,
+        first: u64,
+        reason: String,
+    },
 }
 
 impl EmailChange {
     /// The version that introduced this change.
     pub fn version(&self) -> u16 {
         match self {
+            EmailChange::Bounced { .. } => Feature::ChatBounces.since(),
             EmailChange::RequestPartialTranscript { .. } | EmailChange::Confirm { .. } => 2,
             EmailChange::Results(results)
                 if results
@@ -220,6 +228,7 @@ impl EmailChange {
             EmailChange::RequestTranscript { session, .. }
             | EmailChange::RequestPartialTranscript { session, .. }
             | EmailChange::Confirm { session, .. }
+            | EmailChange::Bounced { session, .. }
             | EmailChange::Unsubscribe { session, .. }
             | EmailChange::Retry { session, .. }
             | EmailChange::Discard { session, .. } => Some(*session),

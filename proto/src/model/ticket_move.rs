@@ -26,6 +26,15 @@ pub enum TicketMessage {
     Customer { parent: SessionId, contact: Option<EmailAddress> },
     /// Target to source: `earlier`, which listed the source, was merged into the sender.
     NewTarget { earlier: SessionId },
+    /// Directory to thread: its parent, a user, has another email address.
+    Address(AddressChange),
+}
+
+/// A user's earlier and new email address, in lower case.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AddressChange {
+    pub before: String,
+    pub after: String,
 }
 
 /// The content of `Mail::Continued`.

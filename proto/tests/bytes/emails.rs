@@ -170,3 +170,8 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
 pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
     (vec(email(), 0..4), any::<u64>()).prop_map(|(emails, total)| ShardReply::Emails { emails, total })
 }
+
+pub fn bounced_sample() -> (&'static str, Command) {
+    let change = EmailChange::Bounced { session: SESSION, site: SITE, first: 7, reason: "550".into() };
+    ("email bounced", Command::Email { change })
+}

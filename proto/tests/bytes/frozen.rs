@@ -42,10 +42,11 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(samples::parties().len(), variants_of::<Party>());
     // Nine commands have one sample for each variant of a nested enum. Subtract the extra samples.
     let archive_changes = [archive::commands(), vec![archive::confirm_used_sample()]].concat().len();
+    let email_changes = [emails::command_samples(), vec![emails::bounced_sample()]].concat().len();
     let more = webhooks::commands().len()
         + audit::command_samples().len()
         + archive_changes
-        + emails::command_samples().len()
+        + email_changes
         + accounts::agent_commands().len()
         + super::customers::changes().len()
         + variants_of::<proto::model::channel::ChannelChange>()
@@ -60,7 +61,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(audit::command_samples().len(), variants_of::<AuditPhase>());
     assert_eq!(webhooks::commands().len(), variants_of::<WebhookChange>());
     assert_eq!(archive_changes, variants_of::<ArchiveChange>());
-    assert_eq!(emails::command_samples().len(), variants_of::<EmailChange>());
+    assert_eq!(email_changes, variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());
     assert_eq!(samples::mails().len(), variants_of::<Mail>());

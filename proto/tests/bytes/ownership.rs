@@ -8,7 +8,7 @@ use proto::model::desk::RoutingRequest;
 use proto::model::directory::DirectoryChange;
 use proto::model::ownership::{Load, OwnerRequest, OwnershipChange, OwnershipRules};
 use proto::model::thread::{EmailAddress, ThreadChange, ThreadOrigin};
-use proto::model::ticket_move::{Continuation, NewCustomer, TicketMessage};
+use proto::model::ticket_move::{AddressChange, Continuation, NewCustomer, TicketMessage};
 
 const AGENT: AgentId = AgentId(300);
 const OTHER: SessionId = SessionId(301);
@@ -68,6 +68,11 @@ pub fn mail_samples() -> Vec<(&'static str, Mail)> {
         ("ticket", Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message: Box::new(message) }),
         ("continued", Mail::Continued { site: SITE, continuation: Box::new(continuation) }),
     ]
+}
+
+pub fn readdress_mail() -> (&'static str, Mail) {
+    let change = Box::new(AddressChange { before: "a@a.org".into(), after: "b@a.org".into() });
+    ("readdress", Mail::Readdress { site: SITE, session: SESSION, change, next: OTHER })
 }
 
 #[test]

@@ -108,6 +108,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::ownership::command_samples());
     commands.extend(super::automatic::command_samples());
     commands.extend(super::customers::samples_of(|version| version == 6));
+    commands.push(emails::bounced_sample());
     commands
 }
 
@@ -258,7 +259,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
     ]
     .into_iter()
     .chain(super::ownership::mail_samples())
-    .chain([super::tickets::rematch()])
+    .chain([super::tickets::rematch(), super::ownership::readdress_mail()])
     .collect()
 }
 

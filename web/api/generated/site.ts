@@ -2497,6 +2497,7 @@ export interface components {
             readonly turn?: components["schemas"]["TicketTurn"] | null;
             readonly undelivered?: string | null;
             readonly unread: boolean;
+            readonly unsubscribed?: boolean;
             readonly visitor_left?: boolean;
             readonly waiting: boolean;
         };

@@ -14,7 +14,6 @@ import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import { hasRecipient } from '../desk/envelope.ts'
-import { factOf } from '../desk/inbox-row.ts'
 import { isEmailTicket, needsReopening } from '../desk/ownership.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
@@ -394,7 +393,7 @@ export function Composer({ conversation, state, name, onCanned }: ComposerProps)
           hasFields={isEmail && composer.hasEmailFields}
         />
       )}
-      {!link && !isNote && state.view && factOf(state.view, 'email') && <MissedReplyWarning state={state} />}
+      {!link && !isNote && state.view && <MissedReplyWarning state={state} view={state.view} />}
       <div
         ref={frame}
         class={isEmailThread ? `email-composer ${isNote ? 'private' : ''} ${isIdle ? 'is-idle' : ''}` : 'chat-composer'}

@@ -15,6 +15,13 @@ export const channelsEn = {
   'reply_window.too_long': 'This text needs more messages than are left. Shorten it before sending.',
   'reply_window.not_emailed':
     "The visitor has left, and this reply won't be emailed. They see it only if they return. An admin can set up email notifications.",
+  'reply_window.no_address':
+    'The visitor has left without giving an email address. They see replies only if they return.',
+  'reply_window.unsubscribed':
+    'The visitor has left, and has unsubscribed from emails. They see replies only if they return.',
+  'reply_window.unconfirmed': 'The visitor has left. They get replies by email after they confirm their address.',
+  'reply_window.email_failed':
+    "The last reply couldn't be emailed. If the visitor's address is wrong, correct it, and the reply is sent again.",
   'template.choose': 'Choose a template',
   'template.send': 'Send follow-up template',
   'template.sent': 'The template can be sent once a day. See the conversation for its status.',

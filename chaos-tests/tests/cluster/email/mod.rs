@@ -3,6 +3,7 @@
 
 /// Single sign-on, account resets, and notifications of account changes.
 mod account_access;
+mod chat_bounces;
 pub mod imap;
 pub mod inbound_mail;
 /// Emails that start a conversation.
@@ -295,6 +296,8 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     mail.ann.client.send(marker, "a later one").await?;
     mail.wait_for_emails("marker@example.com", 1).await?;
     ensure!(mail.accepted_for("goes@example.com")?.len() == 2, "an email was sent after unsubscribing");
+    let page = mail.call_ok("GET", &format!("/v1/tickets?sessions={left_session}"), None).await?;
+    ensure!(page["tickets"][0]["unsubscribed"] == true, "{page}");
     Ok(())
 }
 

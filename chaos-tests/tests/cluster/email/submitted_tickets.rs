@@ -154,6 +154,20 @@ async fn submitted_ticket_stays_with_its_user_whose_address_is_shared_or_changes
     let mut own = numbers(&mail, "&user=17").await?;
     own.sort_unstable();
     ensure!(own == [1, 3], "{own:?}");
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "form", &["conversations:write"]).await?;
+    // Replies follow the user, and the other user's ticket keeps the shared address.
+    for (number, address) in [(1, "mia@new.example"), (2, MIA)] {
+        let found = mail.call_ok("GET", &format!("/v1/tickets?number={number}"), None).await?;
+        let path = format!("/v1/conversations/{}", found["tickets"][0]["session"].as_str().context("no session")?);
+        wait::until("the ticket has its user's address", DEFAULT_TIMEOUT, async || {
+            (mail.call_ok("GET", &path, None).await.ok()?["link"]["address"] == address).then_some(())
+        })
+        .await?;
+        let reply = json!({ "text": "We will replace it." });
+        call_ok(&mail.cluster, &key, "POST", &format!("{path}/events"), Some(reply)).await?;
+        let sent = async || mail.server.accepted().get(number - 1).cloned();
+        ensure!(wait::until("the reply is emailed", EMAIL_TIMEOUT, sent).await?.to == [address]);
+    }
 
     let customer = moved["customer"].as_str().context("no customer")?;
     mail.call_ok("DELETE", &format!("/v1/customers/{customer}"), None).await?;

@@ -1,6 +1,7 @@
 //! Marks the messages of an email that bounced as failed.
 //! Invariant: only a bounce with the exact Message-ID counts, which a stranger cannot guess.
 
+use super::chat_bounce::ChatBounce;
 use super::context::history_page;
 use super::delivery::add_note;
 use super::intake::Arrival;
@@ -22,7 +23,10 @@ const BOUNCE_SCAN_MAX: u64 = 10_000;
 /// A temporary failure: deliver the report again.
 pub(super) async fn apply(host: &impl Host, account: &Account, report: &Report, cid: &str) -> Result<Arrival, Error> {
     let outcomes = match report {
-        Report::Bounce(bounce) => mark_failed(host, account, bounce).await?,
+        Report::Bounce(bounce) => match ChatBounce::of(bounce) {
+            Some(bounce) => bounce.record(host, account.site).await?.then(Vec::new),
+            None => mark_failed(host, account, bounce).await?,
+        },
         Report::Unmatched => None,
         Report::Notice => {
             let reason = "this email is a mail system's notice, such as a delay or a receipt";

@@ -9,6 +9,7 @@ mod authentication;
 pub mod backlog;
 mod bounce;
 mod charset;
+mod chat_bounce;
 mod comparison;
 mod contact;
 mod context;
@@ -52,6 +53,7 @@ mod tnef;
 mod wrapped_credentials;
 
 pub use answered::{Answered, late_recipients};
+pub use chat_bounce::ChatBounce;
 pub use delivery::{Conversation, DEVICE, Stored, deliver, note_automatic, redirect};
 pub use echo::{accept_sent, own_id};
 pub use erased_recipients::{erased_address_id, is_erased_since, take_erased};

@@ -1,14 +1,16 @@
 //! Tests merging threads and changing a thread's customer, with their races.
 
 use super::*;
-use crate::email::change_customer;
 use crate::email::placement::read_pins;
+use crate::email::{Submission, TicketIntake, change_customer};
 use chat::{Ticket, Turn};
+use proto::ids::VisitorId;
 use proto::model::directory::DirectoryChange;
 use proto::model::thread::EmailAddress;
 use proto::model::ticket::{Priority, TicketChange};
 
 const BOSS: &str = "boss@shop.example";
+const USER: SessionId = SessionId(9);
 
 impl Desk {
     fn with_moves() -> Desk {
@@ -362,5 +364,50 @@ fn released_email_from_the_mailbox_is_answered_only_to_its_new_customer() {
 
         desk.give_to(session, Vec::new(), MIA).unwrap();
         assert_eq!(desk.reply(session, "rest").1, [MIA]);
+    }
+}
+
+impl Desk {
+    /// Sets an attribute of the user with the session `USER`, as an API key does.
+    fn set_user(&self, values: &[(&str, &str)]) {
+        let values = values.iter().map(|(name, value)| ((*name).to_owned(), Some((*value).to_owned()))).collect();
+        let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(VisitorId(9)), values });
+        self.host.apply(Command::Customer { session: USER, site: self.account.site, change }).unwrap();
+        self.deliver_mail();
+    }
+
+    fn submit_for_user(&self, key: &str, address: &str) -> SessionId {
+        let intake = TicketIntake::new(&self.host, &self.account, key, key);
+        let contact = EmailAddress { address: address.to_owned(), name: "Mia".into() };
+        let (subject, text) = ("Order 7".to_owned(), "Where is it?".to_owned());
+        ready(intake.store(Submission { contact, user: Some(USER), subject, text, files: Vec::new() })).unwrap();
+        intake.session()
+    }
+}
+
+#[test]
+fn users_tickets_follow_their_address_but_other_threads_do_not() {
+    let desk = Desk::with_moves();
+    desk.set_user(&[("user", "17"), ("email", MIA)]);
+    let (own, elsewhere) = (desk.submit_for_user("a", MIA), desk.submit_for_user("b", NOA));
+    let emailed = desk.receive(email(MIA, 1, "", "My door"));
+    desk.set_user(&[("email", "Mia@New.example")]);
+    assert!(desk.is_owed(own));
+    assert_eq!(desk.root_of(own), USER);
+    assert_eq!(desk.reply(own, "rest").1, ["mia@new.example"]);
+    assert_eq!(desk.reply(elsewhere, "rest").1, [NOA]);
+    assert_eq!(desk.reply(emailed, "rest").1, [MIA]);
+}
+
+#[test]
+fn users_tickets_follow_their_address_beyond_one_page() {
+    let desk = Desk::with_moves();
+    desk.set_user(&[("user", "17"), ("email", MIA)]);
+    let keys = 0..=chat::limits::DIRECTORY_PAGE_MAX;
+    let tickets: Vec<SessionId> = keys.map(|key| desk.submit_for_user(&key.to_string(), MIA)).collect();
+    desk.set_user(&[("email", NOA)]);
+    for ticket in tickets {
+        let view = desk.host.read(|shard, rows| shard.session(rows, ticket)).unwrap().unwrap();
+        assert_eq!(view.link.unwrap().to.address, NOA);
     }
 }

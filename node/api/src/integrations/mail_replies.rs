@@ -6,8 +6,8 @@ use actix_web::http::header::CONTENT_LENGTH;
 use actix_web::web::{Bytes, Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
 use channels::email::{
-    Arrival, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email, note_automatic,
-    read, redirect,
+    Arrival, ChatBounce, Conversation, Received, Reply, SentText, Stored, Wrapping, deliver, extract_raw_email,
+    note_automatic, read, redirect,
 };
 use futures_util::StreamExt;
 use host::{Error, Host};
@@ -103,7 +103,13 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
         return view_of(arrival);
     }
     let in_mailbox = Box::pin(node_channels::email::receive_redirected(app, site, raw.clone()));
-    let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
+    let (bounce, received) = host.parse(move || (ChatBounce::read(&raw), read(raw, &Wrapping::None))).await?;
+    if let Some(bounce) = bounce
+        && Box::pin(bounce.record(&host, site)).await?
+    {
+        return view_of(Arrival::Bounce(Vec::new()));
+    }
+    let reply = match received? {
         Received::Reply(reply) => reply,
         Received::Automatic(header, reply) => {
             let reason = format!("the header {header} marks this email as automatic");

@@ -64,6 +64,9 @@ pub struct TicketView {
     /// Whether it is a live chat whose visitor has been gone for two minutes, so that it counts as a ticket.
     #[serde(default)]
     pub visitor_left: bool,
+    /// Whether the visitor has unsubscribed from emails about missed chat messages.
+    #[serde(default)]
+    pub unsubscribed: bool,
     /// The name of the email's channel account.
     #[serde(default)]
     pub mailbox: Option<String>,
@@ -143,6 +146,7 @@ impl TicketView {
             merge_sources: ticket.merge_sources,
             awaiting: ticket.awaiting,
             visitor_left: ticket.has_left,
+            unsubscribed: ticket.is_unsubscribed,
             mailbox: None,
             resolved_by: None,
             state: None,

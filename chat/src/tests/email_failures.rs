@@ -1,0 +1,139 @@
+//! Tests how a chat returns to agents when their reply cannot be emailed.
+
+use super::world::*;
+use crate::limits::EMAILS_MAX;
+use crate::{Rejection, Reply, Turn};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{Command, Party};
+use proto::model::customer::CustomerChange;
+use proto::model::email::*;
+use proto::model::ticket::TicketChange;
+
+const ANN: Party = Party::Agent(AgentId(4));
+const TYPO: &str = "mia@hmoe.example";
+
+fn run(world: &mut World, command: Command) -> Reply {
+    let reply = world.reply(command);
+    assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
+    world.deliver_all();
+    world.checkpoint_and_evict();
+    reply
+}
+
+fn set_address(address: &str) -> Command {
+    let values = vec![("email".to_owned(), Some(address.to_owned()))];
+    let change = Box::new(CustomerChange::Set { by: ANN, create: None, values });
+    Command::Customer { session: session(1), site: SITE, change }
+}
+
+/// Ann has Mia's chat, in which `author` has replied. Returns the reply's seq.
+fn answered(version: u16, author: Party) -> (World, u64) {
+    let mut world = World::single_shard();
+    for command in [Command::SetShardVersion { version }, Command::Tick, login(4), presence(4, true), open(1)] {
+        run(&mut world, command);
+    }
+    run(&mut world, set_address(TYPO));
+    run(&mut world, say(1, Party::Visitor, 1, "hi"));
+    let Reply::Sent { seq, .. } = run(&mut world, say(1, author, 1, "hello")) else { panic!("not sent") };
+    (world, seq)
+}
+
+fn emails(world: &mut World) -> Vec<Email> {
+    world.shard.emails(&world.rows, SITE, EMAILS_MAX).unwrap().0
+}
+
+fn stages(world: &mut World) -> Vec<EmailStage> {
+    emails(world).iter().map(|email| email.stage).collect()
+}
+
+/// Queues the email about the message at `seq`, and logs the result of its first attempt.
+fn attempt(world: &mut World, seq: u64, delivery_outcome: EmailOutcome) {
+    let found = vec![EmailCandidate { site: SITE, session: session(1), kind: EmailKind::Missed, seq, due_ms: 0 }];
+    let step = EmailStep { version: 0, after: 0, missed: 0, found };
+    run(world, Command::Email { change: EmailChange::Step(Box::new(step)) });
+    let Email { session, kind, number, tries, .. } = emails(world)[0];
+    let result = EmailResult { session, kind, number, tries, delivery_outcome };
+    run(world, Command::Email { change: EmailChange::Results(vec![result]) });
+}
+
+fn rejected() -> EmailOutcome {
+    EmailOutcome::Dead { reason: "550 no such user".into(), due_ms: u64::MAX }
+}
+
+fn bounce(site: SiteId, first: u64) -> Command {
+    Command::Email { change: EmailChange::Bounced { session: session(1), site, first, reason: "550".into() } }
+}
+
+/// Returns whether Ann has the chat and owes an answer, and the recipient that is marked as undelivered.
+fn state(world: &World) -> (bool, Option<String>) {
+    let has_it = world.shard.with_session(&world.rows, session(1), |one| one.check_write_access(ANN).is_none());
+    let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();
+    assert_eq!(ticket.conversation, 1);
+    (has_it.unwrap().unwrap() && matches!(ticket.turn, Turn::Owed { .. }), ticket.undelivered)
+}
+
+#[test]
+fn failed_email_returns_the_chat_and_is_sent_to_a_corrected_address() {
+    let awaiting = EmailOutcome::ConfirmationRequested { due_ms: u64::MAX };
+    for outcome in [rejected(), EmailOutcome::Finished, awaiting] {
+        let (mut world, seq) = answered(6, ANN);
+        run(&mut world, close(1, ANN));
+        attempt(&mut world, seq, outcome.clone());
+        if outcome != rejected() {
+            assert_eq!(state(&world), (false, None));
+            run(&mut world, bounce(SITE, seq));
+        }
+        assert_eq!(state(&world), (true, Some(TYPO.into())), "{outcome:?}");
+        assert_eq!(stages(&mut world), [EmailStage::Dead]);
+
+        run(&mut world, set_address("mia@home.example"));
+        assert_eq!(state(&world).1, None);
+        let email = emails(&mut world).remove(0);
+        assert_eq!((email.stage, email.first), (EmailStage::Sealed, seq));
+        assert_ne!(email.reason, AWAITING_CONFIRMATION_TEXT);
+    }
+}
+
+#[test]
+fn repeated_bounce_is_ignored_and_later_ones_share_one_email() {
+    let (mut world, seq) = answered(6, ANN);
+    run(&mut world, bounce(SITE, seq));
+    run(&mut world, close(1, ANN));
+    run(&mut world, bounce(SITE, seq));
+    assert_eq!(state(&world), (false, Some(TYPO.into())));
+
+    let (mut world, seq) = answered(6, ANN);
+    run(&mut world, bounce(SITE, seq));
+    let Reply::Sent { seq: again, .. } = run(&mut world, say(1, ANN, 2, "again")) else { panic!("not sent") };
+    assert_eq!(state(&world), (false, None));
+    run(&mut world, bounce(SITE, again));
+    assert_eq!(state(&world), (true, Some(TYPO.into())));
+    let emails = emails(&mut world);
+    assert!(matches!(&emails[..], [email] if email.first == seq && email.upto >= again), "{emails:?}");
+}
+
+#[test]
+fn failed_email_leaves_the_chat_alone_if_no_agents_reply_is_unread() {
+    let spam =
+        Command::Ticket { session: session(1), site: SITE, by: ANN, open: Some(1), change: TicketChange::Spam(true) };
+    let answer = say(1, Party::Visitor, 2, "thanks");
+    let block = Command::Block { session: session(1), until_ms: Some(u64::MAX >> 1) };
+    for (version, author, next) in
+        [(6, Party::System, Command::Tick), (5, ANN, Command::Tick), (6, ANN, spam), (6, ANN, answer), (6, ANN, block)]
+    {
+        let (mut world, seq) = answered(version, author);
+        run(&mut world, next.clone());
+        world.apply(close(1, Party::System));
+        attempt(&mut world, seq, rejected());
+        assert_eq!(state(&world), (false, None), "{version} {author:?} {next:?}");
+    }
+}
+
+#[test]
+fn bounce_for_another_site_or_an_unknown_message_is_refused() {
+    let (mut world, seq) = answered(6, ANN);
+    for command in [bounce(SiteId(9), seq), bounce(SITE, 0), bounce(SITE, u64::MAX)] {
+        assert_eq!(world.reply(command), Reply::Rejected(Rejection::UnknownSession));
+    }
+    assert_eq!((state(&world), stages(&mut world)), ((false, None), Vec::new()));
+}
