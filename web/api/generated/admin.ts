@@ -1007,6 +1007,9 @@ export interface components {
             about: "task_panics";
             count: number;
             names: string[];
+        } | {
+            about: "archive_unavailable";
+            why: string;
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

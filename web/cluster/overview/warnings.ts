@@ -73,6 +73,8 @@ function describeCause(cause: WarningCause, t: ClusterTranslator): string | unde
       return t('warning.erasure_overdue', { node, time: formatSpan(t, cause.age_ms) })
     case 'archive_key_missing':
       return t('warning.archive_key_missing', { node, nodes: joinWithAnd(t, cause.nodes) })
+    case 'archive_unavailable':
+      return t('warning.archive_unavailable', { node, why: cause.why })
     case 'encryption_stalled':
       return t('warning.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':

@@ -55,6 +55,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.erasure_overdue':
     '{time}前删除的数据仍在 {node} 的磁盘上。请检查该节点的剩余空间和负载，并确认所有节点都在运行',
   'warning.archive_key_missing': '{node} 已暂停归档。请使用相同的主密钥启动 {nodes}，否则无法读取加密的归档对象',
+  'warning.archive_unavailable': '{node} 无法访问归档存储（{why}），已归档的对话和文件暂时无法读取',
   'warning.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
   'warning.copied_directory':
     '{node} 从复制的数据目录启动，追上其他节点后才会参与投票。请启动所有已停止的节点。如果某个节点已永久丢失，请删除 {node} 数据目录中的 origin 文件并重启该节点；若复制的数据已过时，此操作可能丢失已确认的消息',

@@ -235,6 +235,11 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
         });
         ensure!(status.await? == 503);
     }
+    let is_reported = async || {
+        let status = desk.cluster.command(&["status"], "").await.ok()?;
+        Some(status.starts_with("DEGRADED") && status.contains("the archive is unavailable"))
+    };
+    wait::until("the status shows the outage", DEFAULT_TIMEOUT, async || is_reported().await?.then_some(())).await?;
     // Sending still works, both in an open conversation and in an archived one.
     let (open_session, _, visitor) = &desk.chats[CLOSED_CHATS];
     visitor.client.send(*open_session, "still here").await?;
@@ -259,7 +264,7 @@ async fn archive_outage_fails_reads_but_not_sends_or_erasure() -> anyhow::Result
         desk.read(3, 5).await.ok().flatten()
     });
     ensure!(read.await?[0].contains("parcel 5 of secret5"));
-    Ok(())
+    wait::until("the warning is cleared", DEFAULT_TIMEOUT, async || (!is_reported().await?).then_some(())).await
 }
 
 #[tokio::test]

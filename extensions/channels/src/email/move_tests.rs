@@ -379,7 +379,8 @@ impl Desk {
     fn submit_for_user(&self, key: &str, address: &str) -> SessionId {
         let intake = TicketIntake::new(&self.host, &self.account, key, key);
         let contact = EmailAddress { address: address.to_owned(), name: "Mia".into() };
-        let (subject, text) = ("Order 7".to_owned(), "Where is it?".to_owned());
+        let subject = "Order 7".to_owned();
+        let text = "Where is it?".to_owned();
         ready(intake.store(Submission { contact, user: Some(USER), subject, text, files: Vec::new() })).unwrap();
         intake.session()
     }
@@ -389,7 +390,8 @@ impl Desk {
 fn users_tickets_follow_their_address_but_other_threads_do_not() {
     let desk = Desk::with_moves();
     desk.set_user(&[("user", "17"), ("email", MIA)]);
-    let (own, elsewhere) = (desk.submit_for_user("a", MIA), desk.submit_for_user("b", NOA));
+    let own = desk.submit_for_user("a", MIA);
+    let elsewhere = desk.submit_for_user("b", NOA);
     let emailed = desk.receive(email(MIA, 1, "", "My door"));
     desk.set_user(&[("email", "Mia@New.example")]);
     assert!(desk.is_owed(own));

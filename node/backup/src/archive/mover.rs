@@ -18,6 +18,7 @@ use futures_util::StreamExt;
 use node_base::isolation;
 use node_base::node_handle::NodeHandle;
 use node_base::supervisor::next_turn;
+use node_base::telemetry::warnings::{self, Warning};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{Command, Event};
 use proto::model::archive::{ArchiveChange, ArchivedRange};
@@ -30,6 +31,8 @@ use std::time::{Duration, Instant};
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archive's marker is checked when there is nothing to move.
 const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// The delay of the first check, and of the next one after a failure.
+const MARKER_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The maximum number of sessions that are moved concurrently.
 const MOVES_MAX: usize = 8;
 /// A session with this many archived ranges is reported. Archiving stops at half of `ARCHIVE_RANGES_MAX`.
@@ -71,7 +74,7 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
     }
     let mut rounds: HashMap<ShardId, ShardProgress> = HashMap::new();
     let mut inherited = InheritedObjects::default();
-    let mut marker_checked_at = Instant::now();
+    let mut next_marker_check = Instant::now() + MARKER_RETRY_INTERVAL;
     while let Some(handle) = next_turn(&handle, CHECK_INTERVAL).await {
         let Some(node) = handle.node().filter(|_| !isolation::is_active()) else { continue };
         let rules = rules(&node, day);
@@ -91,13 +94,20 @@ pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duratio
             }
         }
         // This reports an unavailable archive early, before anything has to be moved.
-        if !rules.is_empty() && !led.is_empty() && marker_checked_at.elapsed() >= MARKER_CHECK_INTERVAL {
-            marker_checked_at = Instant::now();
-            if let Err(error) = pass.gate.pass().await {
-                tracing::warn!(%error, "the archive is unavailable");
-            }
+        if rules.is_empty() || led.is_empty() {
+            warnings::clear(is_archive_warning);
+        } else if Instant::now() >= next_marker_check {
+            let failure = pass.gate.pass().await.err();
+            let pause = if failure.is_some() { MARKER_RETRY_INTERVAL } else { MARKER_CHECK_INTERVAL };
+            next_marker_check = Instant::now() + pause;
+            let warning = failure.map(|error| Warning::ArchiveUnavailable { why: error.to_string() });
+            warnings::update(warning, is_archive_warning, "the archive is available again");
         }
     }
+}
+
+fn is_archive_warning(warning: &Warning) -> bool {
+    matches!(warning, Warning::ArchiveUnavailable { .. })
 }
 
 /// The settings of the sites that archive or delete old events or files.

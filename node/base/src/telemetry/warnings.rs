@@ -160,6 +160,8 @@ pub enum Warning {
         /// The number of their panics.
         count: u64,
     },
+    /// The node cannot use the archive.
+    ArchiveUnavailable { why: String },
 }
 
 impl fmt::Display for Warning {
@@ -219,6 +221,7 @@ impl fmt::Display for Warning {
             Warning::ErasureOverdue { age_ms } => write_erasure_overdue(out, *age_ms),
             Warning::EncryptionStalled { why } => write!(out, "{ENCRYPTION_STALLED}: {why}"),
             Warning::ArchiveKeyMissing { nodes } => write!(out, "{ARCHIVE_KEY_MISSING}: {}", names(nodes)),
+            Warning::ArchiveUnavailable { why } => write!(out, "{ARCHIVE_UNAVAILABLE}: {why}"),
             Warning::AlertTargets { names } => write!(
                 out,
                 "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
@@ -245,6 +248,7 @@ impl fmt::Display for Warning {
 }
 
 const ENCRYPTION_STALLED: &str = "encryption at rest cannot finish its work and will try again";
+const ARCHIVE_UNAVAILABLE: &str = "the archive is unavailable, so its conversations and files cannot be read";
 const ARCHIVE_KEY_MISSING: &str =
     "archiving is paused until these nodes run with this node's master key, which they need to read encrypted objects";
 const HTTPS_MISSING: &str =
