@@ -1,4 +1,5 @@
 // Checks that an agent's text reaches the intended customer exactly once, as a reply or a note as intended.
+import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { TestAgent } from './agent.ts'
@@ -281,6 +282,23 @@ test.each([
 })
 
 // This test revokes the token that the others use, so it comes last.
+test('the composer warns that a visitor without an address has left', async () => {
+  const { chat } = await open('Una')
+  chat.stop()
+  await page.getByText('The visitor has left without giving an email address').waitFor({ timeout: 30_000 })
+})
+
+test('a chat still shows its question after the visitor signs in', async () => {
+  const { secret } = (await site.api('PUT', 'identity-keys/page')) as { secret: string }
+  const { chat } = await open('Vic')
+  chat.send('Where is order 7?')
+  await page.locator('.message').getByText('Where is order 7?').waitFor()
+  const hash = createHmac('sha256', Buffer.from(secret, 'base64url')).update('u17').digest('hex')
+  await chat.identify({ hmac: { user: 'u17', hash } })
+  await page.locator(`#row-${chat.state.visitor?.session}`).click()
+  await page.getByRole('list', { name: 'Before the visitor was identified' }).getByText('Where is order 7?').waitFor()
+})
+
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {
   const kim = await open('Kim')
   await field().fill('Before the break')

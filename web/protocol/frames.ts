@@ -129,6 +129,8 @@ export interface SessionEvent {
   emoji?: string
   on?: boolean
   upto?: number
+  /** In `merged`: the session with the visitor's earlier messages. */
+  earlier?: string
   until?: number
   name?: string
   trigger?: string

@@ -240,9 +240,7 @@ impl Shard {
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
             EmailChange::Retry { session, number } => self.resolve_dead_email(rows, session, number, true),
             EmailChange::Discard { session, number } => self.resolve_dead_email(rows, session, number, false),
-            EmailChange::Bounced { session, site, first, reason } => {
-                self.email_bounced(rows, site, session, first, reason)
-            }
+            EmailChange::Bounced(bounced) => self.email_bounced(rows, *bounced),
         }
     }
 
@@ -251,7 +249,7 @@ impl Shard {
         self.emails.put(self.work.tick, email);
     }
 
-    fn remove_email(&mut self, key: EmailKey) {
+    pub(super) fn remove_email(&mut self, key: EmailKey) {
         self.work.journal.note_session(Note::Email, key.0, &[key.2]);
         self.emails.remove(self.work.tick, key);
     }
@@ -418,7 +416,7 @@ impl Shard {
         Ok(Reply::Done)
     }
 
-    pub(super) fn resolve_dead_email(
+    fn resolve_dead_email(
         &mut self,
         rows: &dyn Rows,
         session: SessionId,

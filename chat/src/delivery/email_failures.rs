@@ -1,30 +1,35 @@
-//! Handles the failure of an email about missed messages: the chat returns to agents, and the email is kept until its
-//! address is corrected.
+//! Handles the failure of an email about missed messages: the chat returns to agents, and a corrected address gets the
+//! unread replies.
 //! Invariant: bounces add at most one email to a session, because its visitor could forge them.
 
 use super::email::{UNDELIVERABLE_RETENTION_MS, new, sanitize_reason};
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Rejection, Reply};
-use crate::session;
+use crate::session::merge::EMAIL;
+use crate::session::{self, Session};
 use crate::state::rows::Rows;
-use proto::ids::{SessionId, SiteId};
-use proto::model::email::{Email, EmailKind, EmailStage};
+use proto::ids::SessionId;
+use proto::model::email::{AWAITING_CONFIRMATION_TEXT, BouncedEmail, Email, EmailKind, EmailStage};
 use proto::version::Feature;
 
 impl Shard {
     /// Applies `EmailChange::Bounced`.
-    pub(super) fn email_bounced(
-        &mut self,
-        rows: &dyn Rows,
-        site: SiteId,
-        id: SessionId,
-        first: u64,
-        reason: String,
-    ) -> Result<Reply, ApplyError> {
-        let head = self.with_session(rows, id, |session| (session.site == site).then(|| session.log.head()))?;
-        let Some(head) = head.flatten().filter(|head| (1..=*head).contains(&first)) else {
+    pub(super) fn email_bounced(&mut self, rows: &dyn Rows, bounced: BouncedEmail) -> Result<Reply, ApplyError> {
+        let BouncedEmail { session: id, site, first, to, is_confirmation, reason } = bounced;
+        let read = |session: &Session| {
+            let is_elsewhere =
+                !to.is_empty() && session.detail(EMAIL).is_none_or(|known| !known.eq_ignore_ascii_case(&to));
+            let is_outdated = is_elsewhere || is_confirmation && session.attribute(EMAIL).is_some();
+            (session.site == site).then(|| (session.log.head(), is_outdated))
+        };
+        let found = self.with_session(rows, id, read)?.flatten();
+        let Some((head, is_outdated)) = found.filter(|(head, _)| (1..=*head).contains(&first)) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
+        // The address has been corrected, which has queued another email.
+        if is_outdated {
+            return Ok(Reply::Done);
+        }
         let covers = |email: &Email| (email.first..=email.upto).contains(&first);
         let missed: Vec<Email> = self.missed_emails(id).collect();
         let dead = missed.iter().find(|email| email.stage == EmailStage::Dead);
@@ -56,23 +61,44 @@ impl Shard {
     ) -> Result<bool, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(false) };
-        let is_unread = session.has_unread_reply(rows, work, first)?;
+        let is_unread = session.unread_reply(rows, work, first)?.is_some();
         if is_unread {
             session.change().return_unemailed(work, &mut self.timers, reason);
         }
         Ok(is_unread)
     }
 
-    /// Sends the session's undeliverable emails about missed messages again.
-    pub(crate) fn retry_missed_emails(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::ChatBounces) {
+    /// Replaces the session's emails about missed messages with one for its confirmed address. A new address gets it
+    /// even if an email was sent, because that may have gone to a mistyped one.
+    pub(crate) fn email_unread_replies(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        is_new_address: bool,
+    ) -> Result<(), ApplyError> {
+        // Without progress, no node has ever sent this shard's emails, so none would take this one from the queue.
+        if !self.work.has(Feature::ChatBounces) || self.emails.progress(rows)?.is_none() {
             return Ok(());
         }
+        let read = |one: &Session| Ok((one.site, one.unread_reply(rows, &self.work, 0)?, one.log.head()));
+        let found: Option<Result<_, ApplyError>> = self.with_session(rows, id, read)?;
+        let Some((site, Some(first), head)) = found.transpose()? else { return Ok(()) };
         self.emails.load(rows, self.work.tick)?;
-        for number in self.missed_emails(id).map(|email| email.number).collect::<Vec<_>>() {
-            self.resolve_dead_email(rows, id, number, true)?;
+        let missed: Vec<Email> = self.missed_emails(id).collect();
+        let is_stuck = |email: &Email| email.stage == EmailStage::Dead || email.reason == AWAITING_CONFIRMATION_TEXT;
+        if !is_new_address && !missed.iter().any(is_stuck) || missed.is_empty() && self.emails.is_full(site) {
+            return Ok(());
         }
-        Ok(())
+        let first = missed.iter().map(|email| email.first).fold(first, u64::min);
+        // An email that still waits for the visitor to read the chat keeps its time.
+        let waiting = missed.iter().find(|email| email.stage == EmailStage::Collecting && !is_stuck(email));
+        let due_ms = waiting.map_or(self.work.clock_ms, |email| email.due_ms);
+        for email in missed {
+            self.remove_email((id, email.kind, email.number));
+        }
+        let email = new(site, id, EmailKind::Missed, self.next_email_number(rows)?, (first, head));
+        self.put_email(Email { stage: EmailStage::Collecting, due_ms, ..email });
+        self.on_missed_email_retried(rows, id)
     }
 
     pub(super) fn on_missed_email_retried(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {

@@ -58,6 +58,15 @@ pub(crate) fn identifier_kind(name: &str) -> Option<IdentifierKind> {
 /// An identifier, and the name that it is stored under. A fact that a visitor can type has no name.
 type Held = (Option<String>, Identifier);
 
+/// A session's email address.
+#[derive(PartialEq, Eq)]
+struct Address {
+    /// In lower case.
+    text: String,
+    /// False if only the visitor's page has reported it.
+    is_confirmed: bool,
+}
+
 /// What a command does to a session's identifiers.
 #[derive(Default)]
 struct Edit {
@@ -107,8 +116,9 @@ impl Session {
         !self.about.channel.is_visitor_selectable() && self.link.get().is_some()
     }
 
-    fn email_address(&self) -> Option<String> {
-        self.detail(EMAIL).map(|address| address.trim_ascii().to_ascii_lowercase())
+    fn email_address(&self) -> Option<Address> {
+        let text = self.detail(EMAIL)?.trim_ascii().to_ascii_lowercase();
+        Some(Address { text, is_confirmed: self.attribute(EMAIL).is_some() })
     }
 
     /// Whether no visitor has used this session, so that its own attributes come from the site.
@@ -230,7 +240,7 @@ pub(crate) struct Watched {
     session: SessionId,
     before: Identifiers,
     former: Vec<Held>,
-    address: Option<String>,
+    address: Option<Address>,
     edit: Edit,
 }
 
@@ -279,9 +289,7 @@ impl Shard {
         let revoked = self.with_session(rows, session, |one| one.revoked(rows, session, &edit, &former))?;
         edit.revoked = revoked.transpose()?.unwrap_or_default();
         self.report_unless(rows, session, &edit, Some(&before))?;
-        if let Some(address) = address {
-            self.follow_address(rows, session, &edit, address)?;
-        }
+        self.follow_address(rows, session, &edit, address)?;
         if edit.revoked.is_empty() {
             return Ok(());
         }
@@ -290,21 +298,24 @@ impl Shard {
         self.report_unless(rows, session, &edit, Some(&Identifiers::default()))
     }
 
-    /// If the session's address is no longer `before`, its failed emails and its threads use the new one.
+    /// If the session's address is no longer `before`, its unread replies and its threads go to the new one.
     fn follow_address(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         edit: &Edit,
-        before: String,
+        before: Option<Address>,
     ) -> Result<(), ApplyError> {
         let read = |session: &Session| {
-            let after = session.email_address().filter(|after| *after != before)?;
+            let after = session.email_address().filter(|after| after.is_confirmed && Some(after) != before.as_ref())?;
             Some((session.site, session.identifiers(edit), after))
         };
         let Some((site, identifiers, after)) = self.with_session(rows, id, read)?.flatten() else { return Ok(()) };
-        self.report_address(site, id, &identifiers, AddressChange { before, after });
-        self.retry_missed_emails(rows, id)
+        let is_new = before.as_ref().is_none_or(|before| before.text != after.text);
+        if let Some(before) = before.filter(|_| is_new) {
+            self.report_address(site, id, &identifiers, AddressChange { before: before.text, after: after.text });
+        }
+        self.email_unread_replies(rows, id, is_new)
     }
 
     fn report_unless(

@@ -9,7 +9,9 @@ use crate::session::{Session, new_customer};
 use crate::state::rows::Rows;
 use bincode::{Decode, Encode};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, HeadersEvent};
+use proto::model::thread::{
+    EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, FormerAddresses, HeadersEvent,
+};
 use proto::testing::mutants::Mutant;
 use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +33,26 @@ pub(crate) struct People {
 }
 
 impl Audience {
-    pub fn of(email: &HeadersEvent, thread: &EmailThread) -> Audience {
+    /// If the customer's address has changed since this email, the reply goes to the current one.
+    pub fn of(email: &HeadersEvent, thread: &EmailThread, former: &FormerAddresses) -> Audience {
+        let mut audience = Audience::on(email, thread);
+        if let Some(current) = thread.participants.first().filter(|_| email.of < former.until) {
+            audience.readdress(&former.list, current);
+        }
+        audience
+    }
+
+    pub(super) fn readdress(&mut self, former: &[String], current: &str) {
+        let mut seen = BTreeSet::new();
+        for list in [&mut self.to, &mut self.cc] {
+            for address in list.iter_mut().filter(|address| former.contains(address)) {
+                current.clone_into(address);
+            }
+            list.retain(|address| seen.insert(address.clone()));
+        }
+    }
+
+    fn on(email: &HeadersEvent, thread: &EmailThread) -> Audience {
         let EmailHeaders { author, to, cc, .. } = &email.headers;
         if email.from != Party::Visitor {
             return Audience {
@@ -78,8 +99,9 @@ pub fn customer_since(events: &[Event]) -> u64 {
 }
 
 /// The seqs of the messages among `events` that a transcript for `reader` must omit. A reader who was on none of the
-/// emails, such as the customer at another address, sees what the customer would.
-pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeSet<u64> {
+/// emails, such as the customer at another address, sees what the customer would. That includes the emails of the
+/// customer's `former` addresses.
+pub fn hidden_messages(events: &[Event], reader: &str, customer: &str, former: &[String]) -> BTreeSet<u64> {
     let mut emails = BTreeMap::new();
     for event in events {
         if let EventBody::Headers(email) = &event.body {
@@ -93,7 +115,7 @@ pub fn hidden_messages(events: &[Event], reader: &str, customer: &str) -> BTreeS
     for event in events {
         let EventBody::Message { reply_to, .. } = &event.body else { continue };
         let is_visible = match emails.get(&event.seq).or_else(|| emails.get(&(*reply_to)?)) {
-            Some(email) => is_on(email, reader),
+            Some(email) => is_on(email, reader) || reader == customer && former.iter().any(|one| is_on(email, one)),
             None if event.seq < customer_since => false,
             // The audience of a quoted email is unknown if it is not among the events.
             None => reader == customer && reply_to.is_none_or(|seq| seq >= events[0].seq && !hidden.contains(&seq)),
@@ -119,7 +141,8 @@ impl Session {
         let customer = self.link.get().map_or("", |link| &link.to.address);
         let mut others: Vec<String> = addresses.into_iter().map(|one| one.as_ref().to_ascii_lowercase()).collect();
         let count = others.len();
-        others.retain(|address| address != customer);
+        let former = self.link.ticket().map_or(&[][..], |ticket| &ticket.former_addresses.list);
+        others.retain(|address| address != customer && !former.contains(address));
         People { has_customer: others.len() < count, others }
     }
 
@@ -141,8 +164,10 @@ impl Session {
                 Some(Audience::default())
             }
             Some(quoted) => match self.email_at(rows, quoted)? {
-                Some(email) => Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread) })
-                    .filter(|audience| !audience.to.is_empty()),
+                Some(email) => {
+                    Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread, &self.former_addresses()) })
+                        .filter(|audience| !audience.to.is_empty())
+                }
                 None => self.stored_audience(quoted).cloned(),
             },
             None => None,
@@ -242,7 +267,7 @@ mod tests {
                 files: Vec::new(),
                 preview: String::new(),
             };
-            Audience::of(&email, &EmailThread { mailbox: "help@shop.org".into(), ..EmailThread::default() }).offered
+            Audience::on(&email, &EmailThread { mailbox: "help@shop.org".into(), ..EmailThread::default() }).offered
         };
         assert!(offered(&["info@shop.org"]).is_empty());
         assert_eq!(offered(&["noa@a.org", "info@shop.org"]), ["noa@a.org", "info@shop.org"]);

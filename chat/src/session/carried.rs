@@ -97,7 +97,7 @@ impl Shard {
             TicketMessage::SourceErased => self.forget_source(rows, id, from),
             TicketMessage::Link => self.add_link(rows, id, site, from).map(drop),
             TicketMessage::Customer { parent, contact } => self.change_contact(rows, id, site, parent, contact),
-            TicketMessage::Address(change) => self.change_address(rows, id, site, from, change),
+            TicketMessage::Address(change) => self.change_address(rows, id, site, from, &change),
         }
     }
 }

@@ -161,6 +161,7 @@ impl Session {
             is_side: false,
             merge_target: None,
             awaits_score: false,
+            former_addresses: Default::default(),
             owner: None,
             site: self.site,
             visitor: self.visitor,

@@ -33,6 +33,7 @@ pub(crate) mod listed_last;
 pub(crate) mod marks;
 pub(crate) mod merge;
 pub(crate) mod message;
+mod new_address;
 mod new_customer;
 pub(crate) mod notes;
 mod ownership;
@@ -308,6 +309,9 @@ impl Shard {
             *cursor = after;
             work.journal.note_cursor(id, party, after.received, after.read);
             work.effect(Effect::Cursor { session: id, party, received: after.received, read: after.read });
+            if party == Party::Visitor {
+                session.on_visitor_read(rows, work)?;
+            }
         }
         Ok(Reply::Cursor { received: after.received, read: after.read })
     }

@@ -1,4 +1,4 @@
-//! Gives an email thread to another customer after the directory has moved it, or to its user's new address.
+//! Gives an email thread to another customer, after the directory has moved it.
 //! Invariant: nothing that was queued for the earlier customer is sent to the new one, not even if it is resent.
 
 use crate::apply::{Shard, Work};
@@ -15,7 +15,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{ChannelChange, FailureReason};
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, Verification};
-use proto::model::ticket_move::AddressChange;
 
 /// The device name of the note that records the change.
 pub(super) const DEVICE: &str = "new-customer";
@@ -48,38 +47,12 @@ impl Shard {
         let work = &mut self.work;
         session.hand_off(id, work, &mut self.timers, HandoffReason::TakenOver, None);
         session.hold_queued(rows, work, &mut self.timers)?;
-        session.replace_contact(work, contact, "The customer");
-        Ok(())
-    }
-
-    /// Follows the address of `user`, unless the thread has another address or parent, or has expired.
-    pub(super) fn change_address(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        site: SiteId,
-        user: SessionId,
-        AddressChange { before, after }: AddressChange,
-    ) -> Result<(), ApplyError> {
-        let work = &mut self.work;
-        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
-        let is_users = guard.site == site && guard.link.thread().is_some_and(|thread| thread.parent == Some(user));
-        let has_address = guard.link.get().is_some_and(|link| link.to.address == before);
-        let contact = EmailAddress { address: after, name: guard.detail("name").unwrap_or_default() };
-        if is_users && has_address && !guard.has_expired() && is_well_formed(&contact_details(&contact)) {
-            let session = guard.change();
-            session.hold_queued(rows, work, &mut self.timers)?;
-            session.replace_contact(work, contact, "The customer's address");
-        }
+        session.replace_contact(work, contact);
         Ok(())
     }
 }
 
 impl Session {
-    fn has_expired(&self) -> bool {
-        self.open.is_none() && self.erased > 0
-    }
-
     /// Fails the queued replies, which brings them back to their agent, and drops rating requests.
     fn hold_queued(&mut self, rows: &dyn Rows, work: &mut Work, timers: &mut TimerQueue) -> Result<(), ApplyError> {
         let id = self.id;
@@ -107,9 +80,8 @@ impl Session {
         Ok(())
     }
 
-    /// The earlier contact stays in the thread as a third party, and their wait becomes the new customer's. `changed`
-    /// begins the note.
-    fn replace_contact(&mut self, work: &mut Work, contact: EmailAddress, changed: &str) {
+    /// The earlier contact stays in the thread as a third party, and their wait becomes the new customer's.
+    fn replace_contact(&mut self, work: &mut Work, contact: EmailAddress) {
         self.about = contact_details(&contact);
         self.attributes.retain(|row| row.whose != Whose::Visitor);
         let address = contact.address;
@@ -130,13 +102,14 @@ impl Session {
             ticket.third_parties.retain(|known| *known != address);
             ticket.third_parties.push(before.clone());
             ticket.merge_sources.iter_mut().for_each(|source| source.people.retain(|known| *known != address));
+            ticket.former_addresses = Default::default();
             ticket.answers.clear();
             ticket.is_bouncing = false;
             ticket.sender = Verification::Unknown;
         }
         self.set_distinct_askers(work, self.askers());
         let act =
-            Act::Note { text: format!("{changed} was changed from {before} to {address}."), mentions: Vec::new() };
+            Act::Note { text: format!("The customer was changed from {before} to {address}."), mentions: Vec::new() };
         let body =
             EventBody::Act { from: Party::System, device: DEVICE.into(), n: 0, cid: "$new_customer".into(), act };
         let event = self.log.append(work.clock_ms, body);

@@ -24,7 +24,7 @@ use std::sync::Arc;
 const HEADERS_SCAN_MAX: u64 = 16;
 /// How many events after an agent's reply are searched for its headers. Only a failed delivery and the removal of
 /// `$undelivered` can come before its headers.
-const OWN_HEADERS_SCAN_MAX: u64 = 4;
+pub(super) const OWN_HEADERS_SCAN_MAX: u64 = 4;
 
 /// What a session knows about its queued emails.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]

@@ -58,13 +58,15 @@ pub(crate) struct TicketState {
     pub template: Option<(u64, AgentId)>,
     pub merge_target: Option<Box<MergeTarget>>,
     pub merge_sources: Vec<MergeSource>,
+    pub former_addresses: proto::model::thread::FormerAddresses,
 }
 
 impl TicketState {
     pub(crate) fn bytes(&self) -> usize {
         let recipients: usize = self.audiences.iter().map(|(_, one)| 1 + one.to.len() + one.cc.len()).sum();
         let merged: usize = self.merge_sources.iter().map(|source| 1 + source.people.len()).sum();
-        let addresses = self.askers.len() + self.third_parties.len() + recipients + merged;
+        let addresses =
+            self.askers.len() + self.third_parties.len() + recipients + merged + self.former_addresses.list.len();
         size_of::<TicketState>() + size_of::<EndedWait>() + 64 * addresses + size_of_val(&*self.linked)
     }
 }

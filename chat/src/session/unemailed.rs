@@ -15,24 +15,38 @@ use proto::version::Feature;
 
 /// How many of the newest events are searched for an unread reply.
 const SCAN_MAX: u64 = 200;
+/// An older reply is neither emailed to a new address, nor reported as undelivered.
+const REPLY_AGE_MS_MAX: u64 = 7 * 86_400_000;
 
 impl Session {
-    /// Whether an agent's reply from the seq `first` on waits for a visitor whom agents still serve here.
-    pub(crate) fn has_unread_reply(&self, rows: &dyn Rows, work: &Work, first: u64) -> Result<bool, ApplyError> {
+    /// The seq of the oldest recent reply of an agent, from `first` on, that waits for a visitor whom agents still serve
+    /// here.
+    pub(crate) fn unread_reply(&self, rows: &dyn Rows, work: &Work, first: u64) -> Result<Option<u64>, ApplyError> {
         let is_blocked = self.check_visitor(Party::Visitor, work.clock_ms).is_some();
         if self.link.get().is_some() || self.merged_into.is_some() || self.has_status(SPAM) || is_blocked {
-            return Ok(false);
+            return Ok(None);
         }
         let head = self.log.head();
         let after = self.visitor_cursor.read.max(self.log.archived.last()).max(head.saturating_sub(SCAN_MAX));
+        let mut oldest = None;
         for seq in (first.max(after + 1)..=head).rev() {
-            match self.log.find(rows, self.id, seq)?.and_then(|event| event.body.message_author()) {
-                Some(Party::Agent(_)) => return Ok(true),
+            let Some(event) = self.log.find(rows, self.id, seq)? else { break };
+            match event.body.message_author() {
+                _ if event.ts_ms + REPLY_AGE_MS_MAX < work.clock_ms => break,
+                Some(Party::Agent(_)) => oldest = Some(seq),
                 Some(Party::Visitor) => break,
                 _ => {}
             }
         }
-        Ok(false)
+        Ok(oldest)
+    }
+
+    /// Removes `$undelivered` once the visitor has read the reply in the chat.
+    pub(super) fn on_visitor_read(&mut self, rows: &dyn Rows, work: &mut Work) -> Result<(), ApplyError> {
+        if self.undelivered().is_some() && self.unread_reply(rows, work, 0)?.is_none() {
+            self.clear_unemailed(work);
+        }
+        Ok(())
     }
 
     /// Reopens the chat, in which the visitor then waits for an answer again.

@@ -61,7 +61,15 @@ fn rejected() -> EmailOutcome {
 }
 
 fn bounce(site: SiteId, first: u64) -> Command {
-    Command::Email { change: EmailChange::Bounced { session: session(1), site, first, reason: "550".into() } }
+    let bounced = BouncedEmail {
+        session: session(1),
+        site,
+        first,
+        to: TYPO.into(),
+        is_confirmation: false,
+        reason: "550".into(),
+    };
+    Command::Email { change: EmailChange::Bounced(Box::new(bounced)) }
 }
 
 /// Returns whether Ann has the chat and owes an answer, and the recipient that is marked as undelivered.
@@ -89,9 +97,33 @@ fn failed_email_returns_the_chat_and_is_sent_to_a_corrected_address() {
         run(&mut world, set_address("mia@home.example"));
         assert_eq!(state(&world).1, None);
         let email = emails(&mut world).remove(0);
-        assert_eq!((email.stage, email.first), (EmailStage::Sealed, seq));
+        assert_eq!((email.stage, email.first), (EmailStage::Collecting, seq));
         assert_ne!(email.reason, AWAITING_CONFIRMATION_TEXT);
     }
+}
+
+#[test]
+fn address_that_is_corrected_before_the_bounce_gets_the_reply_once() {
+    for outcome in [EmailOutcome::Finished, EmailOutcome::ConfirmationRequested { due_ms: u64::MAX }] {
+        let (mut world, seq) = answered(6, ANN);
+        attempt(&mut world, seq, outcome);
+        run(&mut world, set_address("mia@home.example"));
+        run(&mut world, bounce(SITE, seq));
+        assert_eq!(state(&world), (false, None));
+        let emails = emails(&mut world);
+        let is_due = |email: &Email| email.first == seq && email.reason.is_empty() && email.due_ms < u64::MAX;
+        assert!(matches!(&emails[..], [email] if is_due(email)), "{emails:?}");
+    }
+}
+
+#[test]
+fn reading_the_reply_in_the_chat_removes_the_mark_and_needs_no_new_email() {
+    let (mut world, seq) = answered(6, ANN);
+    run(&mut world, bounce(SITE, seq));
+    run(&mut world, Command::Cursor { session: session(1), party: Party::Visitor, received: seq, read: seq });
+    assert_eq!(state(&world).1, None);
+    run(&mut world, set_address("mia@home.example"));
+    assert_eq!(stages(&mut world), [EmailStage::Dead]);
 }
 
 #[test]

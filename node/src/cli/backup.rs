@@ -273,8 +273,7 @@ async fn prune(place: &str, keep: usize, is_across_clusters: bool) -> anyhow::Re
     let counting = if is_across_clusters { Counting::Together } else { Counting::PerCluster };
     let pruned = backup::prune(&place, keep, counting, now_ms()).await?;
     if !is_across_clusters {
-        let effect =
-            "The newest of each are kept. If all but one are retired, pass --across-clusters to delete theirs.";
+        let effect = "The newest of each are kept, unless you count them together with --across-clusters.";
         warn_if_shared(&place, effect).await?;
     }
     println!(

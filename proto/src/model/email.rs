@@ -190,20 +190,29 @@ pub enum EmailChange {
         address: String,
         proof: SecretBytes,
     },
-    /// A mail server has returned the e-mail about the missed messages from `first` on. Idempotent. Version 6.
-    Bounced {
-        session: SessionId,
-        site: SiteId,
-        first: u64,
-        reason: String,
-    },
+    /// Idempotent. Version 6.
+    Bounced(Box<BouncedEmail>),
+}
+
+/// An e-mail about missed messages that a mail server has returned.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BouncedEmail {
+    pub session: SessionId,
+    pub site: SiteId,
+    /// The seq of its first message.
+    pub first: u64,
+    /// Its recipient. Empty if the bounce does not quote it.
+    pub to: String,
+    /// Whether it only asked to confirm the address.
+    pub is_confirmation: bool,
+    pub reason: String,
 }
 
 impl EmailChange {
     /// The version that introduced this change.
     pub fn version(&self) -> u16 {
         match self {
-            EmailChange::Bounced { .. } => Feature::ChatBounces.since(),
+            EmailChange::Bounced(_) => Feature::ChatBounces.since(),
             EmailChange::RequestPartialTranscript { .. } | EmailChange::Confirm { .. } => 2,
             EmailChange::Results(results)
                 if results
@@ -225,10 +234,10 @@ impl EmailChange {
     pub fn session(&self) -> Option<SessionId> {
         match self {
             EmailChange::Step(_) | EmailChange::Results(_) => None,
+            EmailChange::Bounced(bounced) => Some(bounced.session),
             EmailChange::RequestTranscript { session, .. }
             | EmailChange::RequestPartialTranscript { session, .. }
             | EmailChange::Confirm { session, .. }
-            | EmailChange::Bounced { session, .. }
             | EmailChange::Unsubscribe { session, .. }
             | EmailChange::Retry { session, .. }
             | EmailChange::Discard { session, .. } => Some(*session),

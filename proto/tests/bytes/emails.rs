@@ -172,6 +172,15 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
 }
 
 pub fn bounced_sample() -> (&'static str, Command) {
-    let change = EmailChange::Bounced { session: SESSION, site: SITE, first: 7, reason: "550".into() };
+    let to = "ada@example.com".into();
+    let bounced = proto::model::email::BouncedEmail {
+        session: SESSION,
+        site: SITE,
+        first: 7,
+        to,
+        is_confirmation: true,
+        reason: "550".into(),
+    };
+    let change = EmailChange::Bounced(Box::new(bounced));
     ("email bounced", Command::Email { change })
 }

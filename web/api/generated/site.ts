@@ -918,6 +918,7 @@ export interface components {
         readonly EmailThreadView: {
             readonly always_allowed: boolean;
             readonly cc: readonly string[];
+            readonly former_addresses?: readonly string[];
             readonly mailbox: string;
             readonly parent?: string | null;
             readonly participants: readonly string[];

@@ -38,6 +38,7 @@ interface EmailCardProps extends MessageProps {
 /** One email. Older ones are one line until they are clicked. */
 export function EmailCard(props: EmailCardProps) {
   const { item, parts, email, thread, conversation, isHighlighted } = props
+  const customer = thread ? [thread.to, ...(thread.former_addresses ?? [])] : []
   const t = useCardWords()
   const [chosen, setChosen] = useState<boolean | null>(null)
   const [isTranslated, setTranslated] = useState(false)
@@ -73,7 +74,7 @@ export function EmailCard(props: EmailCardProps) {
           </button>
         </p>
       )}
-      {email && thread && !props.isSide && !wasOn(email, thread.to) && (
+      {email && thread && !props.isSide && !customer.some(address => wasOn(email, address)) && (
         <p class="email-band">
           <Icon path={eyeOff} size={14} />
           <b>{t('email_card.without_customer', { name: shortName(props.visitor) })}</b>

@@ -61,6 +61,13 @@ export function MergedReply({
   )
 }
 
+const TITLES = {
+  source: 'merged.from',
+  side: 'merged.from',
+  target: 'merged.continued',
+  earlier: 'merged.earlier',
+} as const
+
 /** The messages and notes of the other conversation. */
 export function MergedHistory({ history: { session, kind } }: { history: History }) {
   const t = useVisitorWords()
@@ -70,7 +77,7 @@ export function MergedHistory({ history: { session, kind } }: { history: History
   const emails = useEmails(desk.api, state)
   const summary = useSummaries([session])?.[0]
   useEffect(() => void conversation.refresh(), [conversation])
-  const title = t(kind === 'target' ? 'merged.continued' : 'merged.from', { number: numberOf(summary, t) })
+  const title = t(TITLES[kind], { number: numberOf(summary, t) })
   const name = visitorName(conversation.row, session, t)
   return (
     <li class="merged-history">

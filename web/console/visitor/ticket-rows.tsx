@@ -15,7 +15,9 @@ export function TicketRows({ state }: { state: ConversationState }) {
   const page = useEmails(screen.desk.api, state)
   const thread = page?.thread
   const participants = thread
-    ? [...new Set([...thread.participants, ...thread.cc])].filter(each => each !== thread.to)
+    ? [...new Set([...thread.participants, ...thread.cc])].filter(
+        each => each !== thread.to && !thread.former_addresses?.includes(each),
+      )
     : []
   const named = page?.emails.flatMap(({ from, to, cc }) => [from, ...to, ...cc]).filter(each => each?.name) ?? []
   const labels = state.view?.labels ?? []

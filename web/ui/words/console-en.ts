@@ -260,7 +260,7 @@ export const consoleEn = {
   'activity.undelivered': 'A message to {name} was not delivered',
   'activity.attribute_cleared': '{name} cleared {fact}',
   'activity.rated': 'Rated {n} of 5',
-  'activity.merged': 'Messages sent before the visitor was identified are in a separate conversation',
+  'activity.merged': 'The visitor was identified',
   'activity.merged_away': 'Merged into another conversation',
   'activity.merged_here': 'Another conversation was merged into this one',
   'activity.merge_undone': 'The merge was undone, because the other conversation was erased or has changed',

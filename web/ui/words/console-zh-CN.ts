@@ -251,7 +251,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'activity.undelivered': '发给{name}的消息未送达',
   'activity.attribute_cleared': '{name}清空了“{fact}”',
   'activity.rated': '访客评价：{n} 星（满分 5 星）',
-  'activity.merged': '访客验证身份之前的消息保存在另一个对话中',
+  'activity.merged': '已确认访客身份',
   'activity.merged_away': '已合并到另一个对话',
   'activity.merged_here': '另一个对话已合并到此对话',
   'activity.merge_undone': '另一个对话已被删除或发生变化，合并已撤销',

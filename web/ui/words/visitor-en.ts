@@ -76,6 +76,7 @@ export const visitorEn = {
   'merged.open': 'Open {number}',
   'merged.not_sent': "This conversation was merged into {number}, so your draft can't be sent here.",
   'merged.move_draft': 'Move draft to {number}',
+  'merged.earlier': 'Before the visitor was identified',
   'merged.from': 'Merged from {number}',
   'merged.continued': 'Continued in {number}',
   'merged.unnumbered': 'another conversation',

@@ -73,6 +73,7 @@ export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
   'merged.open': '打开 {number}',
   'merged.not_sent': '此对话已合并到 {number}，无法在此发送草稿。',
   'merged.move_draft': '将草稿移至 {number}',
+  'merged.earlier': '访客验证身份之前',
   'merged.from': '合并自 {number}',
   'merged.continued': '后续见 {number}',
   'merged.unnumbered': '另一个对话',

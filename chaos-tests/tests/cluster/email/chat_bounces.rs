@@ -26,7 +26,7 @@ async fn wait_until_returned(mail: &MailSite, session: SessionId, address: &str)
 fn bounce_of(email: &Email) -> String {
     format!(
         "From: MAILER-DAEMON@mx.example\r\nTo: {SENDER}\r\nSubject: failure notice\r\n\r\n\
-         <{}>: 550 5.1.1 User unknown\r\n\r\nMessage-ID: <{}>\r\n",
+         <{}>: 550 5.1.1 User unknown\r\n\r\nMessage-ID: <{}>\r\nTo: {0}\r\n",
         email.to[0], email.id
     )
 }
@@ -62,6 +62,21 @@ async fn bounce_returns_its_chat_with_and_without_a_mailbox() -> anyhow::Result<
         if address.starts_with("mia") {
             add_mailbox(&mail.cluster, &mail.owner, json!({ "address": SENDER })).await?;
         }
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn address_that_an_agent_adds_later_gets_the_unread_reply() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, _) = answer_and_resolve(&mail, "").await?;
+    let (marker, _) = answer_and_resolve(&mail, "marker@home.example").await?;
+    mail.wait_for_emails("marker@home.example", 1).await?;
+    // The first visitor has no address, and the second has only been asked to confirm theirs.
+    for (session, address) in [(session, "mia@home.example"), (marker, "noa@home.example")] {
+        mail.call_ok("PUT", &format!("/v1/customers/{session}"), Some(json!({ "email": address }))).await?;
+        let emails = mail.wait_for_emails(address, 1).await?;
+        ensure!(emails[0].text.contains("your order has left"), "{emails:?}");
     }
     Ok(())
 }

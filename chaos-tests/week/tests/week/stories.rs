@@ -317,7 +317,7 @@ fn exchange_with_finance_stays_out_of_transcripts_and_default_replies() {
         let answer = site.send(session, party(ANN), "We are checking", None).unwrap();
         let recipients: Vec<_> = site.sent().into_iter().map(|one| one.recipients).collect();
         assert_eq!(recipients, [vec![finance], vec![MIA, NOA]]);
-        let hidden = |reader| Vec::from_iter(chat::hidden_messages(&site.shards.events(session), reader, MIA));
+        let hidden = |reader| Vec::from_iter(chat::hidden_messages(&site.shards.events(session), reader, MIA, &[]));
         assert_eq!([MIA, "mia@home.example"].map(hidden), [[question, verdict, thanks]; 2]);
         assert_eq!(hidden(finance), [1, answer]);
     });

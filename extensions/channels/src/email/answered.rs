@@ -72,9 +72,10 @@ pub async fn late_recipients(
     let needs_recipients = work.email.as_ref().is_some_and(|email| email.headers[0].to.is_empty());
     let Some(quoted) = event.as_deref().and_then(reply_to).filter(|_| needs_recipients) else { return Ok(None) };
     let state = host.find_message(session, "").await.map_err(|error| Failure::retry(error.detail))?;
+    let former = state.email.as_ref().map(|email| email.former_addresses.clone()).unwrap_or_default();
     let thread = state.email.and_then(|email| email.thread).unwrap_or_default();
     let audience = match Answered::find(host, account, session, quoted).await {
-        Ok(Answered::Email(email, _)) => Audience::of(&email, &thread),
+        Ok(Answered::Email(email, _)) => Audience::of(&email, &thread, &former),
         Ok(Answered::Plain) => Audience::default(),
         Err(error) if error.is_temporary() => return Err(Failure::retry(error.detail)),
         Ok(Answered::Missing) | Err(_) => {

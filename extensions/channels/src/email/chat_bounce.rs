@@ -6,7 +6,7 @@ use super::report::{Bounce, Report};
 use host::{Error, Host};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::email::EmailChange;
+use proto::model::email::{BouncedEmail, EmailChange};
 use proto::peer::ShardCall;
 use proto::version::Feature;
 
@@ -16,6 +16,8 @@ pub struct ChatBounce {
     session: SessionId,
     /// The seq of the email's first message.
     first: u64,
+    to: String,
+    is_confirmation: bool,
     reason: String,
 }
 
@@ -31,8 +33,14 @@ impl ChatBounce {
     /// The Message-ID of such an email is `SITE.SESSION.FIRST.NUMBER.KIND@DOMAIN`.
     pub(super) fn of(bounce: &Bounce) -> Option<ChatBounce> {
         let parts: Vec<&str> = bounce.message_id.split_once('@')?.0.split('.').collect();
-        let [_, session, first, _, "missed" | "ask"] = parts[..] else { return None };
-        Some(ChatBounce { session: session.parse().ok()?, first: first.parse().ok()?, reason: bounce.reason.clone() })
+        let [_, session, first, _, kind @ ("missed" | "ask")] = parts[..] else { return None };
+        Some(ChatBounce {
+            session: session.parse().ok()?,
+            first: first.parse().ok()?,
+            to: bounce.to.clone(),
+            is_confirmation: kind == "ask",
+            reason: bounce.reason.clone(),
+        })
     }
 
     /// Returns false if the site has no such chat, or the cluster's version is too old.
@@ -42,8 +50,8 @@ impl ChatBounce {
         if !Feature::ChatBounces.is_in(host.version()) {
             return Ok(false);
         }
-        let ChatBounce { session, first, reason } = self;
-        let change = EmailChange::Bounced { session, site, first, reason };
+        let ChatBounce { session, first, to, is_confirmation, reason } = self;
+        let change = EmailChange::Bounced(Box::new(BouncedEmail { session, site, first, to, is_confirmation, reason }));
         match host.call(Target::Session(session), ShardCall::Propose(Command::Email { change })).await {
             Err(error) if error.is_temporary() => Err(error),
             result => Ok(result.is_ok()),

@@ -13,7 +13,7 @@ const BOSS: &str = "boss@shop.example";
 const USER: SessionId = SessionId(9);
 
 impl Desk {
-    fn with_moves() -> Desk {
+    pub(super) fn with_moves() -> Desk {
         Desk { host: ShardHost::new(Feature::TicketMoves.since()), account: mailbox("threads") }
     }
 
@@ -318,7 +318,7 @@ fn queued_reply_is_not_sent_to_the_new_customer() {
         |event: &Event| matches!(&event.body, EventBody::Delivery(one) if one.detail.contains("was changed"));
     let events = desk.host.events(session);
     assert!(events.iter().any(is_failure));
-    let seq = *chat::hidden_messages(&events, MIA, MIA).last().unwrap();
+    let seq = *chat::hidden_messages(&events, MIA, MIA, &[]).last().unwrap();
     ready(inbound::change(&desk.host, &desk.account, session, ChannelChange::Resend { seq })).unwrap();
     let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
     assert_eq!(work.email.unwrap().headers[0].to, [BOSS]);
@@ -369,14 +369,14 @@ fn released_email_from_the_mailbox_is_answered_only_to_its_new_customer() {
 
 impl Desk {
     /// Sets an attribute of the user with the session `USER`, as an API key does.
-    fn set_user(&self, values: &[(&str, &str)]) {
+    pub(super) fn set_user(&self, values: &[(&str, &str)]) {
         let values = values.iter().map(|(name, value)| ((*name).to_owned(), Some((*value).to_owned()))).collect();
         let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(VisitorId(9)), values });
         self.host.apply(Command::Customer { session: USER, site: self.account.site, change }).unwrap();
         self.deliver_mail();
     }
 
-    fn submit_for_user(&self, key: &str, address: &str) -> SessionId {
+    pub(super) fn submit_for_user(&self, key: &str, address: &str) -> SessionId {
         let intake = TicketIntake::new(&self.host, &self.account, key, key);
         let contact = EmailAddress { address: address.to_owned(), name: "Mia".into() };
         let subject = "Order 7".to_owned();
@@ -412,4 +412,24 @@ fn users_tickets_follow_their_address_beyond_one_page() {
         let view = desk.host.read(|shard, rows| shard.session(rows, ticket)).unwrap().unwrap();
         assert_eq!(view.link.unwrap().to.address, NOA);
     }
+}
+
+#[test]
+fn user_with_a_new_address_stays_the_customer_of_their_earlier_emails() {
+    let desk = Desk::with_moves();
+    desk.set_user(&[("user", "17"), ("email", MIA)]);
+    let ticket = desk.submit_for_user("a", MIA);
+    let (_, _, id) = desk.reply(ticket, "rest");
+    desk.set_user(&[("email", NOA)]);
+    let state = ready(desk.host.find_message(ticket, "")).unwrap().email.unwrap();
+    let events = desk.host.events(ticket);
+    let request = events.iter().find_map(|event| match &event.body {
+        EventBody::Headers(email) => Some(email),
+        _ => None,
+    });
+    let audience = chat::Audience::of(request.unwrap(), state.thread.as_ref().unwrap(), &state.former_addresses);
+    assert_eq!(audience.to, [NOA]);
+    assert!(chat::hidden_messages(&events, NOA, NOA, &state.former_addresses.list).is_empty());
+    assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Thanks")), ticket);
+    assert!(desk.is_owed(ticket) && desk.ticket_of(ticket).awaiting.is_empty());
 }

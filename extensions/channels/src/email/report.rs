@@ -48,6 +48,8 @@ pub(super) struct Bounce {
     pub message_id: String,
     /// Separated by commas. Empty if the report names none.
     pub recipients: String,
+    /// The first address in the To of the quoted email, or empty. An alias can make it differ from `recipients`.
+    pub to: String,
     pub reason: String,
 }
 
@@ -91,7 +93,14 @@ impl Report {
         let other = body.values("Message-ID").chain(parent.as_deref()).find_map(first_id);
         let found = ours.map(|(session, id)| (Some(session), id)).or(other.map(|id| (None, id)));
         Some(found.map_or(Report::Unmatched, |(session, message_id)| {
-            Report::Bounce(Bounce { session, message_id, recipients: body.recipients(email), reason: body.reason() })
+            let to = addresses(body.values("To").take(1).flat_map(words)).into_iter().next().unwrap_or_default();
+            Report::Bounce(Bounce {
+                session,
+                message_id,
+                recipients: body.recipients(email),
+                to,
+                reason: body.reason(),
+            })
         }))
     }
 }

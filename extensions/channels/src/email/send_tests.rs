@@ -376,3 +376,20 @@ fn recalled_or_erased_email_is_never_quoted() {
         assert!(!desk.next_email(thread).1.contains("My secret"));
     }
 }
+
+#[test]
+fn waiting_and_failed_replies_go_to_the_users_new_address() {
+    let desk = Desk::with_moves();
+    desk.set_user(&[("user", "17"), ("email", MIA)]);
+    let ticket = desk.submit_for_user("a", MIA);
+    let seq = desk.compose(ticket, "Failed");
+    let reason = proto::model::channel::FailureReason::Unreachable;
+    assert!(desk.log(ticket, ChannelChange::Failed { seq, attempt: 0, reason, detail: "550".into() }));
+    desk.compose(ticket, "Waiting");
+    desk.set_user(&[("email", "mia@new.example")]);
+    assert!(desk.log(ticket, ChannelChange::Resend { seq }));
+    for text in ["Waiting", "Failed"] {
+        assert_eq!(desk.next_email(ticket).2, ["mia@new.example", NOA, BOSS]);
+        assert!(desk.send_next(ticket).contains(text));
+    }
+}

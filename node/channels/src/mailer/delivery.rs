@@ -354,7 +354,9 @@ impl EmailWorker {
             return record(EmailOutcome::Finished);
         }
         let is_missed = email.kind == EmailKind::Missed;
-        if is_missed && (view.visitor_cursor.read >= email.upto || preferences.unsubscribed) {
+        // A corrected address queues an email without regard to the site's settings.
+        let is_unwanted = preferences.unsubscribed || settings.1.missed_after_s == 0;
+        if is_missed && (view.visitor_cursor.read >= email.upto || is_unwanted) {
             return record(EmailOutcome::Finished);
         }
         // The address was not confirmed in time.
@@ -477,7 +479,8 @@ impl EmailWorker {
             events.extend(page);
         }
         if let Some(link) = view.link.as_ref().filter(|_| view.channel == Channel::EMAIL) {
-            let hidden = chat::hidden_messages(&events, &email.to, &link.to.address);
+            let former = self.shard.peek(|state, rows| state.former_addresses(rows, email.session))?;
+            let hidden = chat::hidden_messages(&events, &email.to, &link.to.address, &former);
             events.retain(|event| !hidden.contains(&event.seq));
         }
         // A visitor who replies has read the earlier messages, even if their page closed before it reported that.

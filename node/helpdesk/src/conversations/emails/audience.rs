@@ -30,7 +30,7 @@ pub(super) async fn of_email(
     at_ms: u64,
 ) -> Result<Option<EmailAudience>, Problem> {
     let Some(thread) = &state.thread else { return Ok(None) };
-    let chat::Audience { mut to, mut cc, mut offered } = chat::Audience::of(email, thread);
+    let chat::Audience { mut to, mut cc, mut offered } = chat::Audience::of(email, thread, &state.former_addresses);
     if !offered.is_empty() {
         let mailboxes = accounts::mailboxes(app, state.site);
         offered.retain(|address| mailboxes.iter().all(|own| !own.get("address").eq_ignore_ascii_case(address)));

@@ -51,6 +51,9 @@ pub struct EmailThreadView {
     subject: String,
     /// The customer, who gets a reply that names no recipient and no email.
     to: String,
+    /// The customer's earlier addresses, if the ticket has followed their user to a new one.
+    #[schema(required = false)]
+    former_addresses: Vec<String>,
     /// The others who get such a reply.
     cc: Vec<String>,
     /// The addresses whose replies join this thread.
@@ -217,7 +220,19 @@ impl EmailThreadView {
             None => (Vec::new(), vec![state.contact.clone()], None),
         };
         let (mailbox, subject, to) = (state.account, state.subject, state.contact);
-        EmailThreadView { mailbox, subject, to, cc, participants, parent, always_allowed, signature, quoting }
+        let former_addresses = state.former_addresses.list;
+        EmailThreadView {
+            mailbox,
+            subject,
+            to,
+            former_addresses,
+            cc,
+            participants,
+            parent,
+            always_allowed,
+            signature,
+            quoting,
+        }
     }
 }
 

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-Diuc-NhR.js";var t=()=>e();export{t};
