@@ -12,6 +12,9 @@ use proto::ids::SessionId;
 use proto::model::email::{AWAITING_CONFIRMATION_TEXT, BouncedEmail, Email, EmailKind, EmailStage};
 use proto::version::Feature;
 
+/// The leader finds a new reply after two seconds, and must still be able to add it to this email.
+const CORRECTION_DELAY_MS: u64 = 5_000;
+
 impl Shard {
     /// Applies `EmailChange::Bounced`.
     pub(super) fn email_bounced(&mut self, rows: &dyn Rows, bounced: BouncedEmail) -> Result<Reply, ApplyError> {
@@ -92,7 +95,7 @@ impl Shard {
         let first = missed.iter().map(|email| email.first).fold(first, u64::min);
         // An email that still waits for the visitor to read the chat keeps its time.
         let waiting = missed.iter().find(|email| email.stage == EmailStage::Collecting && !is_stuck(email));
-        let due_ms = waiting.map_or(self.work.clock_ms, |email| email.due_ms);
+        let due_ms = waiting.map_or(self.work.clock_ms + CORRECTION_DELAY_MS, |email| email.due_ms);
         for email in missed {
             self.remove_email((id, email.kind, email.number));
         }

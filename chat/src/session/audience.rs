@@ -9,9 +9,7 @@ use crate::session::{Session, new_customer};
 use crate::state::rows::Rows;
 use bincode::{Decode, Encode};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::thread::{
-    EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, FormerAddresses, HeadersEvent,
-};
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, HeadersEvent};
 use proto::testing::mutants::Mutant;
 use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,11 +31,11 @@ pub(crate) struct People {
 }
 
 impl Audience {
-    /// If the customer's address has changed since this email, the reply goes to the current one.
-    pub fn of(email: &HeadersEvent, thread: &EmailThread, former: &FormerAddresses) -> Audience {
+    /// The customer's current address takes the place of their `former` ones.
+    pub fn of(email: &HeadersEvent, thread: &EmailThread, former: &[String]) -> Audience {
         let mut audience = Audience::on(email, thread);
-        if let Some(current) = thread.participants.first().filter(|_| email.of < former.until) {
-            audience.readdress(&former.list, current);
+        if let Some(current) = thread.participants.first().filter(|_| !former.is_empty()) {
+            audience.readdress(former, current);
         }
         audience
     }
@@ -141,8 +139,7 @@ impl Session {
         let customer = self.link.get().map_or("", |link| &link.to.address);
         let mut others: Vec<String> = addresses.into_iter().map(|one| one.as_ref().to_ascii_lowercase()).collect();
         let count = others.len();
-        let former = self.link.ticket().map_or(&[][..], |ticket| &ticket.former_addresses.list);
-        others.retain(|address| address != customer && !former.contains(address));
+        others.retain(|address| address != customer && !self.former_addresses().contains(address));
         People { has_customer: others.len() < count, others }
     }
 
@@ -165,7 +162,7 @@ impl Session {
             }
             Some(quoted) => match self.email_at(rows, quoted)? {
                 Some(email) => {
-                    Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread, &self.former_addresses()) })
+                    Some(Audience { offered: Vec::new(), ..Audience::of(&email, thread, self.former_addresses()) })
                         .filter(|audience| !audience.to.is_empty())
                 }
                 None => self.stored_audience(quoted).cloned(),
@@ -243,9 +240,10 @@ impl Session {
         if (is_third_party || is_merged) && !is_on(email, &customer) {
             return;
         }
+        let former = self.former_addresses().to_vec();
         let Some(thread) = &mut self.link.change_email().thread else { return };
         let allowed = if may_add || work.has(Feature::Audiences) { &thread.participants } else { &thread.cc };
-        let mut seen = BTreeSet::from([&customer]);
+        let mut seen: BTreeSet<&String> = former.iter().chain([&customer]).collect();
         thread.cc = named().filter(|address| allowed.contains(address) && seen.insert(address)).cloned().collect();
     }
 }

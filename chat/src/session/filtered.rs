@@ -161,7 +161,7 @@ impl Session {
             is_side: false,
             merge_target: None,
             awaits_score: false,
-            former_addresses: Default::default(),
+            former_addresses: Vec::new(),
             owner: None,
             site: self.site,
             visitor: self.visitor,

@@ -1,5 +1,5 @@
 //! Moves an email thread to the new address of its user, who remains its customer.
-//! Invariant: only emails from before the change are answered at the new address instead of a former one.
+//! Invariant: a reply goes to a former address only if its author names it.
 
 use crate::apply::{Shard, Work};
 use crate::outcome::ApplyError;
@@ -12,7 +12,7 @@ use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
-use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, FormerAddresses, Verification};
+use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, Verification};
 use proto::model::ticket_move::AddressChange;
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn former_addresses(&self, rows: &dyn Rows, id: SessionId) -> Result<Vec<String>, ApplyError> {
-        Ok(self.with_session(rows, id, |session| session.former_addresses().list)?.unwrap_or_default())
+        Ok(self.with_session(rows, id, |session| session.former_addresses().to_vec())?.unwrap_or_default())
     }
 
     /// Follows the address of `user`, unless the thread has another address or parent, or has begun to expire.
@@ -54,8 +54,8 @@ impl Shard {
 }
 
 impl Session {
-    pub(super) fn former_addresses(&self) -> FormerAddresses {
-        self.link.ticket().map(|ticket| ticket.former_addresses.clone()).unwrap_or_default()
+    pub(super) fn former_addresses(&self) -> &[String] {
+        self.link.ticket().map_or(&[], |ticket| &ticket.former_addresses)
     }
 
     /// Changes the headers of the replies that have failed, or that no mail server has seen yet.
@@ -86,7 +86,6 @@ impl Session {
         let AddressChange { before, after } = change;
         let text = format!("The customer's address was changed from {before} to {after}.");
         self.log_act(self.id, work, Party::System, Act::Note { text, mentions: Vec::new() });
-        let until = self.log.head();
         let link = self.link.change_or_create();
         link.to.address.clone_from(after);
         link.to.is_verified = false;
@@ -98,11 +97,10 @@ impl Session {
         }
         if let Some(ticket) = self.change_ticket(work) {
             let former = &mut ticket.former_addresses;
-            former.list.retain(|known| known != after);
-            push_newest(&mut former.list, before.clone(), FORMER_ADDRESSES_MAX);
-            former.until = until;
+            former.retain(|known| known != after);
+            push_newest(former, before.clone(), FORMER_ADDRESSES_MAX);
             for (_, audience) in &mut ticket.audiences {
-                audience.readdress(&former.list, after);
+                audience.readdress(former, after);
             }
             ticket.third_parties.retain(|known| known != after);
             ticket.is_bouncing = false;

@@ -102,7 +102,7 @@ impl Session {
             ticket.third_parties.retain(|known| *known != address);
             ticket.third_parties.push(before.clone());
             ticket.merge_sources.iter_mut().for_each(|source| source.people.retain(|known| *known != address));
-            ticket.former_addresses = Default::default();
+            ticket.former_addresses.clear();
             ticket.answers.clear();
             ticket.is_bouncing = false;
             ticket.sender = Verification::Unknown;

@@ -306,7 +306,7 @@ impl Session {
             owner: self.last_agent,
             merge_target: self.merge_target(),
             awaits_score: self.open.is_none() && link.choices == RATING_CHOICES,
-            former_addresses: self.former_addresses(),
+            former_addresses: self.former_addresses().to_vec(),
             is_always_allowed: self.link.email().is_some_and(|email| email.is_always_allowed),
         })
     }

@@ -58,7 +58,8 @@ pub(crate) struct TicketState {
     pub template: Option<(u64, AgentId)>,
     pub merge_target: Option<Box<MergeTarget>>,
     pub merge_sources: Vec<MergeSource>,
-    pub former_addresses: proto::model::thread::FormerAddresses,
+    /// The addresses that the customer had before, oldest first.
+    pub former_addresses: Vec<String>,
 }
 
 impl TicketState {
@@ -66,7 +67,7 @@ impl TicketState {
         let recipients: usize = self.audiences.iter().map(|(_, one)| 1 + one.to.len() + one.cc.len()).sum();
         let merged: usize = self.merge_sources.iter().map(|source| 1 + source.people.len()).sum();
         let addresses =
-            self.askers.len() + self.third_parties.len() + recipients + merged + self.former_addresses.list.len();
+            self.askers.len() + self.third_parties.len() + recipients + merged + self.former_addresses.len();
         size_of::<TicketState>() + size_of::<EndedWait>() + 64 * addresses + size_of_val(&*self.linked)
     }
 }

@@ -267,17 +267,9 @@ pub struct EmailState {
     /// Whether the contact has not answered a rating request yet.
     #[serde(default)]
     pub awaits_score: bool,
+    /// The addresses that the contact had before, oldest first.
     #[serde(default)]
-    pub former_addresses: FormerAddresses,
-}
-
-/// The addresses that a thread's customer had before their current one. Version 6.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
-pub struct FormerAddresses {
-    /// Oldest first.
-    pub list: Vec<String>,
-    /// The seq of the last change.
-    pub until: u64,
+    pub former_addresses: Vec<String>,
 }
 
 /// An entry of a site's Filtered list.

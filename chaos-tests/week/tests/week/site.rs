@@ -210,7 +210,7 @@ impl Site {
     pub fn audience(&self, session: SessionId, seq: u64) -> Option<Audience> {
         let thread = ready(self.shards.find_message(session, "")).unwrap().email?.thread?;
         self.shards.events(session).iter().find_map(|event| match &event.body {
-            EventBody::Headers(email) if email.of == seq => Some(Audience::of(email, &thread, &Default::default())),
+            EventBody::Headers(email) if email.of == seq => Some(Audience::of(email, &thread, &[])),
             _ => None,
         })
     }

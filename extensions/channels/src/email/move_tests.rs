@@ -429,7 +429,8 @@ fn user_with_a_new_address_stays_the_customer_of_their_earlier_emails() {
     });
     let audience = chat::Audience::of(request.unwrap(), state.thread.as_ref().unwrap(), &state.former_addresses);
     assert_eq!(audience.to, [NOA]);
-    assert!(chat::hidden_messages(&events, NOA, NOA, &state.former_addresses.list).is_empty());
+    assert!(chat::hidden_messages(&events, NOA, NOA, &state.former_addresses).is_empty());
     assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Thanks")), ticket);
     assert!(desk.is_owed(ticket) && desk.ticket_of(ticket).awaiting.is_empty());
+    assert_eq!(desk.reply(ticket, "again").1, [NOA]);
 }

@@ -220,7 +220,7 @@ impl EmailThreadView {
             None => (Vec::new(), vec![state.contact.clone()], None),
         };
         let (mailbox, subject, to) = (state.account, state.subject, state.contact);
-        let former_addresses = state.former_addresses.list;
+        let former_addresses = state.former_addresses;
         EmailThreadView {
             mailbox,
             subject,
