@@ -44,7 +44,7 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted' | 'customer_name'>
+  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted' | 'customer_name' | 'merged_into'>
 
 /** Who writes in a conversation: the linked customer, or the session alone if `scope` says so. */
 export type ConversationCustomer = SiteResponse<'ConversationCustomer'>

@@ -142,8 +142,8 @@ export class Screen extends Observable<ScreenState> {
   composer: ComposerHandle | null = null
   /** The action that the `awaiting` dialog confirms, and the people whose wait it would end. */
   unconfirmed: { outcome: Undo['outcome']; addresses: readonly string[]; run(): void } | null = null
-  /** The composer that is about to appear should take the focus. */
-  wantsFocus = false
+  /** The composer that is about to appear should take the focus. With `true`, only if the agent can reply. */
+  wantsFocus: boolean | 'any_field' = false
   /** The side conversations that are resolved with the open ticket, and the last event of each that was on screen. */
   readonly shownSides = new Map<string, number>()
   #state: ScreenState = {

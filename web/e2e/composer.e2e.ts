@@ -288,15 +288,27 @@ test('the composer warns that a visitor without an address has left', async () =
   await page.getByText('The visitor has left without giving an email address').waitFor({ timeout: 30_000 })
 })
 
-test('a chat still shows its question after the visitor signs in', async () => {
-  const { secret } = (await site.api('PUT', 'identity-keys/page')) as { secret: string }
-  const { chat } = await open('Vic')
-  chat.send('Where is order 7?')
-  await page.locator('.message').getByText('Where is order 7?').waitFor()
-  const hash = createHmac('sha256', Buffer.from(secret, 'base64url')).update('u17').digest('hex')
-  await chat.identify({ hmac: { user: 'u17', hash } })
-  await page.locator(`#row-${chat.state.visitor?.session}`).click()
-  await page.getByRole('list', { name: 'Before the visitor was identified' }).getByText('Where is order 7?').waitFor()
+async function signIn({ chat }: Customer, user: string): Promise<Customer> {
+  const { secret } = (await site.api('PUT', `identity-keys/${user}`)) as { secret: string }
+  const hash = createHmac('sha256', Buffer.from(secret, 'base64url')).update(user).digest('hex')
+  await chat.identify({ hmac: { user, hash } })
+  return { name: user, chat, session: chat.state.visitor?.session ?? '' }
+}
+
+test('the agent keeps the chat, the draft and the focus when the visitor signs in', async () => {
+  const anonymous = await open('Vic')
+  await page.keyboard.type('Let me ')
+  const user = await signIn(anonymous, 'vic')
+  await page.getByRole('list', { name: 'Before the visitor was identified' }).getByText('Hello').waitFor()
+  await send('check')
+  await expectSent(user, ['message: Let me check'])
+})
+
+test('a question from before a sign-in is previewed and unread', async () => {
+  const { session } = await signIn(await site.customer('Wen'), 'wen')
+  const row = page.locator(`#row-${session}`)
+  await row.getByText('Hello').waitFor()
+  await row.getByText('1', { exact: true }).waitFor()
 })
 
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {

@@ -19,7 +19,9 @@ export function MissedReplyWarning({ state, view }: { state: ConversationState; 
   const problem = hasFailed ? 'email_failed' : missedReplyProblem(view, { isEmailOn, isUnsubscribed })
   return (
     <div class="reply-window" role="status">
-      {site && problem && state.isVisitorOnline !== true && <WhileOffline session={state.session} problem={problem} />}
+      {site && problem && state.isVisitorOnline !== true && !view.merged_into && (
+        <WhileOffline session={state.session} problem={problem} />
+      )}
     </div>
   )
 }

@@ -36,6 +36,7 @@ import {
 import { Log } from './log.tsx'
 import './conversation.css'
 import { rowFromConversation } from '../desk/inbox-row.ts'
+import { useFollowSignIn } from './use-follow-sign-in.ts'
 import type { MessageTarget } from './use-found-message.ts'
 import { useLinks, useTicket } from './use-ticket.ts'
 
@@ -56,7 +57,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
-  const { actionError, side, claimedSession, undo: undoable } = useStore(screen)
+  const { actionError, dialog, side, claimedSession, undo: undoable } = useStore(screen)
   // A phone hides the list with its undo row. An email that was just sent in this conversation has its own Undo.
   const showsUndo = undoable && isPhone() && (undoable.session !== session || undoable.emailAfter === undefined)
   const { me, site } = useDesk()
@@ -82,6 +83,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
   usePreload()
+  useFollowSignIn(conversation, dialog !== null || canned !== null)
   useEffect(() => void conversation.refresh().then(() => setCached(false)), [conversation])
   const sender = senderKey(state)
   useEffect(() => {

@@ -15,7 +15,8 @@ export function useComposerFocus(
   // Read while rendering, because the old field is gone when effects run.
   hadFocus.current = field.current !== null && document.activeElement === field.current
   useLayoutEffect(() => {
-    if (hadFocus.current || (screen.wantsFocus && composer.canReply)) field.current?.focus()
+    const isWanted = screen.wantsFocus === 'any_field' || (screen.wantsFocus && composer.canReply)
+    if (hadFocus.current || isWanted) field.current?.focus()
     screen.wantsFocus = false
   }, [composer.field])
 

@@ -21,6 +21,7 @@ import { withStoredText } from '../../protocol/stored-text.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
 import type { Mode } from './drafts.ts'
+import { continuedMessages, trailingSignIn, withEarlier } from './earlier-messages.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
 import { Sender } from './sender.ts'
@@ -109,6 +110,7 @@ export class Conversation extends Observable<ConversationState> {
   #state: ConversationState | null = null
   #notifiedState: ConversationState | null = null
   #row: InboxRow | undefined
+  #earlierMessages: readonly SessionEvent[] = []
   #typingTimer: ReturnType<typeof setTimeout> | undefined
   #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #refreshing: Promise<void> | null = null
@@ -171,7 +173,8 @@ export class Conversation extends Observable<ConversationState> {
   /** The conversation as an inbox row. Undefined until the first response. */
   get row(): InboxRow | undefined {
     if (!this.#view) return undefined
-    this.#row = reuseUnchanged(this.#row, rowFromConversation(this.#view, this.#log.events, this.#myRead))
+    const events = withEarlier(this.#log.events, this.#earlierMessages)
+    this.#row = reuseUnchanged(this.#row, rowFromConversation(this.#view, events, this.#myRead))
     return this.#row
   }
 
@@ -286,6 +289,7 @@ export class Conversation extends Observable<ConversationState> {
         this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
         await this.#catchUp(this.#view.head)
         await this.#renewFiles()
+        await this.#loadEarlierMessages()
         this.#isNotFound = false
       } catch (error) {
         this.#isNotFound = error instanceof ApiError && !error.isTemporary
@@ -318,6 +322,15 @@ export class Conversation extends Observable<ConversationState> {
       // The session has no events yet.
       if (events.length === 0) break
     }
+  }
+
+  async #loadEarlierMessages() {
+    const signIn = trailingSignIn(this.#log.events)
+    if (!signIn || this.#view?.state === 'closed' || this.#earlierMessages[0]?.seq === signIn.seq) return
+    const path = `conversations/${signIn.earlier}/events?limit=${PAGE}`
+    // The row only lacks its preview if the earlier session cannot be read.
+    const page = await this.#options.api.get<{ events: SessionEvent[] }>(path).catch(() => null)
+    this.#earlierMessages = continuedMessages(page?.events ?? [], signIn)
   }
 
   /** File URLs expire after an hour, but the console stays open all day. */

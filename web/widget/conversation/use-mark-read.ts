@@ -26,10 +26,13 @@ export function useMarkRead(
     if (state.unread > 0 && thread.some(({ seq }) => seq === state.firstUnread)) {
       if (wasAway.current) setFirstUnread(state.firstUnread)
       chat.read(last(thread) === last(state.items) ? undefined : (last(thread)?.seq ?? 0))
+    } else if (state.unread === 0 && thread.some(({ key }) => key.startsWith('earlier '))) {
+      // Replies from before a sign-in have no seq here, and would be emailed as unread.
+      chat.read()
     }
     // Missed messages can arrive a moment after the page becomes visible, once the chat has reconnected.
     if (state.connection === 'online' || state.connection === 'idle') wasAway.current = false
-  }, [isSeen, state.unread, state.connection, thread[0]?.key, chat])
+  }, [isSeen, state.unread, state.connection, state.isLoadingEarlier, thread[0]?.key, chat])
   return firstUnread
 }
 

@@ -80,3 +80,19 @@ async fn address_that_an_agent_adds_later_gets_the_unread_reply() -> anyhow::Res
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unread_reply_is_emailed_after_a_sign_in_with_the_same_address() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    // Ben signs in on the computer on which Mia has asked.
+    for (given, user) in [("mia@example.org", "ben@example.org"), ("Zoe@example.org", "zoe@example.org")] {
+        let (_, token) = answer_and_resolve(&mail, given).await?;
+        let identity = crate::desk::visitors::token_of(&mail.key, (user, "A user", user), user);
+        let body = json!({ "identity": { "token": identity }, "was": token });
+        call_ok(&mail.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
+    }
+    let emails = mail.wait_for_emails("zoe@example.org", 1).await?;
+    ensure!(emails[0].text.contains("your order has left") && !emails[0].text.contains("hello"), "{emails:?}");
+    ensure!(mail.accepted_for("ben@example.org")?.is_empty());
+    Ok(())
+}

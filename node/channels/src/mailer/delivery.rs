@@ -19,10 +19,11 @@ use node_base::util::circuit_breaker::State;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
-use node_services::transcript::{DisplayNames, Earlier, add_earlier};
+use node_services::transcript::{DisplayNames, Earlier, add_earlier, add_unread_earlier};
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
+use proto::model::action::Act;
 use proto::model::desk::Channel;
 use proto::model::email::{
     AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailRules,
@@ -201,6 +202,8 @@ impl EmailWorker {
             let (from, seq) = match &event.body {
                 EventBody::Message { from, .. } => (from, event.seq),
                 EventBody::Encrypted(sent) if !sent.envelope.note => (&sent.from, event.seq),
+                // The visitor may have signed in without reading a reply.
+                EventBody::Act { act: Act::Merge { upto: 1.., .. }, .. } => (&Party::System, event.seq),
                 // Once a bot hands off a question, it counts as a visitor's message to the team.
                 EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
                     (&Party::Visitor, record.question_seq)
@@ -211,10 +214,11 @@ impl EmailWorker {
                 continue;
             }
             let Some(view) = self.shard.peek(|state, rows| state.session(rows, item.session))? else { continue };
+            let is_reply = matches!(from, Party::Agent(_) | Party::Bot(_)) || event.body.act().is_some();
             let (kind, after_s) = match from {
                 // The visitor gets the message through their channel.
-                Party::Agent(_) | Party::Bot(_) if view.link.is_some() => continue,
-                Party::Agent(_) | Party::Bot(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
+                _ if is_reply && view.link.is_some() => continue,
+                _ if is_reply && rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
                     (EmailKind::Missed, rules.missed_after_s)
                 }
                 Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
@@ -405,7 +409,7 @@ impl EmailWorker {
         let replies_to = mailer
             .and_then(|mailer| mailer.replies_to(name))
             .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
-        let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
+        let Some(mut facts) = Box::pin(self.context(email, view, rules, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
@@ -444,14 +448,23 @@ impl EmailWorker {
         (!is_trial || mailer.is_some_and(Mailer::try_once)).then_some(next)
     }
 
-    /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
-    async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
+    /// Like `facts`, but with the messages from before a sign-in. `None`: they cannot be read now.
+    async fn context(
+        &self,
+        email: &Email,
+        view: &SessionView,
+        rules: &EmailRules,
+        key: Option<EmailKey>,
+    ) -> Option<EmailContext> {
         let mut facts = self.facts(email, view, key).ok()?;
         // An unverified visitor might be impersonating the customer who was merged into them.
         if email.kind == EmailKind::Transcript && view.is_identified {
             // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
             let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
             facts.cut |= add_earlier(&self.app, email.site, &mut facts.events, wanted).await.ok()?;
+        } else if let Some(to) = facts.address().filter(|_| email.kind == EmailKind::Missed && view.is_identified) {
+            let after_ms = u64::from(rules.missed_after_s) * 1_000;
+            Box::pin(add_unread_earlier(&self.app, email.site, &mut facts.events, to.as_ref(), after_ms)).await.ok()?;
         }
         Some(facts)
     }
