@@ -21,20 +21,22 @@ import './composer.css'
 import './email-composer.css'
 import { FormatBar } from '../../ui/format/format-bar.tsx'
 import { applyEdit, applyFormat, autosize, handleFormatKey } from '../../ui/format/text-field.ts'
-import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
 import { ChatModes, EmailModes } from './composer-modes.tsx'
 import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
 import {
+  AssistError,
+  AssistMenu,
+  AssistPreview,
   EmailFields,
   EmojiPicker,
   MergedReply,
   MissedReplyWarning,
+  ReplacementBar,
   ReplyWindow,
   SuggestedReplyList,
   SuggestionList,
 } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
-import { ReplacementBar } from './replacement-bar.tsx'
 import { sendAfterUploads } from './send-after-uploads.ts'
 import type { Suggestion } from './suggest.ts'
 import { Uploads } from './uploads.tsx'

@@ -24,6 +24,7 @@ import { Composer } from './composer.tsx'
 import {
   CannedDialog,
   EncryptionBanner,
+  FollowSignIn,
   LinkedConversations,
   MergedBanner,
   ResolvedLine,
@@ -36,7 +37,6 @@ import {
 import { Log } from './log.tsx'
 import './conversation.css'
 import { rowFromConversation } from '../desk/inbox-row.ts'
-import { useFollowSignIn } from './use-follow-sign-in.ts'
 import type { MessageTarget } from './use-found-message.ts'
 import { useLinks, useTicket } from './use-ticket.ts'
 
@@ -83,7 +83,6 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
   usePreload()
-  useFollowSignIn(conversation, dialog !== null || canned !== null)
   useEffect(() => void conversation.refresh().then(() => setCached(false)), [conversation])
   const sender = senderKey(state)
   useEffect(() => {
@@ -163,6 +162,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {t(ACTION_ERRORS[actionError] ?? 'action.failed')}
         </p>
       )}
+      <FollowSignIn conversation={conversation} isDialogOpen={dialog !== null || canned !== null} />
       {mergeTarget ? <MergedBanner target={mergeTarget} /> : hasBanner && <AssignmentBanner state={state} />}
       {(ticket?.side || links.others.length > 0) && <LinkedConversations ticket={ticket} linked={links.others} />}
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}

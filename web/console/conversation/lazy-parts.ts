@@ -4,18 +4,25 @@ import { loadPinyin } from './suggest.ts'
 
 export const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 export const CannedDialog = lazy(() => import('./canned-dialog.tsx').then(file => file.CannedDialog))
-export const HandoffCard = lazy(() => import('./handoff-card.tsx').then(file => file.HandoffCard))
 export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.NoteForm))
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
-export const SuggestedReplyList = lazy(() => import('./suggested-reply-list.tsx').then(file => file.SuggestedReplyList))
 export const SuggestionList = lazy(() => import('./suggestion-list.tsx').then(file => file.SuggestionList))
-export const Translation = lazy(() => import('./translation.tsx').then(file => file.Translation))
 
 export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').then(file => file.EncryptionBanner))
+
+const assistParts = () => import('./assist-parts.ts')
+export const AssistError = lazy(() => assistParts().then(file => file.AssistError))
+export const AssistMenu = lazy(() => assistParts().then(file => file.AssistMenu))
+export const AssistPreview = lazy(() => assistParts().then(file => file.AssistPreview))
+export const HandoffCard = lazy(() => assistParts().then(file => file.HandoffCard))
+export const ReplacementBar = lazy(() => assistParts().then(file => file.ReplacementBar))
+export const SuggestedReplyList = lazy(() => assistParts().then(file => file.SuggestedReplyList))
+export const Translation = lazy(() => assistParts().then(file => file.Translation))
 
 const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const EmailFields = lazy(() => channelParts().then(file => file.EmailFields))
+export const FollowSignIn = lazy(() => channelParts().then(file => file.FollowSignIn))
 export const MissedReplyWarning = lazy(() => channelParts().then(file => file.MissedReplyWarning))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
 export const SideComposer = lazy(() => channelParts().then(file => file.SideComposer))

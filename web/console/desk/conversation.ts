@@ -21,7 +21,6 @@ import { withStoredText } from '../../protocol/stored-text.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from '../../protocol/uploads.ts'
 import { findLast } from '../../ui/list.ts'
 import type { Mode } from './drafts.ts'
-import { continuedMessages, trailingSignIn, withEarlier } from './earlier-messages.ts'
 import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
 import { Sender } from './sender.ts'
@@ -173,7 +172,8 @@ export class Conversation extends Observable<ConversationState> {
   /** The conversation as an inbox row. Undefined until the first response. */
   get row(): InboxRow | undefined {
     if (!this.#view) return undefined
-    const events = withEarlier(this.#log.events, this.#earlierMessages)
+    const earlier = this.#earlierMessages
+    const events = this.#log.events.flatMap(event => (event.seq === earlier[0]?.seq ? [...earlier, event] : event))
     this.#row = reuseUnchanged(this.#row, rowFromConversation(this.#view, events, this.#myRead))
     return this.#row
   }
@@ -325,12 +325,13 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   async #loadEarlierMessages() {
-    const signIn = trailingSignIn(this.#log.events)
-    if (!signIn || this.#view?.state === 'closed' || this.#earlierMessages[0]?.seq === signIn.seq) return
-    const path = `conversations/${signIn.earlier}/events?limit=${PAGE}`
+    const last = findLast(this.#log.events, ({ kind }) => kind === 'merged' || kind === 'message')
+    if (last?.kind !== 'merged' || !last.upto || this.#view?.state === 'closed') return
+    if (this.#earlierMessages[0]?.seq === last.seq) return
     // The row only lacks its preview if the earlier session cannot be read.
-    const page = await this.#options.api.get<{ events: SessionEvent[] }>(path).catch(() => null)
-    this.#earlierMessages = continuedMessages(page?.events ?? [], signIn)
+    this.#earlierMessages = await import('../channel/parts.ts')
+      .then(parts => parts.loadContinuedMessages(this.#options.api, last))
+      .catch(() => [])
   }
 
   /** File URLs expire after an hour, but the console stays open all day. */

@@ -1,0 +1,56 @@
+import { useEffect, useRef } from 'preact/hooks'
+import type { Conversation } from '../desk/conversation.ts'
+import type { Drafts } from '../desk/drafts.ts'
+import { useScreen } from '../use-screen.ts'
+
+interface Props {
+  conversation: Conversation
+  isDialogOpen: boolean
+}
+
+/** Moves the agent and their draft to the session in which the open chat continues after its visitor signs in. */
+export function FollowSignIn({ conversation, isDialogOpen }: Props): null {
+  const screen = useScreen()
+  const { session, view } = conversation.state
+  const wasOpen = useRef(false)
+  wasOpen.current ||= view !== null && view.state !== 'closed'
+  const target = wasOpen.current && conversation.isClosedByMerge && !isDialogOpen ? view?.merged_into : null
+  useEffect(() => {
+    if (!target) return
+    let isWanted = true
+    const follow = async () => {
+      // The composer chooses its field and takes the focus when it first appears, so the chat must have loaded.
+      await screen.desk.conversation(target).refresh()
+      await conversation.whenSent()
+      // The agent must see a reply that the sign-in has made fail.
+      const hasFailed = conversation.state.items.some(item => item.kind === 'message' && item.delivery === 'failed')
+      if (hasFailed || !isWanted || screen.state.activeSession !== session) return
+      const isTyping = document.activeElement?.matches('.composer textarea')
+      moveFields(screen.desk.drafts, conversation, target)
+      screen.select(target)
+      if (isTyping) screen.wantsFocus = 'any_field'
+    }
+    void follow()
+    return () => {
+      isWanted = false
+    }
+  }, [target])
+  return null
+}
+
+function moveFields(drafts: Drafts, source: Conversation, target: string): void {
+  const moved = drafts.get(source.session)
+  const own = drafts.get(target)
+  for (const [mode, names] of [
+    ['reply', 'fileNames'],
+    ['note', 'noteFileNames'],
+  ] as const) {
+    drafts.setText(target, mode, [own[mode], moved[mode]].filter(Boolean).join('\n\n'))
+    // An upload belongs to its session, so the composer asks for these files again.
+    drafts.setFileNames(target, mode, [...own[names], ...moved[names]])
+    for (const { key } of source.state.uploads[mode]) source.cancelUpload(key)
+    drafts.setText(source.session, mode, '')
+    drafts.setFileNames(source.session, mode, [])
+  }
+  drafts.setMode(target, moved.isNote ? 'note' : 'reply')
+}

@@ -1,1 +1,0 @@
-import{Tr as e,k as t,sr as n}from"./console-BC3_essy.js";function r({text:r,query:i}){let[a,o,s]=t(r,i)??[r];return n(e,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Kt as e,Wt as t,hr as n,mr as r,or as i,tr as a}from"./console-BC3_essy.js";var o=i(()=>a(()=>import(`./template-dialog-CKW26MIL.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:i}=e().desk,a=t().me.role===`viewer`,[o,s]=r([]);return n(()=>{a||i.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[i,a]),o}export{s as n,o as t};
