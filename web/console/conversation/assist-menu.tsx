@@ -1,13 +1,10 @@
-import { pen } from '../../ui/action-icons.ts'
-import { globe, sparkle } from '../../ui/console-icons.ts'
+import { sparkle } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { useScreen } from '../use-screen.ts'
-import { ASSIST_TASKS, type AssistTask } from './assist-tasks.ts'
+import { ASSIST_TASKS, type AssistTask, assistIcon } from './assist-tasks.ts'
 import type { ComposerAssist } from './use-composer-assist.ts'
-
-export const assistIcon = (task: AssistTask) => (task === 'draft' ? sparkle : task === 'translate' ? globe : pen)
 
 export function AssistMenu({ assist }: { assist: ComposerAssist }) {
   const t = useWords()

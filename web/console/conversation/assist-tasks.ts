@@ -1,8 +1,12 @@
 // The assist tasks for the composer's text. The summary task is excluded, because it reads private notes.
 import type { AssistRequest } from '../../api/types.ts'
+import { pen } from '../../ui/action-icons.ts'
+import { globe, sparkle } from '../../ui/console-icons.ts'
 
 export const ASSIST_TASKS = ['draft', 'shorter', 'friendlier', 'formal', 'grammar', 'translate'] as const
 export type AssistTask = (typeof ASSIST_TASKS)[number]
+
+export const assistIcon = (task: AssistTask) => (task === 'draft' ? sparkle : task === 'translate' ? globe : pen)
 
 export interface AssistInput {
   field: 'reply' | 'note' | 'edit'
