@@ -252,3 +252,20 @@ test('Send and resolve does not report an email as sent while the agent is offli
   await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({ state: 'closed' })
   await agent.context().close()
 })
+
+test("a started reply follows the correction of its customer's address", async () => {
+  const ticket = { customer: { user: 'pia', email: 'pia@hmoe.example' }, subject: 'Zipper', text: 'It is broken.' }
+  const { session } = await site.api<{ session: string }>('POST', 'tickets', ticket)
+  const agent = await site.logIn(`/desk/console/#all/${session}`)
+  const recipients = () => agent.locator('.envelope-summary bdi').allTextContents()
+  await poll(recipients).toEqual(['pia@hmoe.example'])
+  await replyField(agent).fill('We will replace it.')
+  await site.api('POST', 'customers', { user: 'pia', email: 'pia@home.example' })
+  await poll(recipients).toEqual(['pia@home.example'])
+  await replyField(agent).press('Control+Enter')
+  const sentTo = async () => {
+    const { emails } = await site.api<{ emails: { to: unknown }[] }>('GET', `conversations/${session}/emails`)
+    return emails.at(-1)?.to
+  }
+  await poll(sentTo).toMatchObject([{ address: 'pia@home.example' }])
+})

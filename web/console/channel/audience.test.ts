@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
 import { Drafts } from '../desk/drafts.ts'
 import { type Audience, forAnswer } from '../desk/envelope.ts'
-import { hintsOf, noticeOf, quotationOf, type Reply, replyOf, subjectOf } from './audience.ts'
+import { hintsOf, noticeOf, quotationOf, type Reply, readdress, replyOf, subjectOf } from './audience.ts'
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
@@ -19,6 +19,17 @@ function hints(shown: Audience, kept?: Audience, awaiting: string[] = []) {
   const reply = replyOf({ thread, emails }, 0)
   return reply && hintsOf(reply, { ...shown, bcc: [], subject: '', signature: true }, kept, { awaiting })
 }
+
+it("gives a started draft the customer's corrected address", () => {
+  const page = { thread: { ...thread, former_addresses: ['typo'] }, emails }
+  const envelope = { to: ['typo', 'kim'], subject: 'Hi' }
+  expect(readdress(page, { audience: { to: ['typo'], cc: ['fitter'] }, envelope })).toEqual({
+    audience: both,
+    envelope: { to: ['dee', 'kim'], subject: 'Hi' },
+  })
+  // After the correction, only the agent can have named the former address.
+  expect(readdress(page, { audience: both, envelope })).toBeNull()
+})
 
 it('replies to the newest email, or to the chosen one', () => {
   expect([0, 1].map(quoted => replyOf({ thread, emails }, quoted)?.audience)).toEqual([fitter, both])

@@ -1,5 +1,6 @@
 // Chooses the default recipients of a reply by email, and the alternatives that the composer offers.
 import { findLast } from '../../ui/list.ts'
+import type { Draft } from '../desk/drafts.ts'
 import { type Audience, type Envelope, hasRecipient, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { ThreadEmails } from './email-drafts.ts'
@@ -21,6 +22,20 @@ export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, qu
   const customer = { to: [thread.to], cc: thread.cc }
   const { to, cc } = reply ?? customer
   return { audience: { to, cc }, customer, offered: reply?.offered ?? [], subject: (chosen ?? thread).subject }
+}
+
+/** The recipients of a draft that was started before the customer's address changed. Null for any other draft. */
+export function readdress({ thread }: ThreadEmails, { audience, envelope }: Pick<Draft, 'audience' | 'envelope'>) {
+  const isFormer = (address: string) => thread?.former_addresses?.includes(address)
+  if (!thread || !audience || ![...audience.to, ...audience.cc].some(isFormer)) return null
+  const replace = (addresses: readonly string[]) => [
+    ...new Set(addresses.map(one => (isFormer(one) ? thread.to : one))),
+  ]
+  const edited = { ...envelope }
+  for (const field of RECIPIENT_FIELDS) {
+    if (edited[field]) edited[field] = replace(edited[field])
+  }
+  return { audience: { to: replace(audience.to), cc: replace(audience.cc) }, envelope: envelope && edited }
 }
 
 /** Whether staff sent it from a mail program without the customer. Everdesk's own emails have no `message_id`. */

@@ -32,7 +32,14 @@ export interface ThreadEmails {
     message_id?: string
     reply?: SiteSchema<'EmailAudience'> | null
   }[]
-  thread: { subject: string; to: string; cc: readonly string[]; signature: string | null; quoting?: boolean } | null
+  thread: {
+    subject: string
+    to: string
+    cc: readonly string[]
+    signature: string | null
+    quoting?: boolean
+    former_addresses?: readonly string[]
+  } | null
   customer_since?: number
 }
 

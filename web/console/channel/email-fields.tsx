@@ -14,7 +14,7 @@ import { isReplyStarted } from '../desk/drafts.ts'
 import { envelopeProblem, RECIPIENT_FIELDS } from '../desk/envelope.ts'
 import { loadEmails } from '../email-cards/emails.ts'
 import { useScreen } from '../use-screen.ts'
-import { hintsOf, noticeOf, quotationOf, replyOf, subjectOf } from './audience.ts'
+import { hintsOf, noticeOf, quotationOf, readdress, replyOf, subjectOf } from './audience.ts'
 import type { ThreadEmails } from './email-drafts.ts'
 import { CopyCount, EnvelopeBar } from './envelope-bar.tsx'
 import { Recipients } from './recipients.tsx'
@@ -76,6 +76,12 @@ export function EmailFields({ conversation, composer, name, statusSlot, onType }
     // Another tab shares the draft, but does not know which email the agent chose here.
     if (reply && !draft.audience && isReplyStarted(draft) && document.hasFocus())
       drafts.setAudience(session, reply.audience)
+  })
+  useLayoutEffect(() => {
+    const moved = loaded && readdress(loaded, draft)
+    if (!moved) return
+    drafts.setAudience(session, moved.audience)
+    drafts.setEnvelope(session, moved.envelope)
   })
   useLayoutEffect(() => composer.setEmailDefaults(defaults), [JSON.stringify(defaults)])
   usePastedScreenshots(conversation, composer)
