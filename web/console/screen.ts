@@ -250,6 +250,11 @@ export class Screen extends Observable<ScreenState> {
     })
   }
 
+  /** Shows the session in which the open chat continues. An open dialog stays, and acts on that session. */
+  follow(activeSession: string): void {
+    this.#set({ activeSession, target: null })
+  }
+
   #openForward(session: string | null): SideEmail | null {
     return this.desk.drafts.get(`${session}/forward`).forward?.open ?? null
   }

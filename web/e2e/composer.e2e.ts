@@ -8,14 +8,16 @@ import { attachFile, type Customer, TestSite } from './test-site.ts'
 
 const site = new TestSite()
 let page: Page
+let secret: string
 
 beforeAll(async () => {
   await site.start()
   site.proxy.servesDist = true
-  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await site.api('PUT', 'seats/a1', { capacity: 30, teams: [] })
   await site.api('PUT', 'macros/refund', {
     actions: [{ say: 'Refunded. '.repeat(30) }, { label: 'paid' }, { close: 'done' }],
   })
+  secret = (await site.api<{ secret: string }>('PUT', 'identity-keys/page')).secret
   page = await site.logIn()
 })
 afterAll(() => site.stop())
@@ -289,7 +291,6 @@ test('the composer warns that a visitor without an address has left', async () =
 })
 
 async function signIn({ chat }: Customer, user: string): Promise<Customer> {
-  const { secret } = (await site.api('PUT', `identity-keys/${user}`)) as { secret: string }
   const hash = createHmac('sha256', Buffer.from(secret, 'base64url')).update(user).digest('hex')
   await chat.identify({ hmac: { user, hash } })
   return { name: user, chat, session: chat.state.visitor?.session ?? '' }
@@ -297,11 +298,24 @@ async function signIn({ chat }: Customer, user: string): Promise<Customer> {
 
 test('the agent keeps the chat, the draft and the focus when the visitor signs in', async () => {
   const anonymous = await open('Vic')
-  await page.keyboard.type('Let me ')
+  const typing = page.keyboard.type('Let me look at this order for you, and ', { delay: 80 })
   const user = await signIn(anonymous, 'vic')
+  await typing
   await page.getByRole('list', { name: 'Before the visitor was identified' }).getByText('Hello').waitFor()
   await send('check')
-  await expectSent(user, ['message: Let me check'])
+  await expectSent(user, ['message: Let me look at this order for you, and check'])
+})
+
+test('an open dialog acts on the chat that continues after a sign-in', async () => {
+  const anonymous = await open('Uma')
+  await field().blur()
+  await page.keyboard.press('l')
+  await page.getByRole('dialog').getByRole('combobox').fill('late')
+  const user = await signIn(anonymous, 'uma')
+  await page.locator('[aria-label="Before the visitor was identified"]').waitFor()
+  await page.keyboard.press('Enter')
+  await expect.poll(() => stateOf(user)).toMatchObject({ labels: ['late'] })
+  await page.keyboard.press('Escape')
 })
 
 test('a question from before a sign-in is previewed and unread', async () => {

@@ -62,6 +62,29 @@ test('a conversation continues on every device after identify', async () => {
 
 const identityOf = (user: string) => ({ hmac: { user, hash: createHmac('sha256', secret).update(user).digest('hex') } })
 
+test.each(['same', 'next'])('a reply stays unread after a sign-in on the %s page', async page => {
+  const store = memoryStore()
+  let chat = await open(store)
+  chat.send(`Question ${page}`)
+  await until('the agent has the question', 10_000, () => agent.texts.includes(`Question ${page}`))
+  const path = `${base}v1/conversations/${chat.state.visitor?.session}`
+  const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' }
+  await fetch(`${path}/events`, { method: 'POST', headers, body: JSON.stringify({ text: 'Answer' }) })
+  await expect.poll(() => chat.state.unread).toBe(1)
+  if (page === 'next') {
+    chat.stop()
+    chat = await open(store)
+  }
+  const anonymous = path.split('/').at(-1)
+  await chat.identify(identityOf(page))
+  await expect.poll(() => chat.state.visitor?.session).not.toBe(anonymous)
+  await expect.poll(() => [texts(chat), chat.state.unread]).toEqual([[`Question ${page}`, 'Answer'], 1])
+  chat.read()
+  await expect.poll(() => chat.state.unread).toBe(0)
+  await fetch(`${base}v1/conversations/${chat.state.visitor?.session}/close`, { method: 'POST', headers, body: '{}' })
+  chat.stop()
+})
+
 /** Sends a message, and returns the facts that the node has for its sender. */
 async function factsAfterMessage(chat: Chat): Promise<Record<string, string>> {
   const key = chat.send('Hello')

@@ -33,6 +33,8 @@ const RETRY_MS = 2000
 const DRAFT_CHARS_MAX = 256
 const LONG_WAIT_MS = 10_000
 const OUTBOX_POLL_MS = 100
+/** How often a sign-in checks whether the anonymous history has loaded, before it continues without it. */
+const HISTORY_POLLS_MAX = 30
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const retryDelayMs = async (error: unknown) =>
   (error instanceof ApiError && retryAfterMs(await error.problem())) || RETRY_MS
@@ -325,13 +327,21 @@ export class Online {
     const logouts = this.#logouts
     // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
     while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
-    const { log, theirRead = 0 } = this.session ?? {}
+    // The merge revokes the anonymous token, so a page that has just loaded must read that history first.
+    for (let polls = 0; polls < HISTORY_POLLS_MAX && this.#awaitsAnonymousHistory; polls++) await sleep(OUTBOX_POLL_MS)
+    if (logouts !== this.#logouts) return
+    const { log, theirRead = 0, myRead = null } = this.session ?? {}
     const { isMerged, ...account } = await this.#verifyIdentity(identity)
     if (logouts !== this.#logouts) return
-    void this.#saveEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
+    void this.#saveEarlier(isMerged && log ? { events: log.events, theirRead, myRead } : undefined)
     this.#identity = identity
     this.profile.isPersistent = true
     await this.#setAccount({ ...account, user })
+  }
+
+  get #awaitsAnonymousHistory(): boolean {
+    const { session } = this
+    return !!this.#ready && !!session && !this.account?.user && (!session.hasHistory || session.myRead === null)
   }
 
   /** Retries until a node accepts or rejects the proof. */

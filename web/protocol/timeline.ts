@@ -10,6 +10,7 @@ import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } f
 export interface MergedHistory {
   events: readonly SessionEvent[]
   theirRead: number
+  myRead?: number | null
 }
 
 export interface TimelineInput {
@@ -95,9 +96,11 @@ class TimelineBuilder {
   }
 
   /** A merge closes the conversation in the old session and continues it in this one. Both parts are shown as one. */
-  #readEarlier({ events, theirRead }: MergedHistory) {
+  #readEarlier({ events, theirRead, myRead = null }: MergedHistory) {
     const input = this.#input
-    this.#input = { ...input, theirRead, myRead: null }
+    // The earlier replies stay unread until the visitor has read this session up to the merge.
+    const isUnread = input.events.some(({ kind, seq }) => kind === 'merged' && seq > (input.myRead ?? seq))
+    this.#input = { ...input, theirRead, myRead: isUnread ? myRead : null }
     const last = events.at(-1)
     const wasClosedByMerge = last?.kind === 'closed' && last.by?.kind === 'system'
     for (const event of wasClosedByMerge ? events.slice(0, -1) : events) this.#add(event)
@@ -114,6 +117,7 @@ class TimelineBuilder {
     this.#messages.clear()
     this.#card = null
     this.#count = 0
+    this.#firstUnread = null
     this.#input = input
   }
 

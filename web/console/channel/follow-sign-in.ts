@@ -3,8 +3,12 @@ import type { Conversation } from '../desk/conversation.ts'
 import type { Drafts } from '../desk/drafts.ts'
 import { useScreen } from '../use-screen.ts'
 
+const POLL_MS = 200
+const POLLS_MAX = 25
+
 interface Props {
   conversation: Conversation
+  /** A dialog that belongs to the pane would close with it. */
   isDialogOpen: boolean
 }
 
@@ -20,14 +24,14 @@ export function FollowSignIn({ conversation, isDialogOpen }: Props): null {
     let isWanted = true
     const follow = async () => {
       // The composer chooses its field and takes the focus when it first appears, so the chat must have loaded.
-      await screen.desk.conversation(target).refresh()
+      await loadContinued(screen.desk.conversation(target))
       await conversation.whenSent()
       // The agent must see a reply that the sign-in has made fail.
       const hasFailed = conversation.state.items.some(item => item.kind === 'message' && item.delivery === 'failed')
       if (hasFailed || !isWanted || screen.state.activeSession !== session) return
       const isTyping = document.activeElement?.matches('.composer textarea')
       moveFields(screen.desk.drafts, conversation, target)
-      screen.select(target)
+      screen.follow(target)
       if (isTyping) screen.wantsFocus = 'any_field'
     }
     void follow()
@@ -36,6 +40,15 @@ export function FollowSignIn({ conversation, isDialogOpen }: Props): null {
     }
   }, [target])
   return null
+}
+
+/** The chat reaches the verified session a moment after it has left the anonymous one. */
+async function loadContinued(target: Conversation): Promise<void> {
+  for (let polls = 0; polls < POLLS_MAX; polls++) {
+    await target.refresh()
+    if (target.state.view && target.state.view.state !== 'closed') return
+    await new Promise(resolve => setTimeout(resolve, POLL_MS))
+  }
 }
 
 function moveFields(drafts: Drafts, source: Conversation, target: string): void {

@@ -57,7 +57,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const screen = useScreen()
   const conversation = screen.desk.conversation(session)
   const state = useStore(conversation)
-  const { actionError, dialog, side, claimedSession, undo: undoable } = useStore(screen)
+  const { actionError, side, claimedSession, undo: undoable } = useStore(screen)
   // A phone hides the list with its undo row. An email that was just sent in this conversation has its own Undo.
   const showsUndo = undoable && isPhone() && (undoable.session !== session || undoable.emailAfter === undefined)
   const { me, site } = useDesk()
@@ -162,7 +162,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {t(ACTION_ERRORS[actionError] ?? 'action.failed')}
         </p>
       )}
-      <FollowSignIn conversation={conversation} isDialogOpen={dialog !== null || canned !== null} />
+      <FollowSignIn conversation={conversation} isDialogOpen={canned !== null} />
       {mergeTarget ? <MergedBanner target={mergeTarget} /> : hasBanner && <AssignmentBanner state={state} />}
       {(ticket?.side || links.others.length > 0) && <LinkedConversations ticket={ticket} linked={links.others} />}
       {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
@@ -184,9 +184,9 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
       {side && <SideComposer key={JSON.stringify(side)} conversation={conversation} name={name} side={side} />}
       {!side && !isViewer && isKnown && !isLocked && !state.isNotFound && (
-        // A merge can become known late, and the composer then starts again with the note field.
+        // A merge can become known late, and the composer then starts again with the note field. A sign-in keeps it.
         <Composer
-          key={mergeTarget || null}
+          key={(!state.view?.merged_into && mergeTarget) || null}
           conversation={conversation}
           state={state}
           name={name}

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { pass } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
@@ -14,10 +14,13 @@ import { useRecipients } from './use-recipients.tsx'
 
 /** Transfers a conversation to a team, a teammate or the queue, with an optional note. */
 export function Transfer() {
-  const { activeSession, assigningSession } = useStore(useScreen())
+  const screen = useScreen()
+  const { activeSession, assigningSession } = useStore(screen)
   const session = assigningSession ?? activeSession
-  // The key discards the note if another conversation opens behind the dialog.
-  return session ? <TransferPicker key={session} session={session} /> : null
+  // The key discards the note if another conversation opens behind the dialog, unless the visitor has signed in.
+  const key = useRef(session)
+  if (!key.current || screen.desk.conversation(key.current).state.view?.merged_into !== session) key.current = session
+  return session ? <TransferPicker key={key.current} session={session} /> : null
 }
 
 function TransferPicker({ session }: { session: string }) {

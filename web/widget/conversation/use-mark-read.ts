@@ -23,11 +23,14 @@ export function useMarkRead(
       return
     }
     // Unread items in another conversation stay unread.
-    if (state.unread > 0 && thread.some(({ seq }) => seq === state.firstUnread)) {
+    if (state.firstUnread !== null && thread.some(({ seq }) => seq === state.firstUnread)) {
       if (wasAway.current) setFirstUnread(state.firstUnread)
       chat.read(last(thread) === last(state.items) ? undefined : (last(thread)?.seq ?? 0))
-    } else if (state.unread === 0 && thread.some(({ key }) => key.startsWith('earlier '))) {
-      // Replies from before a sign-in have no seq here, and would be emailed as unread.
+    } else if (
+      state.firstUnread === null &&
+      (state.unread > 0 || thread.some(({ key }) => key.startsWith('earlier ')))
+    ) {
+      // Replies from before a sign-in have no seq here.
       chat.read()
     }
     // Missed messages can arrive a moment after the page becomes visible, once the chat has reconnected.
