@@ -325,10 +325,10 @@ export class Online {
   async #switchUser(identity: Identity, user: string | undefined): Promise<void> {
     if (user && user === this.account?.user) return
     const logouts = this.#logouts
-    // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
-    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
     // The merge revokes the anonymous token, so a page that has just loaded must read that history first.
     for (let polls = 0; polls < HISTORY_POLLS_MAX && this.#awaitsAnonymousHistory; polls++) await sleep(OUTBOX_POLL_MS)
+    // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
+    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
     if (logouts !== this.#logouts) return
     const { log, theirRead = 0, myRead = null } = this.session ?? {}
     const { isMerged, ...account } = await this.#verifyIdentity(identity)
