@@ -203,9 +203,12 @@ test('a double tap on the close button closes once', async () => {
   const app = await FakeApp.start('react native', 'emil')
   await app.page.getByRole('button', { name: 'Send us a message' }).waitFor()
   await app.page.getByRole('button', { name: 'Close' }).dblclick()
+  // The panel reports taps and events through one channel, so this event follows both taps.
+  await app.command('send', 'Hello')
+  await expect.poll(() => app.count('message:sent'), { timeout: WITHIN_MS }).toBe(1)
+  expect(app.count('close')).toBe(1)
   await app.command('open')
   await expect.poll(() => app.count('open')).toBe(1)
-  expect(app.count('close')).toBe(1)
   await app.page.context().close()
 })
 
