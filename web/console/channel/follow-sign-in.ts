@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks'
 import type { Conversation } from '../desk/conversation.ts'
-import type { Drafts } from '../desk/drafts.ts'
+import { moveField } from '../tickets/move-draft.ts'
 import { useScreen } from '../use-screen.ts'
 
 const POLL_MS = 200
@@ -30,7 +30,9 @@ export function FollowSignIn({ conversation, isDialogOpen }: Props): null {
       const hasFailed = conversation.state.items.some(item => item.kind === 'message' && item.delivery === 'failed')
       if (hasFailed || !isWanted || screen.state.activeSession !== session) return
       const isTyping = document.activeElement?.matches('.composer textarea')
-      moveFields(screen.desk.drafts, conversation, target)
+      const { drafts } = screen.desk
+      drafts.setMode(target, drafts.get(session).isNote ? 'note' : 'reply')
+      for (const mode of ['reply', 'note'] as const) moveField(drafts, conversation, target, mode)
       screen.follow(target)
       if (isTyping) screen.wantsFocus = 'any_field'
     }
@@ -49,21 +51,4 @@ async function loadContinued(target: Conversation): Promise<void> {
     if (target.state.view && target.state.view.state !== 'closed') return
     await new Promise(resolve => setTimeout(resolve, POLL_MS))
   }
-}
-
-function moveFields(drafts: Drafts, source: Conversation, target: string): void {
-  const moved = drafts.get(source.session)
-  const own = drafts.get(target)
-  for (const [mode, names] of [
-    ['reply', 'fileNames'],
-    ['note', 'noteFileNames'],
-  ] as const) {
-    drafts.setText(target, mode, [own[mode], moved[mode]].filter(Boolean).join('\n\n'))
-    // An upload belongs to its session, so the composer asks for these files again.
-    drafts.setFileNames(target, mode, [...own[names], ...moved[names]])
-    for (const { key } of source.state.uploads[mode]) source.cancelUpload(key)
-    drafts.setText(source.session, mode, '')
-    drafts.setFileNames(source.session, mode, [])
-  }
-  drafts.setMode(target, moved.isNote ? 'note' : 'reply')
 }

@@ -173,7 +173,8 @@ export class Conversation extends Observable<ConversationState> {
   get row(): InboxRow | undefined {
     if (!this.#view) return undefined
     const earlier = this.#earlierMessages
-    const events = this.#log.events.flatMap(event => (event.seq === earlier[0]?.seq ? [...earlier, event] : event))
+    let { events } = this.#log
+    if (earlier[0]) events = events.flatMap(event => (event.seq === earlier[0]?.seq ? [...earlier, event] : event))
     this.#row = reuseUnchanged(this.#row, rowFromConversation(this.#view, events, this.#myRead))
     return this.#row
   }

@@ -1,6 +1,6 @@
 import { keyOf } from '../channel/audience.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import { type Draft, type Drafts, hasContent } from '../desk/drafts.ts'
+import { type Draft, type Drafts, hasContent, type Mode } from '../desk/drafts.ts'
 
 /** Moves a merged conversation's reply to its target. It keeps its recipients, because the customers may differ. */
 export function moveDraft(drafts: Drafts, source: Conversation, target: string): void {
@@ -8,18 +8,26 @@ export function moveDraft(drafts: Drafts, source: Conversation, target: string):
   const existing = drafts.get(target)
   const recipients = recipientsOf(moved)
   drafts.setMode(target, 'reply')
-  drafts.setText(target, 'reply', [existing.reply, moved.reply].filter(Boolean).join('\n\n'))
-  // An upload belongs to its session, so the composer asks for these files again.
-  drafts.setFileNames(target, 'reply', [...existing.fileNames, ...moved.fileNames])
+  moveField(drafts, source, target, 'reply')
   if (recipients.to.length > 0) {
     // Only the agent can say who may read texts that were written for different people.
     const mustChoose = hasContent(existing) && keyOf(recipientsOf(existing)) !== keyOf(recipients)
     drafts.setEnvelope(target, mustChoose ? { to: [], cc: [], bcc: [] } : recipients)
   }
-  for (const { key } of source.state.uploads.reply) source.cancelUpload(key)
-  drafts.setText(source.session, 'reply', '')
-  drafts.setFileNames(source.session, 'reply', [])
   drafts.setEnvelope(source.session, undefined)
+}
+
+/** Appends the text of the reply or the note to that of the target. */
+export function moveField(drafts: Drafts, source: Conversation, target: string, mode: Mode): void {
+  const moved = drafts.get(source.session)
+  const existing = drafts.get(target)
+  const names = mode === 'note' ? 'noteFileNames' : 'fileNames'
+  drafts.setText(target, mode, [existing[mode], moved[mode]].filter(Boolean).join('\n\n'))
+  // An upload belongs to its session, so the composer asks for these files again.
+  drafts.setFileNames(target, mode, [...existing[names], ...moved[names]])
+  for (const { key } of source.state.uploads[mode]) source.cancelUpload(key)
+  drafts.setText(source.session, mode, '')
+  drafts.setFileNames(source.session, mode, [])
 }
 
 function recipientsOf({ audience, envelope }: Draft) {
