@@ -298,6 +298,8 @@ async function signIn({ chat }: Customer, user: string): Promise<Customer> {
 
 test('the agent keeps the chat, the draft and the focus when the visitor signs in', async () => {
   const anonymous = await open('Vic')
+  // The ticket then names the verified session before the conversation does.
+  await page.route(`**/conversations/${anonymous.session}`, route => setTimeout(() => route.continue(), 700))
   const typing = page.keyboard.type('Let me look at this order for you, and ', { delay: 80 })
   const user = await signIn(anonymous, 'vic')
   await typing

@@ -184,14 +184,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
       {isViewer && <p class="banner read-only">{t('conversation.read_only')}</p>}
       {side && <SideComposer key={JSON.stringify(side)} conversation={conversation} name={name} side={side} />}
       {!side && !isViewer && isKnown && !isLocked && !state.isNotFound && (
-        // A merge can become known late, and the composer then starts again with the note field. A sign-in keeps it.
-        <Composer
-          key={(!state.view?.merged_into && mergeTarget) || null}
-          conversation={conversation}
-          state={state}
-          name={name}
-          onCanned={openCanned}
-        />
+        <Composer conversation={conversation} state={state} name={name} onCanned={openCanned} />
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
     </main>

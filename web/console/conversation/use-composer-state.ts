@@ -53,6 +53,10 @@ export function useComposerState(conversation: Conversation) {
   const mergeTarget = conversation.state.view?.state === 'closed' ? desk.tickets.get(session)?.merge_target : null
   const hasReply = draft.reply !== '' || conversation.state.uploads.reply.length > 0
   const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
+  // A ticket's merge can become known after the composer has appeared. A merged chat continues in another session.
+  useLayoutEffect(() => {
+    if (mergeTarget && !hasReply && isEmailTicket(conversation.state.view)) setOpensAsNote(true)
+  }, [mergeTarget])
   const mode: Mode = draft.isNote || (opensAsNote && claimedSession !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
   const canAttach = field === 'note' || (field === 'reply' && canAnswer)
