@@ -259,6 +259,8 @@ features! {
     ChatBounces = 6,
     /// The tickets of a user follow their email address.
     UserAddresses = 6,
+    /// A session still sends its queued emails after it is merged.
+    MergedEmails = 6,
 }
 
 /// The versions that a build supports, both ends included.

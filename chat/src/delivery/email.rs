@@ -235,6 +235,7 @@ impl Shard {
                 }
                 settings.preferences.unsubscribed = true;
                 self.put_preferences(session, settings);
+                self.pass_on_unsubscribe(rows, session)?;
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),

@@ -98,6 +98,9 @@ impl Shard {
             TicketMessage::Link => self.add_link(rows, id, site, from).map(drop),
             TicketMessage::Customer { parent, contact } => self.change_contact(rows, id, site, parent, contact),
             TicketMessage::Address(change) => self.change_address(rows, id, site, from, &change),
+            TicketMessage::Read { upto } => self.read_after_merge(rows, id, from, upto),
+            TicketMessage::Unemailed { address, reason } => self.return_after_merge(rows, id, from, &address, &reason),
+            TicketMessage::Unsubscribed { address } => self.unsubscribe_after_merge(rows, id, site, &address),
         }
     }
 }

@@ -32,6 +32,7 @@ mod linked;
 pub(crate) mod listed_last;
 pub(crate) mod marks;
 pub(crate) mod merge;
+mod merged_emails;
 pub(crate) mod message;
 mod new_address;
 mod new_customer;
@@ -309,7 +310,8 @@ impl Shard {
             *cursor = after;
             work.journal.note_cursor(id, party, after.received, after.read);
             work.effect(Effect::Cursor { session: id, party, received: after.received, read: after.read });
-            if party == Party::Visitor {
+            if party == Party::Visitor && read > before.read {
+                session.report_merges_read(rows, work, before.read)?;
                 session.on_visitor_read(rows, work)?;
             }
         }

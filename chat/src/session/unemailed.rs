@@ -11,6 +11,7 @@ use crate::state::timers::TimerQueue;
 use proto::log::command::Party;
 use proto::model::action::Act;
 use proto::model::ticket::SPAM;
+use proto::model::ticket_move::TicketMessage;
 use proto::version::Feature;
 
 /// How many of the newest events are searched for an unread reply.
@@ -19,17 +20,25 @@ const SCAN_MAX: u64 = 200;
 const REPLY_AGE_MS_MAX: u64 = 7 * 86_400_000;
 
 impl Session {
-    /// The seq of the oldest recent reply of an agent, from `first` on, that waits for a visitor whom agents still serve
-    /// here.
-    pub(crate) fn unread_reply(&self, rows: &dyn Rows, work: &Work, first: u64) -> Result<Option<u64>, ApplyError> {
+    /// Whether this is a chat whose visitor agents still serve.
+    pub(super) fn is_served(&self, work: &Work) -> bool {
         let is_blocked = self.check_visitor(Party::Visitor, work.clock_ms).is_some();
-        if self.link.get().is_some() || self.merged_into.is_some() || self.has_status(SPAM) || is_blocked {
+        self.link.get().is_none() && !self.has_status(SPAM) && !is_blocked
+    }
+
+    /// Where a search among the newest events begins.
+    pub(super) fn first_recent_seq(&self) -> u64 {
+        self.log.archived.last().max(self.log.head().saturating_sub(SCAN_MAX)) + 1
+    }
+
+    /// The seq of the oldest recent reply of an agent, from `first` on, that waits for a visitor whom agents still serve.
+    pub(crate) fn unread_reply(&self, rows: &dyn Rows, work: &Work, first: u64) -> Result<Option<u64>, ApplyError> {
+        if !self.is_served(work) {
             return Ok(None);
         }
-        let head = self.log.head();
-        let after = self.visitor_cursor.read.max(self.log.archived.last()).max(head.saturating_sub(SCAN_MAX));
+        let first = first.max(self.visitor_cursor.read + 1).max(self.first_recent_seq());
         let mut oldest = None;
-        for seq in (first.max(after + 1)..=head).rev() {
+        for seq in (first..=self.log.head()).rev() {
             let Some(event) = self.log.find(rows, self.id, seq)? else { break };
             match event.body.message_author() {
                 _ if event.ts_ms + REPLY_AGE_MS_MAX < work.clock_ms => break,
@@ -49,12 +58,20 @@ impl Session {
         Ok(())
     }
 
-    /// Reopens the chat, in which the visitor then waits for an answer again.
+    /// Returns the chat to agents, here or in the session in which it continues.
     pub(crate) fn return_unemailed(&mut self, work: &mut Work, timers: &mut TimerQueue, reason: &str) {
         let address = self.detail(EMAIL).unwrap_or_default();
-        self.return_undelivered(self.id, work, timers, &address);
+        if let Some(into) = self.merged_into {
+            self.send_ticket_message(work, into, TicketMessage::Unemailed { address, reason: reason.to_owned() });
+        } else {
+            self.return_with_note(work, timers, &address, format!("The reply could not be emailed: {reason}"));
+        }
+    }
+
+    /// Reopens the chat, in which the visitor then waits for an answer again.
+    pub(super) fn return_with_note(&mut self, work: &mut Work, timers: &mut TimerQueue, address: &str, text: String) {
+        self.return_undelivered(self.id, work, timers, address);
         if !self.is_encrypted {
-            let text = format!("The reply could not be emailed: {reason}");
             self.log_act(self.id, work, Party::System, Act::Note { text, mentions: Vec::new() });
         }
         if self.open.is_some() && self.turn() == Turn::Theirs {

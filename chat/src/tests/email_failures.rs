@@ -1,10 +1,10 @@
 //! Tests how a chat returns to agents when their reply cannot be emailed.
 
 use super::world::*;
-use crate::limits::EMAILS_MAX;
+use crate::limits::{EMAIL_SECRET_BYTES, EMAILS_MAX};
 use crate::{Rejection, Reply, Turn};
-use proto::ids::{AgentId, SiteId};
-use proto::log::command::{Command, Party};
+use proto::ids::{AgentId, SiteId, VisitorId};
+use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::customer::CustomerChange;
 use proto::model::email::*;
 use proto::model::ticket::TicketChange;
@@ -168,4 +168,65 @@ fn bounce_for_another_site_or_an_unknown_message_is_refused() {
         assert_eq!(world.reply(command), Reply::Rejected(Rejection::UnknownSession));
     }
     assert_eq!((state(&world), stages(&mut world)), ((false, None), Vec::new()));
+}
+
+/// Mia signs in, and continues in session 9.
+fn sign_in(world: &mut World) {
+    let (own, visitor, until_ms) = (session(9), VisitorId(9), u64::MAX);
+    run(world, Command::Identify { session: own, site: SITE, visitor, token: [9; 32], proof: [9; 32], until_ms });
+    run(world, Command::Merge { session: session(1), token: [7; 32], into: own });
+}
+
+fn own_cursor(received: u64, read: u64) -> Command {
+    Command::Cursor { session: session(9), party: Party::Visitor, received, read }
+}
+
+#[test]
+fn failed_email_returns_the_chat_that_continues_after_a_sign_in() {
+    for is_resolved in [false, true] {
+        let (mut world, seq) = answered(6, ANN);
+        if is_resolved {
+            run(&mut world, close(1, ANN));
+        }
+        sign_in(&mut world);
+        attempt(&mut world, seq, rejected());
+        // The page has loaded the chat, but has not shown it.
+        run(&mut world, own_cursor(u64::MAX, 0));
+        let own = |world: &World| world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap();
+        assert_eq!(own(&world).undelivered.as_deref(), Some(TYPO));
+        assert!(matches!(own(&world).turn, Turn::Owed { .. }), "{is_resolved}");
+        assert!(world.shard.session(&world.rows, session(1)).unwrap().unwrap().open.is_none());
+        run(&mut world, own_cursor(u64::MAX, u64::MAX));
+        assert_eq!(own(&world).undelivered, None);
+    }
+}
+
+#[test]
+fn reading_past_a_sign_in_reads_the_earlier_replies() {
+    for (version, is_read) in [(5, false), (6, true)] {
+        let (mut world, seq) = answered(version, ANN);
+        sign_in(&mut world);
+        let read = |world: &World| world.shard.session(&world.rows, session(1)).unwrap().unwrap().visitor_cursor.read;
+        run(&mut world, own_cursor(u64::MAX, 0));
+        assert!(read(&world) < seq);
+        run(&mut world, own_cursor(u64::MAX, u64::MAX));
+        assert_eq!(read(&world) >= seq, is_read);
+        run(&mut world, bounce(SITE, seq));
+        assert!(!is_read || stages(&mut world).is_empty());
+    }
+}
+
+#[test]
+fn unsubscribing_after_a_sign_in_covers_only_a_user_with_that_address() {
+    for (address, is_unsubscribed) in [("Mia@hmoe.example", true), ("ben@home.example", false)] {
+        let (mut world, seq) = answered(6, ANN);
+        sign_in(&mut world);
+        let Command::Customer { site, change, .. } = set_address(address) else { panic!("another command") };
+        run(&mut world, Command::Customer { session: session(9), site, change });
+        attempt(&mut world, seq, EmailOutcome::Sealed { secret: SecretBytes(vec![1; EMAIL_SECRET_BYTES]) });
+        let preferences = |world: &World, id| world.shard.email_preferences(&world.rows, session(id)).unwrap();
+        let secret = SecretBytes(preferences(&world, 1).key.unwrap().unsubscribe_key());
+        run(&mut world, Command::Email { change: EmailChange::Unsubscribe { session: session(1), secret } });
+        assert_eq!(preferences(&world, 9).unsubscribed, is_unsubscribed);
+    }
 }

@@ -28,6 +28,12 @@ pub enum TicketMessage {
     NewTarget { earlier: SessionId },
     /// Directory to thread: its parent, a user, has another email address.
     Address(AddressChange),
+    /// To a merged session: its visitor has read it up to this seq.
+    Read { upto: u64 },
+    /// From a merged session: an unread reply could not be emailed.
+    Unemailed { address: String, reason: String },
+    /// From a merged session: the owner of this address has unsubscribed.
+    Unsubscribed { address: String },
 }
 
 /// A user's earlier and new email address, in lower case.

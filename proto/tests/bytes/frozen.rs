@@ -64,7 +64,8 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(email_changes, variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());
-    assert_eq!(samples::mails().len(), variants_of::<Mail>());
+    // `Mail::Ticket` has further samples for the variants of its message.
+    assert_eq!(samples::mails().len() - super::ownership::merged_email_mails().len(), variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());
     // The samples have one body per act, but all acts share one variant of `EventBody`.
     assert_eq!(samples::bodies().len() + 1 - samples::acts().len(), variants_of::<EventBody>());

@@ -260,6 +260,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
     .into_iter()
     .chain(super::ownership::mail_samples())
     .chain([super::tickets::rematch(), super::ownership::readdress_mail()])
+    .chain(super::ownership::merged_email_mails())
     .collect()
 }
 

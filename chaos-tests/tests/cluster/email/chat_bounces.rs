@@ -7,7 +7,7 @@ use crate::email::inbound_mail::add_mailbox;
 const SENDER: &str = "chat@everdesk.example";
 
 /// Ann answers a visitor who has left, and resolves the chat. Returns the session and the visitor's token.
-async fn answer_and_resolve(mail: &MailSite, address: &str) -> anyhow::Result<(SessionId, String)> {
+pub(super) async fn answer_and_resolve(mail: &MailSite, address: &str) -> anyhow::Result<(SessionId, String)> {
     let (session, token, page) = mail.unverified_visitor(address).await?;
     drop(page);
     mail.ann.client.send(session, "your order has left").await?;
@@ -15,7 +15,7 @@ async fn answer_and_resolve(mail: &MailSite, address: &str) -> anyhow::Result<(S
     Ok((session, token))
 }
 
-async fn wait_until_returned(mail: &MailSite, session: SessionId, address: &str) -> anyhow::Result<()> {
+pub(super) async fn wait_until_returned(mail: &MailSite, session: SessionId, address: &str) -> anyhow::Result<()> {
     wait::until("the chat is marked and owed an answer", EMAIL_TIMEOUT, async || {
         let page = mail.call_ok("GET", &format!("/v1/tickets?sessions={session}"), None).await.ok()?;
         (page["tickets"][0]["undelivered"] == address && page["tickets"][0]["turn"] == "owed").then_some(())
@@ -78,21 +78,5 @@ async fn address_that_an_agent_adds_later_gets_the_unread_reply() -> anyhow::Res
         let emails = mail.wait_for_emails(address, 1).await?;
         ensure!(emails[0].text.contains("your order has left"), "{emails:?}");
     }
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn unread_reply_is_emailed_after_a_sign_in_with_the_same_address() -> anyhow::Result<()> {
-    let mail = MailSite::with_nodes(1).await?;
-    // Ben signs in on the computer on which Mia has asked.
-    for (given, user) in [("mia@example.org", "ben@example.org"), ("Zoe@example.org", "zoe@example.org")] {
-        let (_, token) = answer_and_resolve(&mail, given).await?;
-        let identity = crate::desk::visitors::token_of(&mail.key, (user, "A user", user), user);
-        let body = json!({ "identity": { "token": identity }, "was": token });
-        call_ok(&mail.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
-    }
-    let emails = mail.wait_for_emails("zoe@example.org", 1).await?;
-    ensure!(emails[0].text.contains("your order has left") && !emails[0].text.contains("hello"), "{emails:?}");
-    ensure!(mail.accepted_for("ben@example.org")?.is_empty());
     Ok(())
 }

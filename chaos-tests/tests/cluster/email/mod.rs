@@ -15,6 +15,7 @@ mod presentation;
 mod replies;
 /// Limits on inbound email, and how email over a limit is handled.
 mod reply_limits;
+mod sign_ins;
 mod site_isolation;
 mod submitted_tickets;
 mod threads;
@@ -137,6 +138,18 @@ impl MailSite {
         visitor.client.send(session, "hello").await?;
         self.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
         Ok((session, token, visitor))
+    }
+
+    /// Sets business hours that exclude the present.
+    async fn close_for_the_day(&self) -> anyhow::Result<()> {
+        let hours = r#"{"zone":"Asia/Shanghai","days":[{"date":"2099-01-01","open":[{"from":"09:00","to":"18:00"}]}]}"#;
+        self.cluster.command(&["admin", "desks", "set-rules", SITE, "--hours", hours, "--json"], "").await?;
+        wait::until("the site is closed", DEFAULT_TIMEOUT, async || {
+            let state = self.call("", "GET", &format!("/v1/sites/{SITE}"), None).await.ok()?;
+            json_of(&state).ok().filter(|state| state["open"] == false)
+        })
+        .await?;
+        Ok(())
     }
 
     async fn report_facts(&self, visitor: &Person, session: SessionId, facts: &[(&str, &str)]) -> anyhow::Result<()> {
@@ -304,13 +317,7 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn offline_message_is_emailed_once_with_fixed_headers() -> anyhow::Result<()> {
     let mail = MailSite::start().await?;
-    let hours = r#"{"zone":"Asia/Shanghai","days":[{"date":"2099-01-01","open":[{"from":"09:00","to":"18:00"}]}]}"#;
-    mail.cluster.command(&["admin", "desks", "set-rules", SITE, "--hours", hours, "--json"], "").await?;
-    let closed = wait::until("the site is closed", DEFAULT_TIMEOUT, async || {
-        let state = mail.call("", "GET", &format!("/v1/sites/{SITE}"), None).await.ok()?;
-        json_of(&state).ok().filter(|state| state["open"] == false)
-    });
-    closed.await?;
+    mail.close_for_the_day().await?;
     let names =
         ["Bea", "=?utf-8?q?Bea=0D=0ABcc:_victim@example.com?=", "\u{202e}aeB, <mallory@example.com>", "访客 🙂"];
     let mut first_headers = None;

@@ -346,9 +346,11 @@ async fn confirmed(
         .await
         .map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
     check_open(&app, view.site)?;
-    // The link becomes invalid when it expires, when the session is merged, or when the visitor's address changes.
+    // The link becomes invalid when it expires, or when the visitor's address changes. After a sign-in, it only
+    // releases the email of the anonymous session.
+    let is_revoked = view.merged_into.is_some() && !app.cluster.has(Feature::MergedEmails);
     let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
-    if until.is_some_and(|until| epoch_day(now_ms()) > until) || view.merged_into.is_some() || has_other {
+    if until.is_some_and(|until| epoch_day(now_ms()) > until) || is_revoked || has_other {
         return Err(invalid_link());
     }
     let site = Some(view.site);

@@ -19,11 +19,11 @@ use node_base::util::circuit_breaker::State;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
-use node_services::transcript::{DisplayNames, Earlier, add_earlier, add_unread_earlier};
+use node_services::transcript::{DisplayNames, Earlier, add_earlier};
+use node_sockets::calls::sessions::{Conversation, read_session};
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
-use proto::model::action::Act;
 use proto::model::desk::Channel;
 use proto::model::email::{
     AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailRules,
@@ -79,6 +79,7 @@ const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum wait for a reply from a site's desk.
 const DESK_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_SERVER_TEXT: &str = "this node has no SMTP server for this email: set --smtp-url";
+const UNREADABLE_TEXT: &str = "the conversation cannot be read now";
 
 /// The sender of one shard's emails.
 struct EmailWorker {
@@ -202,8 +203,6 @@ impl EmailWorker {
             let (from, seq) = match &event.body {
                 EventBody::Message { from, .. } => (from, event.seq),
                 EventBody::Encrypted(sent) if !sent.envelope.note => (&sent.from, event.seq),
-                // The visitor may have signed in without reading a reply.
-                EventBody::Act { act: Act::Merge { upto: 1.., .. }, .. } => (&Party::System, event.seq),
                 // Once a bot hands off a question, it counts as a visitor's message to the team.
                 EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
                     (&Party::Visitor, record.question_seq)
@@ -214,11 +213,10 @@ impl EmailWorker {
                 continue;
             }
             let Some(view) = self.shard.peek(|state, rows| state.session(rows, item.session))? else { continue };
-            let is_reply = matches!(from, Party::Agent(_) | Party::Bot(_)) || event.body.act().is_some();
             let (kind, after_s) = match from {
                 // The visitor gets the message through their channel.
-                _ if is_reply && view.link.is_some() => continue,
-                _ if is_reply && rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
+                Party::Agent(_) | Party::Bot(_) if view.link.is_some() => continue,
+                Party::Agent(_) | Party::Bot(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
                     (EmailKind::Missed, rules.missed_after_s)
                 }
                 Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
@@ -353,8 +351,9 @@ impl EmailWorker {
         if email.stage == EmailStage::Dead || is_stale {
             return record(EmailOutcome::Finished);
         }
-        if email.kind != EmailKind::Transcript && view.merged_into.is_some() {
-            // The visitor and the conversation have moved to another session.
+        let merged_into = view.merged_into.filter(|_| email.kind != EmailKind::Transcript);
+        // Before version 6, a merged session does not learn that its visitor has read it.
+        if merged_into.is_some() && !self.node.has(Feature::MergedEmails) {
             return record(EmailOutcome::Finished);
         }
         let is_missed = email.kind == EmailKind::Missed;
@@ -367,11 +366,22 @@ impl EmailWorker {
         if email.reason == AWAITING_CONFIRMATION_TEXT {
             return record(EmailOutcome::Finished);
         }
+        // After a merge, the visitor and their conversation are in the other session.
+        let mut continued = None;
+        if let Some(into) = merged_into {
+            match Box::pin(read_session(&self.app, into)).await {
+                Ok(target) => continued = Some(target.shown),
+                Err(problem) if problem.status == 404 => return record(EmailOutcome::Finished),
+                Err(_) => return record(failed(email, UNREADABLE_TEXT.to_owned(), self.clock.now_ms())),
+            }
+        }
         if email.stage == EmailStage::Collecting {
-            if email.kind == EmailKind::Form && !has_no_recipient(&view) {
+            let is_taken =
+                continued.as_ref().map_or(!has_no_recipient(&view), |one| one.agent.is_some() || one.bot.is_some());
+            if email.kind == EmailKind::Form && is_taken {
                 return record(EmailOutcome::Finished);
             }
-            if is_missed && presence::anywhere(&self.app.hub, &self.node, session).await {
+            if is_missed && presence::anywhere(&self.app.hub, &self.node, merged_into.unwrap_or(session)).await {
                 return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + PRESENT_RETRY_MS });
             }
         }
@@ -382,14 +392,15 @@ impl EmailWorker {
             getrandom::fill(&mut secret).ok()?;
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
-        Box::pin(self.prepare(email, &view, &settings, preferences.key, is_trial)).await
+        Box::pin(self.prepare(email, &view, continued.as_ref(), &settings, preferences.key, is_trial)).await
     }
 
-    /// Composes a sealed email, if it may be sent now.
+    /// Composes a sealed email, if it may be sent now. `continued` is the session that its own was merged into.
     async fn prepare(
         &self,
         email: &Email,
         view: &SessionView,
+        continued: Option<&Conversation>,
         (name, rules): &SiteSettings,
         key: Option<EmailKey>,
         is_trial: bool,
@@ -405,18 +416,23 @@ impl EmailWorker {
             return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + pause.as_millis() as u64 });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
+        // After a merge, a reply still reaches agents as a ticket or a note, but a transcript invites none.
+        let takes_replies = view.merged_into.is_none() || email.kind == EmailKind::Missed;
         // The shards of version 1 cannot check the signature of a reply.
         let replies_to = mailer
             .and_then(|mailer| mailer.replies_to(name))
-            .filter(|_| self.node.has(Feature::AddressConfirmation) && view.merged_into.is_none());
-        let Some(mut facts) = Box::pin(self.context(email, view, rules, key)).await else {
-            return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
+            .filter(|_| self.node.has(Feature::AddressConfirmation) && takes_replies);
+        let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
+            return record(failed(email, UNREADABLE_TEXT.to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
+        // A sign-in with the same address confirms it.
+        let proven = continued.and_then(|one| one.attributes.visitor.get("email")).zip(facts.address());
+        let is_proven = proven.is_some_and(|(proven, given)| proven.eq_ignore_ascii_case(given.as_ref()));
         // Builds of version 1 do not know the outcome `ConfirmationRequested`.
-        let may_confirm = email.kind == EmailKind::Missed && self.node.has(Feature::AddressConfirmation);
+        let may_confirm = email.kind == EmailKind::Missed && !is_proven && self.node.has(Feature::AddressConfirmation);
         let confirmation = if may_confirm { compose::ask(transport.sender(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(transport.sender(), &site, email, &facts)) {
@@ -448,23 +464,14 @@ impl EmailWorker {
         (!is_trial || mailer.is_some_and(Mailer::try_once)).then_some(next)
     }
 
-    /// Like `facts`, but with the messages from before a sign-in. `None`: they cannot be read now.
-    async fn context(
-        &self,
-        email: &Email,
-        view: &SessionView,
-        rules: &EmailRules,
-        key: Option<EmailKey>,
-    ) -> Option<EmailContext> {
+    /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
+    async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
         let mut facts = self.facts(email, view, key).ok()?;
         // An unverified visitor might be impersonating the customer who was merged into them.
         if email.kind == EmailKind::Transcript && view.is_identified {
             // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
             let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
             facts.cut |= add_earlier(&self.app, email.site, &mut facts.events, wanted).await.ok()?;
-        } else if let Some(to) = facts.address().filter(|_| email.kind == EmailKind::Missed && view.is_identified) {
-            let after_ms = u64::from(rules.missed_after_s) * 1_000;
-            Box::pin(add_unread_earlier(&self.app, email.site, &mut facts.events, to.as_ref(), after_ms)).await.ok()?;
         }
         Some(facts)
     }

@@ -5,14 +5,9 @@ use super::{lines, read_back};
 use crate::app::App;
 use chat::MERGED_REASON;
 use node_base::http::problem::Problem;
-use node_sockets::calls::sessions::read_session;
 use proto::ids::SiteId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::model::ticket::UNDELIVERED;
-
-/// An older reply is not emailed after a sign-in.
-const UNREAD_AGE_MS_MAX: u64 = 7 * 86_400_000;
 
 /// Which messages of a merged session a transcript includes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,47 +35,6 @@ pub async fn add_earlier(app: &App, site: SiteId, events: &mut Vec<Event>, wante
         events.splice(at..at, messages);
     }
     Ok(is_cut)
-}
-
-/// Inserts, at each merge among `events`, the replies that the visitor had not read when they signed in, if they had
-/// given `address`. If they had confirmed it, replies older than `missed_after_ms` were already emailed there.
-/// # Errors
-/// A merged session cannot be read now.
-pub async fn add_unread_earlier(
-    app: &App,
-    site: SiteId,
-    events: &mut Vec<Event>,
-    address: &str,
-    missed_after_ms: u64,
-) -> Result<(), Problem> {
-    for at in (0..events.len()).rev() {
-        let EventBody::Act { act: Act::Merge { session, upto }, .. } = events[at].body else { continue };
-        let view = match read_session(app, session).await {
-            Err(problem) if problem.status == 404 => continue,
-            other => other?,
-        };
-        let confirmed = view.attributes.visitor.get("email");
-        // On a shared computer, the replies may be meant for the previous user.
-        let reported = view.facts.iter().find(|fact| fact.name == "email").map(|fact| &fact.value);
-        if confirmed.or(reported).is_none_or(|given| !given.trim().eq_ignore_ascii_case(address)) {
-            continue;
-        }
-        let (earlier, _) = read_back(app, site, session, upto, &mut 0).await?;
-        let was_emailed = confirmed.is_some() && !view.attributes.conversation.contains_key(UNDELIVERED);
-        let since_ms = events[at].ts_ms.saturating_sub(if was_emailed { missed_after_ms } else { UNREAD_AGE_MS_MAX });
-        let messages = messages(unread(&earlier, view.visitor_cursor.read, since_ms), events[at].seq);
-        // Invitations and bots' prompts are never emailed.
-        events.splice(at..at, messages.into_iter().filter(|event| event.body.message_author().is_some()));
-    }
-    Ok(())
-}
-
-/// The events from `since_ms` on that follow the seq `read` and the visitor's last message.
-fn unread(events: &[Event], read: u64, since_ms: u64) -> &[Event] {
-    let is_known = |event: &Event| {
-        event.seq <= read || event.ts_ms < since_ms || event.body.message_author() == Some(Party::Visitor)
-    };
-    &events[events.iter().rposition(is_known).map_or(0, |at| at + 1)..]
 }
 
 /// The events of the last conversation, if the merge has closed it.
@@ -125,13 +79,6 @@ mod tests {
 
     fn texts(events: &[Event]) -> Vec<String> {
         lines(events, false, |_| String::new()).into_iter().filter_map(|line| line.text).collect()
-    }
-
-    #[test]
-    fn unread_replies_follow_the_cursor_and_the_last_question() {
-        let events = [message(1, Party::System, "hi"), message(2, Party::Visitor, "?"), message(3, Party::System, "a")];
-        assert_eq!(texts(unread(&events, 0, 0)), ["a"]);
-        assert!(unread(&events, 3, 0).is_empty() && unread(&events, 0, u64::MAX).is_empty());
     }
 
     #[test]

@@ -7,7 +7,7 @@ mod page;
 pub mod reader;
 pub mod texts;
 
-pub use earlier::{Earlier, add_earlier, add_unread_earlier};
+pub use earlier::{Earlier, add_earlier};
 pub use page::document;
 pub use reader::{DisplayNames, Reader, clock_and_names, fact, visitor_name};
 

@@ -1,0 +1,78 @@
+//! Tests the emails that are queued when their visitor signs in.
+
+use super::chat_bounces::{answer_and_resolve, wait_until_returned};
+use super::*;
+use crate::desk::visitors::signed_token;
+
+const REPLY: &str = "your order has left";
+
+/// Signs the visitor with this token in, and returns their verified session and its open page.
+async fn sign_in(mail: &MailSite, token: &str, user: &str, email: Option<&str>) -> anyhow::Result<(SessionId, Person)> {
+    let mut claims = json!({ "sub": user, "jti": user });
+    if let Some(email) = email {
+        claims["email"] = email.into();
+    }
+    let body = json!({ "identity": { "token": signed_token(&mail.key, claims) }, "was": token });
+    let new = call_ok(&mail.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(body)).await?;
+    let text = |name: &str| new[name].as_str().context("a field is missing");
+    let me = Party::Visitor(text("visitor")?.parse()?);
+    let page = Person::start(Config::new(mail.cluster.clients_from(0), text("token")?.to_owned(), me));
+    Ok((text("session")?.parse()?, page))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unread_reply_goes_to_the_address_that_was_given_before_a_sign_in() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    // The site vouches for Zoë's address, and signs none for Noa. Ben signs in on the computer on which Mia has asked.
+    for (given, user, signed) in [
+        ("Zoe@example.org", "zoe", Some("zoe@example.org")),
+        ("noa@example.org", "noa", None),
+        ("mia@example.org", "ben", Some("ben@example.org")),
+    ] {
+        let (_, token) = answer_and_resolve(&mail, given).await?;
+        sign_in(&mail, &token, user, signed).await?;
+    }
+    let emails = mail.wait_for_emails("Zoe@example.org", 1).await?;
+    ensure!(emails[0].text.contains(REPLY), "{emails:?}");
+    for address in ["noa@example.org", "mia@example.org"] {
+        let text = mail.wait_for_emails(address, 1).await?.remove(0).text;
+        let at = text.find("/v1/confirm/").context("no confirmation link")?;
+        let path = text[at..].split_whitespace().next().context("no URL")?;
+        ensure!(!text.contains(REPLY) && mail.call("", "POST", path, None).await?.status == 200, "{text}");
+        let emails = mail.wait_for_emails(address, 2).await?;
+        ensure!(emails.iter().any(|email| email.text.contains(REPLY)), "{emails:?}");
+    }
+    ensure!(mail.accepted_for("ben@example.org")?.is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn reply_that_is_read_after_a_sign_in_is_not_emailed_and_a_rejected_one_returns() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (anonymous, token, _page) = mail.unverified_visitor("zoe@example.org").await?;
+    mail.ann.client.send(anonymous, REPLY).await?;
+    let (session, page) = sign_in(&mail, &token, "zoe", Some("zoe@example.org")).await?;
+    mail.ann.wait("the chat continues", |received| received.assignee(session)).await?;
+    page.client.cursor(session, Some(1_000), Some(1_000)).await?;
+    drop(page);
+
+    mail.server.decide(|_, _| Verdict::Reply("550 5.1.1 no such mailbox"));
+    let (_, token) = answer_and_resolve(&mail, "mia@hmoe.example").await?;
+    let (session, _) = sign_in(&mail, &token, "mia", None).await?;
+    wait_until_returned(&mail, session, "mia@hmoe.example").await?;
+    let queue = mail.call_ok("GET", "/v1/mail/queue", None).await?.to_string();
+    ensure!(!queue.contains(&anonymous.to_string()) && mail.accepted_for("zoe@example.org")?.is_empty(), "{queue}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn offline_message_is_emailed_after_a_sign_in() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    mail.close_for_the_day().await?;
+    let (new, visitor) = Person::visitor(&mail.cluster, 0).await?;
+    visitor.client.send(new.session, "are you there?").await?;
+    sign_in(&mail, &new.token, "zoe", None).await?;
+    let emails = mail.wait_for_emails("desk@shop.example", 1).await?;
+    ensure!(emails[0].text.contains("are you there?"), "{emails:?}");
+    Ok(())
+}

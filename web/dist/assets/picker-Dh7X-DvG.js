@@ -1,1 +1,0 @@
-import{t as e}from"./modal-l6RnSOx7.js";import{t}from"./picker-D1mj0rJV.js";import{Yt as n,ur as r}from"./console-DuQ0v61e.js";function i(e){let i=n(),a=e=>{let t=i.state.dialog;e.pick(),!e.staysOpen&&i.state.dialog===t&&i.open(null)};return r(t,{...e,onPick:a,onClose:()=>i.open(null)})}function a(t){let i=n();return r(e,{...t,onClose:()=>i.open(null)})}export{i as n,a as t};
