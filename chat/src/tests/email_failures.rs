@@ -172,8 +172,12 @@ fn bounce_for_another_site_or_an_unknown_message_is_refused() {
 
 /// Mia signs in, and continues in session 9.
 fn sign_in(world: &mut World) {
-    let (own, visitor, until_ms) = (session(9), VisitorId(9), u64::MAX);
-    run(world, Command::Identify { session: own, site: SITE, visitor, token: [9; 32], proof: [9; 32], until_ms });
+    let own = session(9);
+    let visitor = VisitorId(9);
+    run(
+        world,
+        Command::Identify { session: own, site: SITE, visitor, token: [9; 32], proof: [9; 32], until_ms: u64::MAX },
+    );
     run(world, Command::Merge { session: session(1), token: [7; 32], into: own });
 }
 
