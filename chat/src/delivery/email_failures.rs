@@ -10,6 +10,7 @@ use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::SessionId;
 use proto::model::email::{AWAITING_CONFIRMATION_TEXT, BouncedEmail, Email, EmailKind, EmailStage};
+use proto::model::ticket_move::TicketMessage;
 use proto::version::Feature;
 
 /// The leader finds a new reply after two seconds, and must still be able to add it to this email.
@@ -104,12 +105,23 @@ impl Shard {
         self.on_missed_email_retried(rows, id)
     }
 
+    /// Removes `$undelivered`, also from the session in which the chat continues.
     pub(super) fn on_missed_email_retried(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        self.clear_failure(rows, id)?;
+        self.tell_target(rows, id, |_| Some(TicketMessage::Retried))
+    }
+
+    pub(crate) fn clear_failure(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let session = session::hold(&mut self.sessions, rows, id, self.work.tick)?;
         if let Some(mut session) = session.filter(|session| session.undelivered().is_some()) {
             session.change().clear_unemailed(&mut self.work);
         }
         Ok(())
+    }
+
+    pub(crate) fn has_dead_missed_email(&mut self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
+        self.emails.load(rows, self.work.tick)?;
+        Ok(self.missed_emails(id).any(|email| email.stage == EmailStage::Dead))
     }
 
     fn missed_emails(&self, id: SessionId) -> impl Iterator<Item = Email> {

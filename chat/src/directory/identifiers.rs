@@ -312,6 +312,9 @@ impl Shard {
         };
         let Some((site, identifiers, after)) = self.with_session(rows, id, read)?.flatten() else { return Ok(()) };
         let is_new = before.as_ref().is_none_or(|before| before.text != after.text);
+        let replaced = before.as_ref().filter(|before| before.is_confirmed).map_or("", |before| &before.text);
+        let is_by_agent = !edit.is_by_site && edit.entered.iter().any(|(name, _)| name == EMAIL);
+        self.share_address(rows, id, None, replaced, is_by_agent)?;
         if let Some(before) = before.filter(|_| is_new) {
             self.report_address(site, id, &identifiers, AddressChange { before: before.text, after: after.text });
         }

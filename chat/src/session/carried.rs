@@ -101,6 +101,8 @@ impl Shard {
             TicketMessage::Read { upto } => self.read_after_merge(rows, id, from, upto),
             TicketMessage::Unemailed { address, reason } => self.return_after_merge(rows, id, from, &address, &reason),
             TicketMessage::Unsubscribed { address } => self.unsubscribe_after_merge(rows, id, site, &address),
+            TicketMessage::Confirmed { change, is_by_agent } => self.adopt_address(rows, id, from, change, is_by_agent),
+            TicketMessage::Retried => self.clear_failure(rows, id),
         }
     }
 }

@@ -93,6 +93,7 @@ impl Shard {
             return Ok(Vec::new());
         };
         let session = session.change();
+        let undelivered = session.undelivered().map(str::to_owned);
         let ticket = if carries_ticket { Some(session.hand_over(rows, work, &mut self.timers)?) } else { None };
         session.merged_into = Some(into);
         work.journal.note_session(Note::Merge, id, &[]);
@@ -124,6 +125,10 @@ impl Shard {
             }
             None => Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) },
         }];
+        if let Some(address) = undelivered.filter(|_| is_open && work.has(Feature::MergedEmails)) {
+            let message = Box::new(TicketMessage::Unemailed { address, reason: String::new() });
+            mails.push(Mail::Ticket { session: into, site, from: id, message });
+        }
         if is_open && session.is_encrypted {
             mails.push(Mail::Encrypted { session: into, from: id });
         }
@@ -195,7 +200,7 @@ impl Shard {
             settings.preferences.unsubscribed = true;
             self.put_preferences(id, settings);
         }
-        Ok(())
+        self.share_address(rows, id, Some(from), "", false)
     }
 }
 

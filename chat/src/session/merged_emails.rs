@@ -1,6 +1,6 @@
 //! Connects the emails of a merged session with the session in which its visitor continues.
-//! Invariant: a reply is emailed only to the address that was given in its own session, because the person who signs in
-//! on a shared computer may be someone else.
+//! Invariant: a sign-in alone never sends a reply to another address, because the person who signs in on a shared
+//! computer may be someone else.
 
 use crate::apply::{Shard, Work};
 use crate::outcome::ApplyError;
@@ -9,14 +9,20 @@ use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Party;
-use proto::model::action::Act;
-use proto::model::ticket_move::TicketMessage;
+use proto::model::action::{Act, Whose};
+use proto::model::ticket_move::{AddressChange, TicketMessage};
 use proto::version::Feature;
 
 impl Session {
+    fn has_address(&self, address: &str) -> bool {
+        let is_same = |own: String| own.trim_ascii().eq_ignore_ascii_case(address.trim_ascii());
+        !address.is_empty() && self.detail(EMAIL).is_some_and(is_same)
+    }
+
     /// Tells each session whose merge the visitor has just read past that its replies need no email.
     pub(super) fn report_merges_read(&self, rows: &dyn Rows, work: &mut Work, before: u64) -> Result<(), ApplyError> {
-        if self.merged.is_empty() || !work.has(Feature::MergedEmails) {
+        // Only a verified visitor is shown the earlier messages.
+        if self.merged.is_empty() || self.proofs.is_empty() || !work.has(Feature::MergedEmails) {
             return Ok(());
         }
         for seq in self.first_recent_seq().max(before + 1)..=self.visitor_cursor.read {
@@ -62,19 +68,89 @@ impl Shard {
         if session.conversations == 0 {
             session.begin(id, work, session.log.head(), None, &Default::default());
         }
-        let note = format!("An earlier reply could not be emailed to {address}: {reason}");
-        session.return_with_note(work, &mut self.timers, address, note);
+        if reason.is_empty() {
+            session.set_undelivered(id, work, Some(address.to_owned()));
+        } else {
+            let note = format!("An earlier reply could not be emailed to {address}: {reason}");
+            session.return_with_note(work, &mut self.timers, address, note);
+        }
         Ok(())
+    }
+
+    /// Tells the merged sessions, or only the one that is given, the confirmed address of this one. `before` is the
+    /// confirmed address that it replaces.
+    pub(crate) fn share_address(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        only: Option<SessionId>,
+        before: &str,
+        is_by_agent: bool,
+    ) -> Result<(), ApplyError> {
+        let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
+        let work = &mut self.work;
+        let session = session::hold(&mut self.sessions, rows, id, work.tick)?;
+        let Some(session) = session.filter(|_| work.has(Feature::MergedEmails)) else { return Ok(()) };
+        let Some(address) = session.attribute(EMAIL).map(str::to_owned) else { return Ok(()) };
+        let message = match is_unsubscribed {
+            true => TicketMessage::Unsubscribed { address },
+            false => {
+                let change = AddressChange { before: before.to_owned(), after: address };
+                TicketMessage::Confirmed { change, is_by_agent }
+            }
+        };
+        for &merged in session.merged.iter().filter(|merged| only.is_none_or(|only| only == **merged)) {
+            session.send_ticket_message(work, merged, message.clone());
+        }
+        Ok(())
+    }
+
+    /// Applies `TicketMessage::Confirmed`. As in any session, a newly confirmed address gets the unread replies.
+    pub(super) fn adopt_address(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        from: SessionId,
+        AddressChange { before, after }: AddressChange,
+        is_by_agent: bool,
+    ) -> Result<(), ApplyError> {
+        let has_failed = self.has_dead_missed_email(rows, id)?;
+        let work = &mut self.work;
+        let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
+        let Some(mut guard) = guard.filter(|one| one.merged_into == Some(from)) else { return Ok(()) };
+        let is_confirmed = guard.attribute(EMAIL).is_some();
+        let is_same = guard.has_address(&after);
+        let is_corrected = guard.has_address(&before) || is_by_agent && (has_failed || !is_confirmed);
+        let is_adopted = if is_same { !is_confirmed } else { is_corrected };
+        if !is_adopted || guard.unread_reply(rows, work, 0)?.is_none() {
+            return Ok(());
+        }
+        let session = guard.change();
+        session.set_attribute(Whose::Visitor, EMAIL.to_owned(), Some(after.clone()));
+        let act = Act::Attribute { whose: Whose::Visitor, name: EMAIL.to_owned(), value: Some(after) };
+        session.log_act(id, work, Party::System, act);
+        drop(guard);
+        if is_same { Ok(()) } else { self.revoke_email_keys(rows, id) }
     }
 
     /// If the session is merged, its visitor also wants no emails to this address from the other session.
     pub(crate) fn pass_on_unsubscribe(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        self.tell_target(rows, id, |session| Some(TicketMessage::Unsubscribed { address: session.detail(EMAIL)? }))
+    }
+
+    /// Mails the session that this one was merged into, if there is one.
+    pub(crate) fn tell_target(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        message: impl Fn(&Session) -> Option<TicketMessage>,
+    ) -> Result<(), ApplyError> {
         let work = &mut self.work;
-        if let Some(session) = session::hold(&mut self.sessions, rows, id, work.tick)?
-            && let Some((into, address)) = session.merged_into.zip(session.detail(EMAIL))
-            && work.has(Feature::MergedEmails)
+        if work.has(Feature::MergedEmails)
+            && let Some(session) = session::hold(&mut self.sessions, rows, id, work.tick)?
+            && let Some((into, message)) = session.merged_into.zip(message(&session))
         {
-            session.send_ticket_message(work, into, TicketMessage::Unsubscribed { address });
+            session.send_ticket_message(work, into, message);
         }
         Ok(())
     }
@@ -87,8 +163,7 @@ impl Shard {
         site: SiteId,
         address: &str,
     ) -> Result<(), ApplyError> {
-        let is_same = |known: String| known.trim().eq_ignore_ascii_case(address.trim());
-        let has_address = |session: &Session| session.site == site && session.detail(EMAIL).is_some_and(is_same);
+        let has_address = |session: &Session| session.site == site && session.has_address(address);
         if self.with_session(rows, id, has_address)? == Some(true) {
             let mut settings = self.emails.settings(rows, id)?;
             settings.preferences.unsubscribed = true;

@@ -181,6 +181,17 @@ fn sign_in(world: &mut World) {
     run(world, Command::Merge { session: session(1), token: [7; 32], into: own });
 }
 
+fn set_own_address(by: Party, address: &str) -> Command {
+    let values = vec![("email".to_owned(), Some(address.to_owned()))];
+    let change = Box::new(CustomerChange::Set { by, create: Some(VisitorId(9)), values });
+    Command::Customer { session: session(9), site: SITE, change }
+}
+
+/// The confirmed address of the anonymous session.
+fn earlier_address(world: &World) -> Option<String> {
+    world.shard.with_session(&world.rows, session(1), |one| one.attribute("email").map(str::to_owned)).unwrap().unwrap()
+}
+
 fn own_cursor(received: u64, read: u64) -> Command {
     Command::Cursor { session: session(9), party: Party::Visitor, received, read }
 }
@@ -225,12 +236,46 @@ fn unsubscribing_after_a_sign_in_covers_only_a_user_with_that_address() {
     for (address, is_unsubscribed) in [("Mia@hmoe.example", true), ("ben@home.example", false)] {
         let (mut world, seq) = answered(6, ANN);
         sign_in(&mut world);
-        let Command::Customer { site, change, .. } = set_address(address) else { panic!("another command") };
-        run(&mut world, Command::Customer { session: session(9), site, change });
+        run(&mut world, set_own_address(Party::System, address));
         attempt(&mut world, seq, EmailOutcome::Sealed { secret: SecretBytes(vec![1; EMAIL_SECRET_BYTES]) });
         let preferences = |world: &World, id| world.shard.email_preferences(&world.rows, session(id)).unwrap();
         let secret = SecretBytes(preferences(&world, 1).key.unwrap().unsubscribe_key());
         run(&mut world, Command::Email { change: EmailChange::Unsubscribe { session: session(1), secret } });
         assert_eq!(preferences(&world, 9).unsubscribed, is_unsubscribed);
+    }
+}
+
+#[test]
+fn only_an_agents_correction_sends_a_failed_reply_to_the_user_who_signed_in() {
+    for (by, fails_first) in [(ANN, true), (ANN, false), (Party::System, true)] {
+        let (mut world, seq) = answered(6, ANN);
+        if fails_first {
+            attempt(&mut world, seq, rejected());
+        }
+        sign_in(&mut world);
+        if !fails_first {
+            attempt(&mut world, seq, rejected());
+        }
+        let mark = |world: &World| world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap().undelivered;
+        assert_eq!(mark(&world).as_deref(), Some(TYPO));
+        run(&mut world, set_own_address(by, "mia@home.example"));
+        let expected = match by {
+            ANN => ("mia@home.example", EmailStage::Collecting, None),
+            _ => (TYPO, EmailStage::Dead, Some(TYPO)),
+        };
+        assert_eq!((&*earlier_address(&world).unwrap(), stages(&mut world)[0], mark(&world).as_deref()), expected);
+    }
+}
+
+#[test]
+fn queued_email_follows_the_users_address_only_if_it_was_the_same() {
+    for (own, expected) in [(TYPO, "new@home.example"), ("ben@home.example", TYPO)] {
+        let (mut world, seq) = answered(6, ANN);
+        attempt(&mut world, seq, EmailOutcome::Postponed { due_ms: u64::MAX });
+        run(&mut world, set_own_address(Party::System, own));
+        sign_in(&mut world);
+        run(&mut world, set_own_address(ANN, "new@home.example"));
+        assert_eq!(earlier_address(&world).as_deref(), Some(expected));
+        assert_eq!(stages(&mut world), [EmailStage::Collecting]);
     }
 }

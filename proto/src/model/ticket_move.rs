@@ -30,10 +30,14 @@ pub enum TicketMessage {
     Address(AddressChange),
     /// To a merged session: its visitor has read it up to this seq.
     Read { upto: u64 },
-    /// From a merged session: an unread reply could not be emailed.
+    /// From a merged session: an unread reply could not be emailed. Without a reason, that was already noted there.
     Unemailed { address: String, reason: String },
-    /// From a merged session: the owner of this address has unsubscribed.
+    /// Between a merged session and its target: the owner of this address has unsubscribed.
     Unsubscribed { address: String },
+    /// To a merged session: its target's confirmed address. `before` is empty if there was none, or if it is unchanged.
+    Confirmed { change: AddressChange, is_by_agent: bool },
+    /// From a merged session: the email that had failed is queued again.
+    Retried,
 }
 
 /// A user's earlier and new email address, in lower case.

@@ -75,12 +75,15 @@ pub fn readdress_mail() -> (&'static str, Mail) {
     ("readdress", Mail::Readdress { site: SITE, session: SESSION, change, next: OTHER })
 }
 
-pub fn merged_email_mails() -> [(&'static str, Mail); 3] {
+pub fn merged_email_mails() -> [(&'static str, Mail); 5] {
+    let change = AddressChange { before: "a@a.org".into(), after: "b@a.org".into() };
     let mail = |message| Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message: Box::new(message) };
     [
         ("merged read", mail(TicketMessage::Read { upto: 4 })),
         ("merged unemailed", mail(TicketMessage::Unemailed { address: "a@a.org".into(), reason: "550".into() })),
         ("merged unsubscribed", mail(TicketMessage::Unsubscribed { address: "a@a.org".into() })),
+        ("merged confirmed", mail(TicketMessage::Confirmed { change, is_by_agent: true })),
+        ("merged retried", mail(TicketMessage::Retried)),
     ]
 }
 

@@ -47,7 +47,7 @@ impl Mailbox {
     }
 }
 
-fn last_reply_to(mail: &MailSite) -> Option<String> {
+pub(super) fn last_reply_to(mail: &MailSite) -> Option<String> {
     let delivery = mail.server.accepted().pop()?;
     Some(MessageParser::default().parse(&delivery.text)?.reply_to()?.first()?.address()?.to_owned())
 }

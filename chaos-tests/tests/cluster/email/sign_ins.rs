@@ -1,6 +1,8 @@
 //! Tests the emails that are queued when their visitor signs in.
 
 use super::chat_bounces::{answer_and_resolve, wait_until_returned};
+use super::replies::deliver;
+use super::reply_limits::last_reply_to;
 use super::*;
 use crate::desk::visitors::signed_token;
 
@@ -32,7 +34,7 @@ async fn unread_reply_goes_to_the_address_that_was_given_before_a_sign_in() -> a
         let (_, token) = answer_and_resolve(&mail, given).await?;
         sign_in(&mail, &token, user, signed).await?;
     }
-    let emails = mail.wait_for_emails("Zoe@example.org", 1).await?;
+    let emails = mail.wait_for_emails("zoe@example.org", 1).await?;
     ensure!(emails[0].text.contains(REPLY), "{emails:?}");
     for address in ["noa@example.org", "mia@example.org"] {
         let text = mail.wait_for_emails(address, 1).await?.remove(0).text;
@@ -43,6 +45,23 @@ async fn unread_reply_goes_to_the_address_that_was_given_before_a_sign_in() -> a
         ensure!(emails.iter().any(|email| email.text.contains(REPLY)), "{emails:?}");
     }
     ensure!(mail.accepted_for("ben@example.org")?.is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn sign_in_with_the_same_address_confirms_it_and_continues_by_email() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (_, token) = answer_and_resolve(&mail, "zoe@example.org").await?;
+    mail.wait_for_emails("zoe@example.org", 1).await?;
+    let (session, _) = sign_in(&mail, &token, "zoe", Some("zoe@example.org")).await?;
+    let emails = mail.wait_for_emails("zoe@example.org", 2).await?;
+    ensure!(emails.iter().any(|email| email.text.contains(REPLY)), "{emails:?}");
+
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["mail:receive"]).await?;
+    let reply_to = last_reply_to(&mail).context("no reply address")?;
+    let answer = format!("From: zoe@example.org\r\nTo: {reply_to}\r\nMessage-ID: <1@example.org>\r\n\r\nWhen?\r\n");
+    let stored = json_of(&deliver(&mail, &format!("Bearer {key}"), &answer).await?)?;
+    ensure!(stored["session"] == session.to_string(), "{stored}");
     Ok(())
 }
 

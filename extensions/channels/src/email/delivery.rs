@@ -38,7 +38,7 @@ const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
 
-/// The session that a reply address names.
+/// The session that a reply address leads to.
 #[derive(Debug, Clone)]
 pub struct Conversation {
     pub site: SiteId,
@@ -254,7 +254,7 @@ async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) 
     let sender = sender.filter(|sender| current.as_ref().is_none_or(|current| !current.eq_ignore_ascii_case(sender)));
     for recipient in current.into_iter().chain(sender) {
         let check = Command::Email { change: reply.to.check(&recipient) };
-        match host.call(Target::Session(to.session), ShardCall::Propose(check)).await {
+        match host.call(Target::Session(reply.to.session), ShardCall::Propose(check)).await {
             Ok(_) => return Ok(recipient),
             Err(error) if error.is_temporary() => return Err(error),
             Err(_) => {}

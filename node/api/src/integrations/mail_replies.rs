@@ -1,6 +1,7 @@
 //! The route that receives visitors' replies and emails to a site's mailboxes from a mail server or provider.
 //! `channels::email` verifies and stores them.
 
+use crate::gateway::emails::address_of;
 use actix_web::http::StatusCode;
 use actix_web::http::header::CONTENT_LENGTH;
 use actix_web::web::{Bytes, Data, Json, Payload, ReqData};
@@ -20,7 +21,7 @@ use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::transcript::{Reader, clock_and_names, fact, visitor_name};
-use node_sockets::calls::sessions::{SessionView, read_site_session};
+use node_sockets::calls::sessions::{SessionView, read_session, read_site_session};
 use node_sockets::calls::shards::call_session;
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -162,14 +163,29 @@ async fn read_body(mut body: Payload, declared: usize) -> Result<Body, Problem> 
     Ok(Body::TooLarge(Bytes::copy_from_slice(&bytes[..bytes.len().min(START_BYTES)])))
 }
 
+/// Returns the session that gets the reply, and the one whose email it answers.
 async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result<(Conversation, SessionView), Error> {
     let unknown = |problem: Problem| match problem.status {
         404 => Problem::not_found("this site has no conversation for the reply address"),
         _ => problem,
     };
     let view = read_site_session(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
-    let (session, merged_into, address) = (view.session, view.merged_into, crate::gateway::emails::address_of(&view));
-    Ok((Conversation { site, session, visitor: view.visitor, merged_into, address }, view))
+    let user = Box::pin(user_with_same_address(app, &view)).await?;
+    let to = user.as_ref().unwrap_or(&view);
+    let address = address_of(to);
+    Ok((Conversation { site, session: to.session, visitor: to.visitor, merged_into: to.merged_into, address }, view))
+}
+
+/// The verified session in which a merged one continues. With another address, it may be someone else's.
+async fn user_with_same_address(app: &App, view: &SessionView) -> Result<Option<SessionView>, Problem> {
+    let Some((into, given)) = view.merged_into.zip(address_of(view)) else { return Ok(None) };
+    let user = match read_session(app, into).await {
+        Err(problem) if problem.status == 404 => return Ok(None),
+        other => other?,
+    };
+    let own = user.attributes.visitor.get("email");
+    let is_same = user.identified && own.is_some_and(|own| own.eq_ignore_ascii_case(given.as_ref()));
+    Ok(is_same.then_some(user))
 }
 
 fn view_of(arrival: Arrival) -> Result<ReceivedView, Error> {

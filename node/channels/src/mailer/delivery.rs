@@ -20,7 +20,7 @@ use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
 use node_services::transcript::{DisplayNames, Earlier, add_earlier};
-use node_sockets::calls::sessions::{Conversation, read_session};
+use node_sockets::calls::sessions::read_session;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
@@ -79,7 +79,6 @@ const META_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum wait for a reply from a site's desk.
 const DESK_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_SERVER_TEXT: &str = "this node has no SMTP server for this email: set --smtp-url";
-const UNREADABLE_TEXT: &str = "the conversation cannot be read now";
 
 /// The sender of one shard's emails.
 struct EmailWorker {
@@ -367,18 +366,8 @@ impl EmailWorker {
             return record(EmailOutcome::Finished);
         }
         // After a merge, the visitor and their conversation are in the other session.
-        let mut continued = None;
-        if let Some(into) = merged_into {
-            match Box::pin(read_session(&self.app, into)).await {
-                Ok(target) => continued = Some(target.shown),
-                Err(problem) if problem.status == 404 => return record(EmailOutcome::Finished),
-                Err(_) => return record(failed(email, UNREADABLE_TEXT.to_owned(), self.clock.now_ms())),
-            }
-        }
         if email.stage == EmailStage::Collecting {
-            let is_taken =
-                continued.as_ref().map_or(!has_no_recipient(&view), |one| one.agent.is_some() || one.bot.is_some());
-            if email.kind == EmailKind::Form && is_taken {
+            if email.kind == EmailKind::Form && self.is_taken(&view).await {
                 return record(EmailOutcome::Finished);
             }
             if is_missed && presence::anywhere(&self.app.hub, &self.node, merged_into.unwrap_or(session)).await {
@@ -392,15 +381,20 @@ impl EmailWorker {
             getrandom::fill(&mut secret).ok()?;
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
-        Box::pin(self.prepare(email, &view, continued.as_ref(), &settings, preferences.key, is_trial)).await
+        Box::pin(self.prepare(email, &view, &settings, preferences.key, is_trial)).await
     }
 
-    /// Composes a sealed email, if it may be sent now. `continued` is the session that its own was merged into.
+    /// Whether an agent or a bot is known to have the conversation.
+    async fn is_taken(&self, view: &SessionView) -> bool {
+        let Some(into) = view.merged_into else { return !has_no_recipient(view) };
+        Box::pin(read_session(&self.app, into)).await.is_ok_and(|target| target.agent.is_some() || target.bot.is_some())
+    }
+
+    /// Composes a sealed email, if it may be sent now.
     async fn prepare(
         &self,
         email: &Email,
         view: &SessionView,
-        continued: Option<&Conversation>,
         (name, rules): &SiteSettings,
         key: Option<EmailKey>,
         is_trial: bool,
@@ -416,23 +410,20 @@ impl EmailWorker {
             return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + pause.as_millis() as u64 });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
-        // After a merge, a reply still reaches agents as a ticket or a note, but a transcript invites none.
+        // After a merge, a reply still reaches agents, but a transcript invites none.
         let takes_replies = view.merged_into.is_none() || email.kind == EmailKind::Missed;
         // The shards of version 1 cannot check the signature of a reply.
         let replies_to = mailer
             .and_then(|mailer| mailer.replies_to(name))
             .filter(|_| self.node.has(Feature::AddressConfirmation) && takes_replies);
         let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
-            return record(failed(email, UNREADABLE_TEXT.to_owned(), self.clock.now_ms()));
+            return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
-        // A sign-in with the same address confirms it.
-        let proven = continued.and_then(|one| one.attributes.visitor.get("email")).zip(facts.address());
-        let is_proven = proven.is_some_and(|(proven, given)| proven.eq_ignore_ascii_case(given.as_ref()));
         // Builds of version 1 do not know the outcome `ConfirmationRequested`.
-        let may_confirm = email.kind == EmailKind::Missed && !is_proven && self.node.has(Feature::AddressConfirmation);
+        let may_confirm = email.kind == EmailKind::Missed && self.node.has(Feature::AddressConfirmation);
         let confirmation = if may_confirm { compose::ask(transport.sender(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(transport.sender(), &site, email, &facts)) {
