@@ -49,7 +49,8 @@ test('a conversation continues on every device after identify', async () => {
   await expect.poll(() => texts(phone)).toEqual(['Where is my order?', 'It is me, by the way'])
   const laptop = await open()
   await laptop.identify(identity)
-  await until('the laptop has the conversation', 10_000, () => texts(laptop).includes('It is me, by the way'))
+  await until('the laptop has the conversation', 10_000, () => texts(laptop).length === 2)
+  expect(texts(laptop)).toEqual(texts(phone))
   expect(laptop.state.visitor).toEqual(phone.state.visitor)
   await agent.post('close', {})
   await until('the phone can rate the conversation', 10_000, () => phone.state.canRate)
@@ -112,6 +113,17 @@ test("another user does not inherit the previous visitor's facts", async () => {
   await nextPage.identify(identityOf('cat'))
   expect(await factsAfterMessage(nextPage)).toEqual({ language: 'en', order: '17' })
   nextPage.stop()
+})
+
+test("a user keeps the page's facts, but not an address that was typed before they signed in", async () => {
+  const chat = await open()
+  chat.about({ email: 'mia@home.example' }, true)
+  await factsAfterMessage(chat)
+  const signingIn = chat.identify(identityOf('ben'))
+  chat.about({ plan: 'pro' })
+  await signingIn
+  expect(await factsAfterMessage(chat)).toEqual({ plan: 'pro' })
+  chat.stop()
 })
 
 test('a logout in one tab removes the facts from all tabs', async () => {

@@ -53,8 +53,11 @@ export interface ChatActions {
   /** Loads the page of `items` before the first one. */
   loadEarlier(): Promise<void>
 
-  /** Adds facts about the visitor (`name`, `email`, ...) to the existing ones. Call it before the first message. */
-  about(facts: Facts): void
+  /**
+   * Adds facts about the visitor (`name`, `email`, ...) to the existing ones. Call it before the first message.
+   * `isTyped` is true if they come from the visitor instead of the host page.
+   */
+  about(facts: Facts, isTyped?: boolean): void
   /** Selects the team for future conversations. With null, the site's routing rules decide. */
   setTeam(team: string | null): void
 

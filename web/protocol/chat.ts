@@ -341,8 +341,8 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     await this.#online?.session?.load()
   }
 
-  about(facts: Facts): void {
-    this.#withOnline(({ profile }) => profile.setFacts(facts))
+  about(facts: Facts, isTyped?: boolean): void {
+    this.#withOnline(({ profile }) => profile.setFacts(facts, isTyped))
     this.#changed()
   }
 

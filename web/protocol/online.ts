@@ -9,14 +9,15 @@ import { VisitorEncryption } from './end-to-end/visitor.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
 import { clearVisitor } from './logout.ts'
+import { type MergedHistory, unloadedMerge } from './merged-history.ts'
 import { onNetworkChange } from './network.ts'
 import type { Account, Outbox, OutboxEntry, OutboxEvents } from './outbox.ts'
 import { Profile } from './profile.ts'
-import { type SendRequest, Session } from './session.ts'
+import { HISTORY_PAGE, type SendRequest, Session } from './session.ts'
 import type { Agent, ChatState, Identity, SiteInfo } from './state.ts'
 import type { Store } from './store.ts'
 import { withStoredText } from './stored-text.ts'
-import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
+import { buildTimeline, eventOf } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
@@ -93,10 +94,13 @@ export class Online {
   #isSavingAccount = false
   /** The last `identify` call, until it settles. Never rejects. */
   #identifying: Promise<void> | null = null
+  /** The last request that verified an identity, until its account is in use. Never rejects. */
+  #signingIn: Promise<void> | undefined
   /** Counts logouts. A response to a request from before a logout must not log the visitor in again. */
   #logouts = 0
   #requestedBefore = 0
   #earlier: MergedHistory | undefined
+  #requestedEarlier: string | undefined
   #rating: { score: number; comment?: string } | null = null
 
   constructor(options: OnlineOptions, events: OnlineEvents) {
@@ -330,6 +334,13 @@ export class Online {
     // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
     while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
     if (logouts !== this.#logouts) return
+    const signingIn = this.#signIn(identity, user)
+    this.#signingIn = signingIn.catch(() => {})
+    await signingIn
+  }
+
+  async #signIn(identity: Identity, user: string | undefined): Promise<void> {
+    const logouts = this.#logouts
     const { log, theirRead = 0, myRead = null } = this.session ?? {}
     const { isMerged, ...account } = await this.#verifyIdentity(identity)
     if (logouts !== this.#logouts) return
@@ -368,7 +379,7 @@ export class Online {
     if (this.account?.user && account.session !== this.account.session) {
       this.profile.replaceVisitor()
       this.#discardDraft()
-    }
+    } else if (this.account && account.session !== this.account.session) this.profile.forgetTypedEmail()
     if (account.session !== this.session?.id) {
       this.session?.stop()
       const { onChange, onLive } = this.#events
@@ -392,13 +403,17 @@ export class Online {
     this.#events.onChange()
   }
 
-  /** The connection's token is no longer valid, because the visitor has logged out or was erased. */
+  /** The connection's token is no longer valid, because the visitor has signed in, logged out or was erased. */
   async #handleUnauthorized(): Promise<void> {
     const { outbox, logIn } = this.#options
     const isCurrentAccount = outbox.sender.who?.token === this.account?.token
     if (logIn && this.account?.user) return this.#renewLogin(isCurrentAccount ? null : this.account)
     outbox.dropSender()
     if (!isCurrentAccount) return this.#connection.open()
+    // A sign-in revokes the anonymous token, which can become known before its response arrives.
+    const { account } = this
+    if (!account?.user) await this.#signingIn
+    if (account !== this.account) return
     if (this.#options.linkToken) {
       this.refused = 'link_expired'
       outbox.clear()
@@ -477,6 +492,7 @@ export class Online {
     void this.#encryption.checkSite()
     if (!session) return
     this.#gateTriggers()
+    this.#loadEarlier(session)
     if (this.#hasWaitingUploads && this.#encryption.isEncrypted !== undefined) {
       this.#hasWaitingUploads = false
       this.uploads.wake()
@@ -502,6 +518,20 @@ export class Online {
     const rate = { conversation, ...this.#rating }
     this.#rating = null
     outbox.add({ rate })
+  }
+
+  /** Loads the messages from before a sign-in on another device. Only that device has the keys of an encrypted chat. */
+  #loadEarlier(own: Session) {
+    const { earlier, upto = 0 } = unloadedMerge(own.log.events, this.#earlier) ?? {}
+    const canRead = this.account?.user !== undefined && this.#encryption.isEncrypted === false
+    if (!earlier || earlier === this.#requestedEarlier || !canRead) return
+    const onResponse = ({ history }: ServerFrame) => {
+      if (!history || own !== this.session) return
+      this.#earlier = { events: history.events, theirRead: 0 }
+      this.#events.onChange()
+    }
+    if (this.request('history', { session: earlier, before: upto + 1, limit: HISTORY_PAGE }, onResponse))
+      this.#requestedEarlier = earlier
   }
 
   /** Computes the part of the state that derives from the session. */
@@ -589,6 +619,7 @@ export class Online {
 
   #handleWelcome(sessions: readonly { session: string; head: number }[]) {
     this.#requestedBefore = 0
+    this.#requestedEarlier = undefined
     const current = sessions.find(({ session }) => session === this.session?.id)
     if (current) {
       this.profile.handleWelcome(current.session)

@@ -63,6 +63,8 @@ export class Profile {
   #started: StartedConversation | undefined
   /** Once `about` has been sent, an empty one must be sent too, to clear it on the node. */
   #hasSentAbout = false
+  /** Whether this page has set the fact `email`. Otherwise it was typed, or stored by an earlier page. */
+  #isEmailFromPage = false
   #visit: Visit | undefined
   #onFactsStored = () => {}
 
@@ -93,18 +95,27 @@ export class Profile {
     this.#sendVisit()
   }
 
-  setFacts(facts: Facts): void {
+  setFacts(facts: Facts, isTyped = false): void {
     const [pageFacts, personal] = splitFacts(facts)
-    if (this.#early) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
+    if (this.#early && !isTyped) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
-      this.#addFacts(facts)
+      this.#addFacts(facts, isTyped)
       return
     }
     this.#held.facts = sanitizeFacts({ ...this.#held.facts, ...personal })
     if (Object.keys(pageFacts).length > 0) this.#addFacts(pageFacts)
   }
 
-  #addFacts(facts: Facts) {
+  /** Called at a sign-in. On a shared computer, an address that was typed before it may be someone else's. */
+  forgetTypedEmail(): void {
+    if (this.#isEmailFromPage) return
+    const { email: _, ...facts } = this.#about.facts
+    this.#about = { ...this.#about, facts }
+    this.save()
+  }
+
+  #addFacts(facts: Facts, isTyped = false) {
+    if (facts.email) this.#isEmailFromPage = !isTyped
     this.#about = { ...this.#about, facts: sanitizeFacts({ ...this.#about.facts, ...facts }) }
     this.#sendAbout()
   }

@@ -5,7 +5,7 @@ import type { Bot, Requests, ServerFrame, SessionEvent } from './frames.ts'
 import { EventLog } from './log.ts'
 import type { QueueStatus } from './state.ts'
 
-const HISTORY_PAGE = 100
+export const HISTORY_PAGE = 100
 const TYPING_TIMEOUT_MS = 6000
 /** Batches a burst of events into one cursor frame. */
 const CURSOR_DELAY_MS = 200

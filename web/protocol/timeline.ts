@@ -3,15 +3,9 @@
 import { plainTextOf } from '../ui/markdown-parser.ts'
 import { encryptionOf } from './end-to-end/events.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
+import { type MergedHistory, placeHistory } from './merged-history.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
-
-/** The history from before the visitor was identified. It belongs to another session, so this device stores a copy. */
-export interface MergedHistory {
-  events: readonly SessionEvent[]
-  theirRead: number
-  myRead?: number | null
-}
 
 export interface TimelineInput {
   earlier?: MergedHistory
@@ -79,9 +73,11 @@ class TimelineBuilder {
   }
 
   build(): Timeline {
-    if (this.#input.earlier) this.#readEarlier(this.#input.earlier)
-    for (const event of this.#input.events) this.#add(event)
-    const { unsent, failed } = this.#input
+    const { earlier, events, unsent, failed } = this.#input
+    const { at, shown, merge } = placeHistory(events, earlier?.events ?? [])
+    for (const event of events.slice(0, at)) this.#add(event)
+    if (earlier) this.#addEarlier(earlier, shown, merge)
+    for (const event of events.slice(at)) this.#add(event)
     for (const entry of [...failed, ...unsent].sort((a, b) => a.at - b.at)) this.#addUnsent(entry)
     this.#assignToBot(this.#input.typingBot)
     return {
@@ -96,29 +92,22 @@ class TimelineBuilder {
   }
 
   /** A merge closes the conversation in the old session and continues it in this one. Both parts are shown as one. */
-  #readEarlier({ events, theirRead, myRead = null }: MergedHistory) {
-    const input = this.#input
+  #addEarlier({ theirRead, myRead = null }: MergedHistory, events: readonly SessionEvent[], merge?: SessionEvent) {
     // The earlier replies stay unread until the visitor has read this session up to the merge.
-    const isUnread = input.events.some(({ kind, seq }) => kind === 'merged' && seq > (input.myRead ?? seq))
-    this.#input = { ...input, theirRead, myRead: isUnread ? myRead : null }
-    const last = events.at(-1)
-    const wasClosedByMerge = last?.kind === 'closed' && last.by?.kind === 'system'
-    for (const event of wasClosedByMerge ? events.slice(0, -1) : events) this.#add(event)
+    const isUnread = merge && merge.seq > (this.#input.myRead ?? merge.seq)
+    const earlier = new TimelineBuilder({ ...this.#input, theirRead, myRead: isUnread ? myRead : null })
+    for (const event of events) earlier.#add(event)
     // Items from the old session are read-only.
     const earlierKey = ({ key }: { key: string }) => `earlier ${key}`
-    this.#items = this.#items.map(item => ({
-      ...item,
-      key: earlierKey(item),
-      seq: null,
+    for (const item of earlier.#items) {
       // A seq of the old session would refer to a different message in this one.
-      ...(item.kind === 'message' && { replyTo: null }),
-    }))
-    this.#conversations = this.#conversations.map(each => ({ ...each, key: earlierKey(each) }))
-    this.#messages.clear()
-    this.#card = null
-    this.#count = 0
-    this.#firstUnread = null
-    this.#input = input
+      this.#items.push({ ...item, key: earlierKey(item), seq: null, ...(item.kind === 'message' && { replyTo: null }) })
+    }
+    for (const each of earlier.#conversations) this.#conversations.push({ ...each, key: earlierKey(each) })
+    if (earlier.#last && earlier.#last.state !== 'ended') this.#count++
+    this.#isWithAgents = earlier.#isWithAgents
+    this.#unread += earlier.#unread
+    this.#hasUnreadReply ||= earlier.#hasUnreadReply
   }
 
   get #last(): Mutable<Conversation> | undefined {
@@ -225,8 +214,6 @@ class TimelineBuilder {
       this.#count++
       this.#isWithAgents = false
     }
-    // A conversation that started in the old session counts as the first of this one.
-    this.#count ||= 1
     return last
   }
 

@@ -5,7 +5,7 @@ import type { ConversationState } from '../desk/conversation.ts'
 import { useLoaded } from '../use-loaded.ts'
 import { useScreen } from '../use-screen.ts'
 import { usePresence } from '../visitor/use-presence.ts'
-import { type EmailFailure, emailFailure, type MissedReplyProblem, missedReplyProblem } from './missed-reply.ts'
+import { type MissedReplyProblem, missedReplyProblem } from './missed-reply.ts'
 import { useChannelWords } from './words.ts'
 
 /** Warns that a chat visitor who has left did not get the last reply by email, or will not get the next one. */
@@ -16,7 +16,7 @@ export function MissedReplyWarning({ state, view }: { state: ConversationState; 
   const isEmailOn = site?.emails_missed_replies !== false
   const isUnsubscribed = tickets.get(state.session)?.unsubscribed === true
   const hasFailed = view.attributes.conversation.$undelivered !== undefined
-  const problem = hasFailed ? emailFailure(state.items) : missedReplyProblem(view, { isEmailOn, isUnsubscribed })
+  const problem = hasFailed ? 'email_failed' : missedReplyProblem(view, { isEmailOn, isUnsubscribed })
   return (
     <div class="reply-window" role="status">
       {site && problem && state.isVisitorOnline !== true && !view.merged_into && (
@@ -26,7 +26,7 @@ export function MissedReplyWarning({ state, view }: { state: ConversationState; 
   )
 }
 
-function WhileOffline({ session, problem }: { session: string; problem: MissedReplyProblem | EmailFailure }) {
+function WhileOffline({ session, problem }: { session: string; problem: MissedReplyProblem | 'email_failed' }) {
   const t = useChannelWords()
   return usePresence(session) === null ? <p class="is-ending">{t(`reply_window.${problem}`)}</p> : null
 }

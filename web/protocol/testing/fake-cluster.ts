@@ -36,6 +36,8 @@ export class FakeCluster {
   isReachable = true
   /** Messages that contain this word are rejected before their number is recorded. */
   rejectedWord = ''
+  /** If set, a sign-in merges the anonymous session, and its response takes this much longer. */
+  mergeDelayMs: number | null = null
   sessions = new Map<string, FakeSession>()
   /** The sessions of identified visitors, by user ID. */
   users = new Map<string, FakeSession>()
@@ -64,10 +66,24 @@ export class FakeCluster {
     if (!this.isReachable || this.chance(this.faults.lost)) throw new TypeError('network')
     if (url.endsWith('/logout')) return new Response()
     if (init?.method !== 'POST') return Response.json({ open: true, teams: [{ team: 't3', name: 'Sales' }] })
-    const { user = '' } = JSON.parse(String(init.body)).identity?.hmac ?? {}
+    const { identity, was } = JSON.parse(String(init.body))
+    const { user = '' } = identity?.hmac ?? {}
     const session = this.users.get(user) ?? this.addSession()
     if (user) this.users.set(user, session)
-    return Response.json({ visitor: `v${session.id}`, session: session.id, token: session.token })
+    const merged = this.mergeDelayMs !== null && this.#merge(was, session)
+    if (merged) await new Promise(resolve => setTimeout(resolve, this.mergeDelayMs ?? 0))
+    return Response.json({ visitor: `v${session.id}`, session: session.id, token: session.token, merged })
+  }
+
+  /** Merges the anonymous session with this token, and revokes the token. */
+  #merge(token: string | undefined, into: FakeSession): boolean {
+    const earlier = [...this.sessions.values()].find(each => each.token === token)
+    if (!earlier || [...this.users.values()].includes(earlier)) return false
+    if (earlier.isOpen) this.append(earlier, { kind: 'closed', by: { kind: 'system' } })
+    this.append(into, { kind: 'merged', earlier: earlier.id, upto: earlier.events.length })
+    earlier.token = 'revoked'
+    for (const socket of this.sockets) socket.revoke(earlier)
+    return true
   }
 
   addSession(): FakeSession {
@@ -176,6 +192,10 @@ export class FakeSocket {
     this.#later('toClient', () => this.#events.onFrame(text))
   }
 
+  revoke(session: FakeSession) {
+    if (session === this.#session) this.push({ error: { code: 'unauthorized', message: '' } })
+  }
+
   /** Pushes all events after the cursor, up to this seq. */
   catchUp(upto = Number.POSITIVE_INFINITY) {
     for (const event of this.#session?.events ?? []) {
@@ -194,8 +214,9 @@ export class FakeSocket {
     if (send) this.#send(id, session, send)
     else if (history) {
       const { before = Number.POSITIVE_INFINITY, limit = 50 } = history
-      const events = session.events.filter(({ seq }) => seq < before).slice(-limit)
-      this.push({ id, history: { session: session.id, events, head: session.events.length } })
+      const read = this.#cluster.sessions.get(history.session) ?? session
+      const events = read.events.filter(({ seq }) => seq < before).slice(-limit)
+      this.push({ id, history: { session: read.id, events, head: read.events.length } })
     } else if (ping) this.push({ id, pong: { heads: [{ session: session.id, head: session.events.length }] } })
     else if (cursor) this.push({ id, cursor: { ...cursor, from: { kind: 'visitor', id: '' } } })
     else this.push({ id, ok: {} })

@@ -22,8 +22,6 @@ export const channelsEn = {
   'reply_window.unconfirmed': 'The visitor has left. They get replies by email after they confirm their address.',
   'reply_window.email_failed':
     "The last reply couldn't be emailed. If the visitor's address is wrong, correct it, and the reply is sent again.",
-  'reply_window.earlier_email_failed':
-    "An earlier reply couldn't be emailed. Check the visitor's address, and reply again.",
   'template.choose': 'Choose a template',
   'template.send': 'Send follow-up template',
   'template.sent': 'The template can be sent once a day. See the conversation for its status.',

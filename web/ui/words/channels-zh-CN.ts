@@ -17,7 +17,6 @@ export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'reply_window.unsubscribed': '访客已离开，且已退订邮件，再次访问时才能看到回复。',
   'reply_window.unconfirmed': '访客已离开。访客确认邮箱地址后，才会通过邮件收到回复。',
   'reply_window.email_failed': '上一条回复的邮件未能送达。如果访客的邮箱地址有误，更正后会自动重新发送。',
-  'reply_window.earlier_email_failed': '之前一条回复的邮件未能送达。请核对访客的邮箱地址，然后重新回复。',
   'template.choose': '选择模板',
   'template.send': '发送跟进模板',
   'template.sent': '模板每天可发送一次，发送状态见对话。',

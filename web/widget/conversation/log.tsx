@@ -59,7 +59,7 @@ export function Log(props: LogProps) {
     ;(props.field ?? scroll.log).current?.focus()
   }
   const saveEmail = (email: string) => {
-    chat.about({ email })
+    chat.about({ email }, true)
     ;(props.field ?? scroll.log).current?.focus()
   }
   const isNotHandoffChoice = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')

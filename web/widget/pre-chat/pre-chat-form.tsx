@@ -53,7 +53,7 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
       requestAnimationFrame(() => form.current?.querySelector<HTMLElement>('[aria-invalid=true]')?.focus())
       return
     }
-    chat.about(factsOf(values))
+    chat.about(factsOf(values), true)
     if (team && team !== state.team) chat.setTeam(team)
     if (chat.send(message.trim())) onSent()
   }

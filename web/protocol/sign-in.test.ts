@@ -1,0 +1,130 @@
+// Tests a visitor who signs in after chatting anonymously.
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { Chat } from './chat.ts'
+import { memoryStore } from './store.ts'
+import { FakeCluster } from './testing/fake-cluster.ts'
+import { seededRandom } from './testing/random.ts'
+
+const ADA = { hmac: { user: 'ada', hash: '00' } }
+const AGENT = { kind: 'agent', id: 'a1' } as const
+/** The revocation of the anonymous token arrives after the sign-in's response, or before it. */
+const RESPONSE_DELAYS_MS = [0, 500]
+
+let cluster: FakeCluster
+let chats: Chat[]
+
+beforeEach(() => {
+  vi.useFakeTimers({ now: 1_800_000_000_000 })
+  cluster = new FakeCluster(seededRandom(1))
+  cluster.mergeDelayMs = 0
+  chats = []
+  vi.stubGlobal('fetch', cluster.fetch)
+})
+
+afterEach(() => {
+  for (const chat of chats) chat.stop()
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+const settle = () => vi.advanceTimersByTimeAsync(3000)
+const texts = ({ state }: Chat) => state.items.flatMap(item => (item.kind === 'message' ? [item.text] : []))
+
+async function openPage(store = memoryStore()): Promise<Chat> {
+  const chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect })
+  chats.push(chat)
+  await chat.start()
+  return chat
+}
+
+function sessionOf({ state }: Chat) {
+  const session = cluster.sessions.get(state.visitor?.session ?? '')
+  if (!session) throw new Error('the chat has no session')
+  return session
+}
+
+async function ask(chat: Chat, text: string) {
+  chat.send(text)
+  await settle()
+}
+
+async function signIn(chat: Chat) {
+  void chat.identify(ADA)
+  await settle()
+}
+
+/** The facts of each request that the chat's session has received. */
+const factsSent = (chat: Chat) =>
+  cluster.received.flatMap(({ about }) => (about?.session === sessionOf(chat).id ? [about.facts] : []))
+
+test.each(RESPONSE_DELAYS_MS)('a typed address does not reach the user who signs in (%i ms)', async delayMs => {
+  cluster.mergeDelayMs = delayMs
+  const chat = await openPage()
+  chat.about({ plan: 'pro' })
+  chat.about({ email: 'mia@example.org' }, true)
+  await ask(chat, 'Hello')
+  await signIn(chat)
+  expect(factsSent(chat)).toEqual([{ plan: 'pro' }])
+  expect(chat.state.email).toBeUndefined()
+})
+
+test('an address from an earlier page does not reach the user who signs in', async () => {
+  const store = memoryStore()
+  const first = await openPage(store)
+  first.about({ email: 'mia@example.org', name: 'Mia' }, true)
+  await ask(first, 'Hello')
+  first.stop()
+  const chat = await openPage(store)
+  await signIn(chat)
+  expect(factsSent(chat)).toEqual([{ name: 'Mia' }])
+})
+
+test.each(RESPONSE_DELAYS_MS)('facts and a message right after a sign-in reach the user (%i ms)', async delayMs => {
+  cluster.mergeDelayMs = delayMs
+  const chat = await openPage()
+  await ask(chat, 'Hello')
+  void chat.identify(ADA)
+  chat.about({ email: 'ada@example.org' })
+  await vi.advanceTimersByTimeAsync(300)
+  await ask(chat, 'It is me')
+  expect(factsSent(chat)[0]).toEqual({ email: 'ada@example.org' })
+  expect(sessionOf(chat).events.map(({ text }) => text)).toEqual([undefined, 'It is me'])
+  expect(texts(chat)).toEqual(['Hello', 'It is me'])
+  expect(cluster.sessions.size).toBe(2)
+})
+
+test('every device shows the messages from before a sign-in after the older conversations', async () => {
+  const phone = await openPage()
+  await signIn(phone)
+  await ask(phone, 'Last week')
+  cluster.append(sessionOf(phone), { kind: 'closed', by: AGENT })
+  await settle()
+  const laptop = await openPage()
+  await ask(laptop, 'Today')
+  cluster.append(sessionOf(laptop), { kind: 'message', from: AGENT, text: 'On its way' })
+  await settle()
+  await signIn(laptop)
+  cluster.append(sessionOf(laptop), { kind: 'assigned', agent: 'a1' })
+  await settle()
+  for (const chat of [laptop, phone]) {
+    expect(texts(chat)).toEqual(['Last week', 'Today', 'On its way'])
+    expect(chat.state.conversations).toMatchObject([
+      { state: 'ended', lastText: 'Last week' },
+      { state: 'open', lastText: 'On its way' },
+    ])
+  }
+  cluster.append(sessionOf(laptop), { kind: 'closed', by: AGENT })
+  await settle()
+  laptop.rate(5)
+  await settle()
+  expect(cluster.received.flatMap(({ send }) => send?.rate ?? [])).toEqual([{ conversation: 2, score: 5 }])
+})
+
+test('a chat that a timeout closed before the sign-in stays closed', async () => {
+  const chat = await openPage()
+  await ask(chat, 'Hello')
+  cluster.append(sessionOf(chat), { kind: 'closed', by: { kind: 'system' } })
+  await vi.advanceTimersByTimeAsync(60_000)
+  await signIn(chat)
+  expect(chat.state.conversation?.state).toBe('ended')
+})
