@@ -261,6 +261,8 @@ features! {
     UserAddresses = 6,
     /// A session still sends its queued emails after it is merged.
     MergedEmails = 6,
+    /// A merged session refuses a visitor's message that was on its way.
+    LateMessagesRefused = 6,
 }
 
 /// The versions that a build supports, both ends included.

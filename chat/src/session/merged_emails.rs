@@ -1,6 +1,6 @@
 //! Connects the emails of a merged session with the session in which its visitor continues.
-//! Invariant: a sign-in alone never sends a reply to another address, because the person who signs in on a shared
-//! computer may be someone else.
+//! Invariant: a sign-in sends a reply to another address only if the given one has failed, because the person who signs
+//! in on a shared computer may be someone else.
 
 use crate::apply::{Shard, Work};
 use crate::outcome::ApplyError;
@@ -19,16 +19,26 @@ impl Session {
         !address.is_empty() && self.detail(EMAIL).is_some_and(is_same)
     }
 
-    /// Tells each session whose merge the visitor has just read past that its replies need no email.
-    pub(super) fn report_merges_read(&self, rows: &dyn Rows, work: &mut Work, before: u64) -> Result<(), ApplyError> {
+    /// The visitor has read or answered the events after `before`, up to `last`. Tells each session that was merged
+    /// among them that its replies need no email.
+    pub(super) fn report_merges_read(
+        &self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        before: u64,
+        last: u64,
+    ) -> Result<(), ApplyError> {
         // Only a verified visitor is shown the earlier messages.
         if self.merged.is_empty() || self.proofs.is_empty() || !work.has(Feature::MergedEmails) {
             return Ok(());
         }
-        for seq in self.first_recent_seq().max(before + 1)..=self.visitor_cursor.read {
-            let event = self.log.find(rows, self.id, seq)?;
-            if let Some((_, &Act::Merge { session, upto })) = event.as_ref().and_then(|event| event.body.act()) {
+        for seq in (self.first_recent_seq().max(before + 1)..=last).rev() {
+            let Some(event) = self.log.find(rows, self.id, seq)? else { break };
+            if let Some((_, &Act::Merge { session, upto })) = event.body.act() {
                 self.send_ticket_message(work, session, TicketMessage::Read { upto });
+            } else if event.body.message_author() == Some(Party::Visitor) {
+                // That message has reported the merges before it.
+                break;
             }
         }
         Ok(())
@@ -50,7 +60,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Applies `TicketMessage::Unemailed`.
+    /// Applies `TicketMessage::Unemailed`. The reply goes to this session's address, or else the chat returns to agents.
     pub(super) fn return_after_merge(
         &mut self,
         rows: &dyn Rows,
@@ -59,10 +69,15 @@ impl Shard {
         address: &str,
         reason: &str,
     ) -> Result<(), ApplyError> {
+        let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
         let is_target = |one: &Session| one.merged.contains(&from) && one.merged_into.is_none() && one.is_served(work);
         let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
         let Some(mut guard) = guard.filter(|one| is_target(one)) else { return Ok(()) };
+        if guard.attribute(EMAIL).is_some() && !guard.has_address(address) && !is_unsubscribed {
+            drop(guard);
+            return self.share_address(rows, id, Some(from), address, false);
+        }
         let session = guard.change();
         // The chat was resolved before the sign-in, and the visitor has not written since.
         if session.conversations == 0 {

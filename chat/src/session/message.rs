@@ -234,7 +234,10 @@ impl Shard {
             None => {
                 session.on_message(id, work, timers, (from, sent.seq), &opening, is_encrypted);
                 match from {
-                    Party::Visitor => session.on_incoming(work, &people),
+                    Party::Visitor => {
+                        session.on_incoming(work, &people);
+                        session.report_merges_read(rows, work, session.visitor_cursor.read, sent.seq - 1)?;
+                    }
                     Party::Agent(agent) => session.on_answer(work, agent, sent.seq, &people),
                     Party::System | Party::Bot(_) => {}
                 }
@@ -401,6 +404,14 @@ fn validate_send(
 ) -> Result<Result<Vec<Attachment>, Rejection>, ApplyError> {
     let (text, reply_to, ids) = match content {
         _ if session.is_forbidden_text(author.party, content) => return Ok(Err(Rejection::PlainText)),
+        // The message would open a conversation whose replies reach nobody.
+        SendContent::Message { .. } | SendContent::Encrypted(_)
+            if author.party == Party::Visitor
+                && session.merged_into.is_some()
+                && Feature::LateMessagesRefused.is_in(author.version) =>
+        {
+            return Ok(Err(Rejection::Changed));
+        }
         SendContent::Barred(refusal) => return Ok(Err(refusal.clone())),
         SendContent::Notice(_) => return Ok(session.check_site(author).map_or(Ok(Vec::new()), Err)),
         SendContent::Encrypted(content) => {

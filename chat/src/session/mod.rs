@@ -311,7 +311,7 @@ impl Shard {
             work.journal.note_cursor(id, party, after.received, after.read);
             work.effect(Effect::Cursor { session: id, party, received: after.received, read: after.read });
             if party == Party::Visitor && read > before.read {
-                session.report_merges_read(rows, work, before.read)?;
+                session.report_merges_read(rows, work, before.read, read)?;
                 session.on_visitor_read(rows, work)?;
             }
         }

@@ -279,3 +279,36 @@ fn queued_email_follows_the_users_address_only_if_it_was_the_same() {
         assert_eq!(stages(&mut world), [EmailStage::Collecting]);
     }
 }
+
+#[test]
+fn failed_reply_goes_to_the_signed_address_once() {
+    for fails_first in [true, false] {
+        let (mut world, seq) = answered(6, ANN);
+        run(&mut world, set_own_address(Party::System, "mia@home.example"));
+        if fails_first {
+            attempt(&mut world, seq, rejected());
+        }
+        sign_in(&mut world);
+        if !fails_first {
+            attempt(&mut world, seq, rejected());
+        }
+        let mark = |world: &World| world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap().undelivered;
+        assert_eq!((earlier_address(&world).as_deref(), mark(&world)), (Some("mia@home.example"), None));
+        assert_eq!(stages(&mut world), [EmailStage::Collecting]);
+
+        let Email { session, kind, number, tries, .. } = emails(&mut world)[0];
+        let result = EmailResult { session, kind, number, tries, delivery_outcome: rejected() };
+        run(&mut world, Command::Email { change: EmailChange::Results(vec![result]) });
+        assert_eq!((stages(&mut world), mark(&world).as_deref()), (vec![EmailStage::Dead], Some("mia@home.example")));
+    }
+}
+
+#[test]
+fn message_after_a_sign_in_is_refused_in_the_old_session_and_answers_it_in_the_new_one() {
+    let (mut world, seq) = answered(6, ANN);
+    sign_in(&mut world);
+    assert_eq!(world.reply(say(1, Party::Visitor, 2, "late")), Reply::Rejected(Rejection::Changed));
+    run(&mut world, say(9, Party::Visitor, 1, "thanks"));
+    let earlier = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
+    assert!(earlier.open.is_none() && earlier.visitor_cursor.read >= seq);
+}
