@@ -66,6 +66,24 @@ test.each([
   await page.context().close()
 })
 
+test('the chat stays on screen when a user with older conversations signs in', async () => {
+  const identity = { hmac: { user: 'cy', hash: createHmac('sha256', identityKey).update('cy').digest('hex') } }
+  site.addShopPage('/cy', '', JSON.stringify(['identify', identity]))
+  const earlier = await startChat('Last week', '/cy')
+  const session = await sessionOf('Last week')
+  await agent.post('close', {}, session)
+  await earlier.context().close()
+  const page = await startChat('My new question')
+  await page.evaluate(proof => window.$everdesk?.push(['identify', proof]), identity)
+  await expect.poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({ state: 'open' })
+  await agent.post('events', { text: 'Welcome back' }, session)
+  const log = page.frameLocator('iframe').getByRole('log')
+  await log.getByText('Welcome back').waitFor()
+  await log.getByText('My new question').waitFor()
+  expect(await log.getByText('Last week').count()).toBe(0)
+  await page.context().close()
+})
+
 test('a logout stays pending while the browser cannot open its database', async () => {
   const page = await startChat('Before the database failed')
   await page.addInitScript(() => {

@@ -18,19 +18,30 @@ export function unloadedMerge(events: readonly SessionEvent[], known?: MergedHis
   return merge?.upto && !(newest && (newest.session === merge.earlier || newest.ts > merge.ts)) ? merge : undefined
 }
 
-/** Decides where the earlier events are shown, and omits their end if the conversation continues. */
+/**
+ * Places the earlier events at their merge, or at the start of a conversation that was open then. Their end is omitted
+ * if their conversation continues.
+ */
 export function placeHistory(events: readonly SessionEvent[], earlier: readonly SessionEvent[]) {
   const end = last(earlier)
   const merge = events.find(event => event.kind === 'merged' && event.earlier === end?.session)
-  // They begin the conversation that was open at the merge, or else follow the last closed one.
-  let at = 0
-  let previous = 0
-  for (const [index, event] of events.entries()) {
-    if (merge ? event === merge : event.ts > (end?.ts ?? 0)) break
-    if (event.kind === 'closed') [previous, at] = [at, index + 1]
-    if (event.kind === 'reopened') at = previous
-  }
+  const next = events.findIndex(event => (merge ? event === merge : event.ts > (end?.ts ?? 0)))
+  const before = next < 0 ? events : events.slice(0, next)
+  const at = startOfOpen(before) ?? before.length
   const isRecent = !merge || merge.ts - (end?.ts ?? 0) < MERGE_DELAY_MS_MAX
   const continues = end?.kind === 'closed' && end.by?.kind === 'system' && isRecent
   return { at, merge, shown: continues ? earlier.slice(0, -1) : earlier }
+}
+
+function startOfOpen(events: readonly SessionEvent[]): number | undefined {
+  let start: number | undefined
+  let startOfClosed = 0
+  for (const [index, { kind, from }] of events.entries()) {
+    if (kind === 'closed') {
+      startOfClosed = start ?? startOfClosed
+      start = undefined
+    } else if (kind === 'reopened') start ??= startOfClosed
+    else if (kind === 'assigned' || (kind === 'message' && from?.kind === 'visitor')) start ??= index
+  }
+  return start
 }

@@ -36,6 +36,8 @@ const LONG_WAIT_MS = 10_000
 const OUTBOX_POLL_MS = 100
 /** How often a sign-in checks whether the anonymous history has loaded, before it continues without it. */
 const HISTORY_POLLS_MAX = 30
+/** How often a tab whose anonymous token was revoked checks whether another tab has signed in. */
+const SIGN_IN_POLLS_MAX = 30
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const retryDelayMs = async (error: unknown) =>
   (error instanceof ApiError && retryAfterMs(await error.problem())) || RETRY_MS
@@ -92,6 +94,7 @@ export class Online {
   #wantsHandoff = false
   #isUnavailable = false
   #isSavingAccount = false
+  #holdsMessages = false
   /** The last `identify` call, until it settles. Never rejects. */
   #identifying: Promise<void> | null = null
   /** The last request that verified an identity, until its account is in use. Never rejects. */
@@ -191,17 +194,34 @@ export class Online {
     this.uploads.wake()
     void this.#options.outbox.adopt()
     // Another tab may have created or identified the visitor in the meantime.
+    void this.#followOtherTab()
+  }
+
+  /** Switches to the stored account if it is another one. Returns the account that was stored. */
+  async #followOtherTab(): Promise<Account | undefined> {
+    const { store, site } = this.#options
     const logouts = this.#logouts
-    void this.#accounts.load().then(account => {
-      if (logouts === this.#logouts && account && account.session !== this.account?.session)
-        void this.#setAccount(account)
-    })
+    const account = await this.#accounts.load()
+    const isNew = () => logouts === this.#logouts && account?.session !== this.account?.session
+    if (account?.user && this.#isAnonymous && isNew()) {
+      // That tab has stored the user's facts, and the messages from before the sign-in.
+      const [earlier] = await Promise.all([
+        store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
+        this.profile.useStoredFacts(),
+      ])
+      if (isNew()) this.#earlier = earlier
+    }
+    if (account && isNew()) await this.#setAccount(account)
+    return account
   }
 
   request: SendRequest = (verb, body, onResponse) => this.#connection.request(verb, body, onResponse)
 
   send: OutboxEvents['request'] = (body, onResponse) =>
-    this.#connection.isReady && !this.#isSavingAccount && this.#encryption.gate.request(body, onResponse)
+    this.#connection.isReady &&
+    !this.#isSavingAccount &&
+    !this.#holdsMessages &&
+    this.#encryption.gate.request(body, onResponse)
 
   /** Agents see the draft, unless the chat may be encrypted. */
   sendTyping(text: string): void {
@@ -334,7 +354,12 @@ export class Online {
     // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
     while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
     if (logouts !== this.#logouts) return
-    const signingIn = this.#signIn(identity, user)
+    // From here on, a message must wait for the session in which an anonymous chat continues.
+    this.#holdsMessages = this.#isAnonymous
+    const signingIn = this.#signIn(identity, user).finally(() => {
+      this.#holdsMessages = false
+      this.#options.outbox.flush()
+    })
     this.#signingIn = signingIn.catch(() => {})
     await signingIn
   }
@@ -348,6 +373,10 @@ export class Online {
     this.#identity = identity
     this.profile.isPersistent = true
     await this.#setAccount({ ...account, user })
+  }
+
+  get #isAnonymous(): boolean {
+    return !!this.account && !this.account.user
   }
 
   get #awaitsAnonymousHistory(): boolean {
@@ -395,7 +424,11 @@ export class Online {
     this.#isUnavailable = false
     // Store the account before sending, because a retry after a reload must come from the same visitor.
     if (this.profile.isPersistent) await this.#accounts.save(account)
-    if (this.account === account) await this.#options.outbox.identify(account)
+    const { outbox } = this.#options
+    if (this.account === account) {
+      if (this.#holdsMessages && outbox.unsent.length) outbox.dropSender()
+      await outbox.identify(account)
+    }
     if (this.#ready === null || this.account !== account) return
     this.restart()
     this.#connection.open()
@@ -410,9 +443,8 @@ export class Online {
     if (logIn && this.account?.user) return this.#renewLogin(isCurrentAccount ? null : this.account)
     outbox.dropSender()
     if (!isCurrentAccount) return this.#connection.open()
-    // A sign-in revokes the anonymous token, which can become known before its response arrives.
     const { account } = this
-    if (!account?.user) await this.#signingIn
+    if (account && !account.user) await this.#waitForSignIn(account)
     if (account !== this.account) return
     if (this.#options.linkToken) {
       this.refused = 'link_expired'
@@ -421,6 +453,15 @@ export class Online {
     this.profile.replaceVisitor()
     await this.#clearAccount()
     if (logIn || outbox.unsent.length) await this.ensureVisitor()
+  }
+
+  /** A sign-in revokes the anonymous token, which can become known before this tab or another has the new one. */
+  async #waitForSignIn(anonymous: Account): Promise<void> {
+    await this.#signingIn
+    for (let polls = 0; polls < SIGN_IN_POLLS_MAX && this.#ready && this.account === anonymous; polls++) {
+      if ((await this.#followOtherTab())?.token !== anonymous.token) return
+      await sleep(OUTBOX_POLL_MS)
+    }
   }
 
   /** Sends the unsent messages under the user's `newer` login, or else gets a new one. */
@@ -557,7 +598,6 @@ export class Online {
       typing: session?.typing ? agentOf(session.typing) : null,
       botDraft: conversation?.state === 'bot' ? (session?.botStream.draft ?? null) : null,
       isAgentOnline: session?.isAgentOnline ?? null,
-      canRate: conversation?.state === 'ended' && conversation.agent !== null,
     }
   }
 

@@ -106,6 +106,14 @@ export class Profile {
     if (Object.keys(pageFacts).length > 0) this.#addFacts(pageFacts)
   }
 
+  /** Replaces the facts with those of the tab in which the visitor has signed in. */
+  async useStoredFacts(): Promise<void> {
+    const stored = await this.#store.get<About>(['about', this.#site]).catch(() => undefined)
+    if (!stored) return
+    this.#about = { ...this.#about, facts: stored.facts }
+    this.#isEmailFromPage = true
+  }
+
   /** Called at a sign-in. On a shared computer, an address that was typed before it may be someone else's. */
   forgetTypedEmail(): void {
     if (this.#isEmailFromPage) return

@@ -79,13 +79,17 @@ test('an address from an earlier page does not reach the user who signs in', asy
   expect(factsSent(chat)).toEqual([{ name: 'Mia' }])
 })
 
-test.each(RESPONSE_DELAYS_MS)('facts and a message right after a sign-in reach the user (%i ms)', async delayMs => {
+test.each([
+  [0, 1],
+  [500, 1],
+  [500, 300],
+])('facts and a message reach the user during a sign-in (%i ms, sent after %i ms)', async (delayMs, sentMs) => {
   cluster.mergeDelayMs = delayMs
   const chat = await openPage()
   await ask(chat, 'Hello')
   void chat.identify(ADA)
   chat.about({ email: 'ada@example.org' })
-  await vi.advanceTimersByTimeAsync(300)
+  await vi.advanceTimersByTimeAsync(sentMs)
   await ask(chat, 'It is me')
   expect(factsSent(chat)[0]).toEqual({ email: 'ada@example.org' })
   expect(sessionOf(chat).events.map(({ text }) => text)).toEqual([undefined, 'It is me'])
@@ -98,6 +102,7 @@ test('every device shows the messages from before a sign-in after the older conv
   await signIn(phone)
   await ask(phone, 'Last week')
   cluster.append(sessionOf(phone), { kind: 'closed', by: AGENT })
+  cluster.append(sessionOf(phone), { kind: 'rated', score: 1 })
   await settle()
   const laptop = await openPage()
   await ask(laptop, 'Today')
@@ -109,8 +114,8 @@ test('every device shows the messages from before a sign-in after the older conv
   for (const chat of [laptop, phone]) {
     expect(texts(chat)).toEqual(['Last week', 'Today', 'On its way'])
     expect(chat.state.conversations).toMatchObject([
-      { state: 'ended', lastText: 'Last week' },
-      { state: 'open', lastText: 'On its way' },
+      { state: 'ended', lastText: 'Last week', rating: { score: 1 } },
+      { state: 'open', lastText: 'On its way', rating: null },
     ])
   }
   cluster.append(sessionOf(laptop), { kind: 'closed', by: AGENT })
@@ -123,8 +128,24 @@ test('every device shows the messages from before a sign-in after the older conv
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
   const chat = await openPage()
   await ask(chat, 'Hello')
+  cluster.append(sessionOf(chat), { kind: 'assigned', agent: 'a1' })
   cluster.append(sessionOf(chat), { kind: 'closed', by: { kind: 'system' } })
   await vi.advanceTimersByTimeAsync(60_000)
   await signIn(chat)
-  expect(chat.state.conversation?.state).toBe('ended')
+  expect(chat.state).toMatchObject({ conversation: { state: 'ended' }, canRate: false })
+})
+
+test.each(RESPONSE_DELAYS_MS)("another tab follows a sign-in, with the user's facts (%i ms)", async delayMs => {
+  cluster.mergeDelayMs = delayMs
+  const store = memoryStore()
+  const other = await openPage(store)
+  other.about({ email: 'mia@example.org' }, true)
+  await ask(other, 'Hello')
+  const chat = await openPage(store)
+  chat.about({ plan: 'pro' })
+  await signIn(chat)
+  await ask(other, 'It is me')
+  expect([texts(chat), texts(other)]).toEqual(Array(2).fill(['Hello', 'It is me']))
+  expect(factsSent(other)).toEqual(factsSent(other).map(() => ({ plan: 'pro' })))
+  expect(other.state.isIdentified).toBe(true)
 })

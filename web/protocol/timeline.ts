@@ -32,6 +32,7 @@ export interface Timeline {
   card: Card | null
   unread: number
   firstUnread: number | null
+  canRate: boolean
   /** The number of conversations in this session. Nodes number conversations by this count. */
   count: number
 }
@@ -64,6 +65,8 @@ class TimelineBuilder {
   #count = 0
   /** The newest conversation has been queued or assigned, so no bot can have it again. */
   #isWithAgents = false
+  /** The newest conversation that has ended in this session. One that ended before a sign-in cannot be rated. */
+  #ended: Conversation | undefined
   #unread = 0
   #hasUnreadReply = false
   #firstUnread: number | null = null
@@ -87,6 +90,7 @@ class TimelineBuilder {
       card: this.#hasUnreadReply ? null : this.#card,
       unread: this.#unread,
       firstUnread: this.#firstUnread,
+      canRate: this.#ended === this.#last && this.#last?.state === 'ended' && this.#last.agent !== null,
       count: this.#count,
     }
   }
@@ -146,6 +150,7 @@ class TimelineBuilder {
       case 'closed':
         this.#items.push({ ...head, kind: 'ended', by: event.by?.kind ?? 'system', agent: this.#agent(event.by) })
         if (this.#last) this.#last.state = 'ended'
+        this.#ended = this.#last
         return
       case 'rated':
         if (this.#last) this.#last.rating = { score: event.score ?? 0, comment: event.comment ?? '' }

@@ -49,11 +49,14 @@ export function ConversationScreen({
 }: ConversationScreenProps) {
   const t = useTranslator()
   // The anchor is fixed when the selection is made, so that later items do not change which conversation is shown.
-  const anchor = useMemo(() => {
-    if (shown === 'unread') return unreadAnchor(chat.state)
-    return typeof shown === 'object' && 'next' in shown ? nextConversationAnchor(chat.state.items) : shown
-  }, [shown])
-  const thread = threadAt(state.items, anchor)
+  const selected = useMemo(
+    () => ({ anchor: anchorOf(shown, chat.state), session: chat.state.visitor?.session }),
+    [shown],
+  )
+  const session = state.visitor?.session
+  selected.session ??= session
+  // After a sign-in, the anchor's key belongs to another session.
+  const thread = threadAt(state.items, selected.session === session ? selected.anchor : 'newest')
   const conversation = conversationOf(state, thread)
   const hasEnded = last(thread)?.kind === 'ended'
   const isNewest = last(thread) === last(state.items)
@@ -162,6 +165,11 @@ export function ConversationScreen({
       )}
     </main>
   )
+}
+
+function anchorOf(shown: ConversationSelection, state: ChatState): ThreadAnchor {
+  if (shown === 'unread') return unreadAnchor(state)
+  return typeof shown === 'object' && 'next' in shown ? nextConversationAnchor(state.items) : shown
 }
 
 /** Finds the thread's conversation. The newest one may have started before the first loaded item. */
