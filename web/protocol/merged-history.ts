@@ -18,19 +18,18 @@ export function unloadedMerge(events: readonly SessionEvent[], known?: MergedHis
   return merge?.upto && !(newest && (newest.session === merge.earlier || newest.ts > merge.ts)) ? merge : undefined
 }
 
-/**
- * Places the earlier events at their merge, or at the start of a conversation that was open then. Their end is omitted
- * if their conversation continues.
- */
+/** Places the earlier events at their merge. Their end is omitted if their conversation continues. */
 export function placeHistory(events: readonly SessionEvent[], earlier: readonly SessionEvent[]) {
   const end = last(earlier)
   const merge = events.find(event => event.kind === 'merged' && event.earlier === end?.session)
   const next = events.findIndex(event => (merge ? event === merge : event.ts > (end?.ts ?? 0)))
   const before = next < 0 ? events : events.slice(0, next)
-  const at = startOfOpen(before) ?? before.length
   const isRecent = !merge || merge.ts - (end?.ts ?? 0) < MERGE_DELAY_MS_MAX
   const continues = end?.kind === 'closed' && end.by?.kind === 'system' && isRecent
-  return { at, merge, shown: continues ? earlier.slice(0, -1) : earlier }
+  const shown = continues ? earlier.slice(0, -1) : earlier
+  // A conversation that has ended must not split one that is open.
+  const start = shown.some(({ kind }) => kind === 'closed') ? startOfOpen(before) : undefined
+  return { at: start ?? before.length, merge, shown }
 }
 
 function startOfOpen(events: readonly SessionEvent[]): number | undefined {

@@ -125,6 +125,22 @@ test('every device shows the messages from before a sign-in after the older conv
   expect(cluster.received.flatMap(({ send }) => send?.rate ?? [])).toEqual([{ conversation: 2, score: 5 }])
 })
 
+test.each([
+  [false, ['Monday', 'Today'], 1],
+  [true, ['Today', 'Monday'], 2],
+])("the user's open conversation stays in one piece (earlier chat closed: %s)", async (isClosed, order, count) => {
+  const phone = await openPage()
+  await signIn(phone)
+  await ask(phone, 'Monday')
+  const laptop = await openPage()
+  await ask(laptop, 'Today')
+  if (isClosed) cluster.append(sessionOf(laptop), { kind: 'closed', by: AGENT })
+  await settle()
+  await signIn(laptop)
+  expect([texts(laptop), laptop.state.conversations.length]).toEqual([order, count])
+  expect(laptop.state.conversation).toMatchObject({ state: 'waiting', lastText: order[1] })
+})
+
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
   const chat = await openPage()
   await ask(chat, 'Hello')

@@ -107,9 +107,14 @@ class TimelineBuilder {
       // A seq of the old session would refer to a different message in this one.
       this.#items.push({ ...item, key: earlierKey(item), seq: null, ...(item.kind === 'message' && { replyTo: null }) })
     }
-    for (const each of earlier.#conversations) this.#conversations.push({ ...each, key: earlierKey(each) })
-    if (earlier.#last && earlier.#last.state !== 'ended') this.#count++
-    this.#isWithAgents = earlier.#isWithAgents
+    const newest = earlier.#last
+    if (newest && this.#last && this.#last.state !== 'ended') {
+      Object.assign(this.#last, { lastAt: newest.lastAt, lastText: newest.lastText })
+    } else if (newest) {
+      for (const each of earlier.#conversations) this.#conversations.push({ ...each, key: earlierKey(each) })
+      if (newest.state !== 'ended') this.#count++
+      this.#isWithAgents = earlier.#isWithAgents
+    }
     this.#unread += earlier.#unread
     this.#hasUnreadReply ||= earlier.#hasUnreadReply
   }
