@@ -22,7 +22,9 @@ export function unloadedMerge(events: readonly SessionEvent[], known?: MergedHis
 export function placeHistory(events: readonly SessionEvent[], earlier: readonly SessionEvent[]) {
   const end = last(earlier)
   const merge = events.find(event => event.kind === 'merged' && event.earlier === end?.session)
-  const next = events.findIndex(event => (merge ? event === merge : event.ts > (end?.ts ?? 0)))
+  // The first message after a sign-in can reach the verified session before the merge does.
+  const isLater = ({ kind, ts }: SessionEvent) => ts > (end?.ts ?? 0) && (!merge || kind === 'message')
+  const next = events.findIndex(event => event === merge || isLater(event))
   const before = next < 0 ? events : events.slice(0, next)
   const isRecent = !merge || merge.ts - (end?.ts ?? 0) < MERGE_DELAY_MS_MAX
   const continues = end?.kind === 'closed' && end.by?.kind === 'system' && isRecent

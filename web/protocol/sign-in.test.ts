@@ -1,6 +1,7 @@
 // Tests a visitor who signs in after chatting anonymously.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Chat } from './chat.ts'
+import { placeHistory } from './merged-history.ts'
 import { memoryStore } from './store.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
 import { seededRandom } from './testing/random.ts'
@@ -139,6 +140,13 @@ test.each([
   await signIn(laptop)
   expect([texts(laptop), laptop.state.conversations.length]).toEqual([order, count])
   expect(laptop.state.conversation).toMatchObject({ state: 'waiting', lastText: order[1] })
+})
+
+test('a message that overtakes the merge follows the earlier ones', () => {
+  const earlier = [{ session: 'old', seq: 1, ts: 10, kind: 'message' }]
+  const message = { session: 'own', seq: 1, ts: 20, kind: 'message' }
+  const merge = { session: 'own', seq: 2, ts: 30, kind: 'merged', earlier: 'old' }
+  expect(placeHistory([message, merge], earlier).at).toBe(0)
 })
 
 test('a chat that a timeout closed before the sign-in stays closed', async () => {
