@@ -181,6 +181,22 @@ fn sign_in(world: &mut World) {
     run(world, Command::Merge { session: session(1), token: [7; 32], into: own });
 }
 
+/// The email about the message at `seq` is rejected, before or after Mia signs in.
+fn fail_and_sign_in(world: &mut World, seq: u64, fails_first: bool) {
+    if fails_first {
+        attempt(world, seq, rejected());
+    }
+    sign_in(world);
+    if !fails_first {
+        attempt(world, seq, rejected());
+    }
+}
+
+/// The recipient that the verified session marks as undelivered.
+fn own_undelivered(world: &World) -> Option<String> {
+    world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap().undelivered
+}
+
 fn set_own_address(by: Party, address: &str) -> Command {
     let values = vec![("email".to_owned(), Some(address.to_owned()))];
     let change = Box::new(CustomerChange::Set { by, create: Some(VisitorId(9)), values });
@@ -246,24 +262,20 @@ fn unsubscribing_after_a_sign_in_covers_only_a_user_with_that_address() {
 }
 
 #[test]
-fn only_an_agents_correction_sends_a_failed_reply_to_the_user_who_signed_in() {
+fn address_that_is_added_after_a_failure_gets_the_reply_only_from_an_agent() {
     for (by, fails_first) in [(ANN, true), (ANN, false), (Party::System, true)] {
         let (mut world, seq) = answered(6, ANN);
-        if fails_first {
-            attempt(&mut world, seq, rejected());
-        }
-        sign_in(&mut world);
-        if !fails_first {
-            attempt(&mut world, seq, rejected());
-        }
-        let mark = |world: &World| world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap().undelivered;
-        assert_eq!(mark(&world).as_deref(), Some(TYPO));
+        fail_and_sign_in(&mut world, seq, fails_first);
+        assert_eq!(own_undelivered(&world).as_deref(), Some(TYPO));
         run(&mut world, set_own_address(by, "mia@home.example"));
         let expected = match by {
             ANN => ("mia@home.example", EmailStage::Collecting, None),
             _ => (TYPO, EmailStage::Dead, Some(TYPO)),
         };
-        assert_eq!((&*earlier_address(&world).unwrap(), stages(&mut world)[0], mark(&world).as_deref()), expected);
+        assert_eq!(
+            (&*earlier_address(&world).unwrap(), stages(&mut world)[0], own_undelivered(&world).as_deref()),
+            expected
+        );
     }
 }
 
@@ -285,21 +297,17 @@ fn failed_reply_goes_to_the_signed_address_once() {
     for fails_first in [true, false] {
         let (mut world, seq) = answered(6, ANN);
         run(&mut world, set_own_address(Party::System, "mia@home.example"));
-        if fails_first {
-            attempt(&mut world, seq, rejected());
-        }
-        sign_in(&mut world);
-        if !fails_first {
-            attempt(&mut world, seq, rejected());
-        }
-        let mark = |world: &World| world.shard.ticket(&world.rows, SITE, session(9)).unwrap().unwrap().undelivered;
-        assert_eq!((earlier_address(&world).as_deref(), mark(&world)), (Some("mia@home.example"), None));
+        fail_and_sign_in(&mut world, seq, fails_first);
+        assert_eq!((earlier_address(&world).as_deref(), own_undelivered(&world)), (Some("mia@home.example"), None));
         assert_eq!(stages(&mut world), [EmailStage::Collecting]);
 
         let Email { session, kind, number, tries, .. } = emails(&mut world)[0];
         let result = EmailResult { session, kind, number, tries, delivery_outcome: rejected() };
         run(&mut world, Command::Email { change: EmailChange::Results(vec![result]) });
-        assert_eq!((stages(&mut world), mark(&world).as_deref()), (vec![EmailStage::Dead], Some("mia@home.example")));
+        assert_eq!(
+            (stages(&mut world), own_undelivered(&world).as_deref()),
+            (vec![EmailStage::Dead], Some("mia@home.example"))
+        );
     }
 }
 
