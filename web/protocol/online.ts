@@ -165,12 +165,11 @@ export class Online {
   }
 
   async #resume(): Promise<void> {
-    const { store, site, outbox } = this.#options
     const [account, earlier] = await Promise.all([
       this.#accounts.restore(),
-      store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
+      this.#readStoredEarlier(),
       this.profile.load(),
-      outbox.adopt(),
+      this.#options.outbox.adopt(),
       this.#encryption.load(),
     ])
     this.#earlier = earlier
@@ -199,16 +198,12 @@ export class Online {
 
   /** Switches to the stored account if it is another one. Returns the account that was stored. */
   async #followOtherTab(): Promise<Account | undefined> {
-    const { store, site } = this.#options
     const logouts = this.#logouts
     const account = await this.#accounts.load()
     const isNew = () => logouts === this.#logouts && account?.session !== this.account?.session
     if (account?.user && this.#isAnonymous && isNew()) {
       // That tab has stored the user's facts, and the messages from before the sign-in.
-      const [earlier] = await Promise.all([
-        store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
-        this.profile.useStoredFacts(),
-      ])
+      const [earlier] = await Promise.all([this.#readStoredEarlier(), this.profile.useStoredFacts()])
       if (isNew()) this.#earlier = earlier
     }
     if (account && isNew()) await this.#setAccount(account)
@@ -671,6 +666,10 @@ export class Online {
   #setStatus(status: ChatState['connection']) {
     this.status = status
     this.#events.onChange()
+  }
+
+  #readStoredEarlier(): Promise<MergedHistory | undefined> {
+    return this.#options.store.get<MergedHistory>(['earlier', this.#options.site]).catch(() => undefined)
   }
 
   async #saveEarlier(earlier: MergedHistory | undefined): Promise<void> {

@@ -1,6 +1,6 @@
 import { keyOf } from '../channel/audience.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import { type Draft, type Drafts, hasContent, type Mode } from '../desk/drafts.ts'
+import { type Draft, type Drafts, FILE_NAMES, hasContent, type Mode } from '../desk/drafts.ts'
 
 /** Moves a merged conversation's reply to its target. It keeps its recipients, because the customers may differ. */
 export function moveDraft(drafts: Drafts, source: Conversation, target: string): void {
@@ -21,7 +21,7 @@ export function moveDraft(drafts: Drafts, source: Conversation, target: string):
 export function moveField(drafts: Drafts, source: Conversation, target: string, mode: Mode): void {
   const moved = drafts.get(source.session)
   const existing = drafts.get(target)
-  const names = mode === 'note' ? 'noteFileNames' : 'fileNames'
+  const names = FILE_NAMES[mode]
   drafts.setText(target, mode, [existing[mode], moved[mode]].filter(Boolean).join('\n\n'))
   // An upload belongs to its session, so the composer asks for these files again.
   drafts.setFileNames(target, mode, [...existing[names], ...moved[names]])

@@ -1,1 +1,0 @@
-import{Or as e,k as t,ur as n}from"./console-CidWzLkX.js";function r({text:r,query:i}){let[a,o,s]=t(r,i)??[r];return n(e,{children:[a,o&&n(`mark`,{children:o}),s]})}export{r as t};

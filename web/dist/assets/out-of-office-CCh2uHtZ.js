@@ -1,1 +1,0 @@
-import{Yt as e,mn as t,ur as n}from"./console-CidWzLkX.js";import{n as r}from"./form-dialog-BPnGOqay.js";function i(){let i=t(),a=e();return n(r,{title:i(`seat.out_of_office`),action:i(`seat.out_of_office_start`),onSubmit:()=>a.desk.setOutOfOffice(!0),onClose:()=>a.open(null),children:n(`p`,{children:i(`seat.out_of_office_warning`)})})}export{i as OutOfOffice};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Yt as e,_r as t,ir as n,lr as r,qt as i,vr as a}from"./console-CidWzLkX.js";var o=r(()=>n(()=>import(`./template-dialog-DPc0oHpK.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:n}=e().desk,r=i().me.role===`viewer`,[o,s]=t([]);return a(()=>{r||n.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[n,r]),o}export{s as n,o as t};
