@@ -99,7 +99,7 @@ impl Shard {
             TicketMessage::Customer { parent, contact } => self.change_contact(rows, id, site, parent, contact),
             TicketMessage::Address(change) => self.change_address(rows, id, site, from, &change),
             TicketMessage::Read { upto } => self.read_after_merge(rows, id, from, upto),
-            TicketMessage::Unemailed { address, reason } => self.return_after_merge(rows, id, from, &address, &reason),
+            TicketMessage::Unemailed { address, reason } => self.return_after_merge(rows, id, from, &address, reason),
             TicketMessage::Unsubscribed { address } => self.unsubscribe_after_merge(rows, id, site, &address),
             TicketMessage::Confirmed { change, is_by_agent } => self.adopt_address(rows, id, from, change, is_by_agent),
             TicketMessage::Retried => self.clear_failure(rows, id),

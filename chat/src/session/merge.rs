@@ -126,7 +126,7 @@ impl Shard {
             None => Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) },
         }];
         if let Some(address) = undelivered.filter(|_| is_open && work.has(Feature::MergedEmails)) {
-            let message = Box::new(TicketMessage::Unemailed { address, reason: String::new() });
+            let message = Box::new(TicketMessage::Unemailed { address, reason: None });
             mails.push(Mail::Ticket { session: into, site, from: id, message });
         }
         if is_open && session.is_encrypted {

@@ -67,7 +67,7 @@ impl Shard {
         id: SessionId,
         from: SessionId,
         address: &str,
-        reason: &str,
+        reason: Option<String>,
     ) -> Result<(), ApplyError> {
         let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
@@ -83,11 +83,11 @@ impl Shard {
         if session.conversations == 0 {
             session.begin(id, work, session.log.head(), None, &Default::default());
         }
-        if reason.is_empty() {
-            session.set_undelivered(id, work, Some(address.to_owned()));
-        } else {
+        if let Some(reason) = reason {
             let note = format!("An earlier reply could not be emailed to {address}: {reason}");
             session.return_with_note(work, &mut self.timers, address, note);
+        } else {
+            session.set_undelivered(id, work, Some(address.to_owned()));
         }
         Ok(())
     }

@@ -62,7 +62,7 @@ impl Session {
     pub(crate) fn return_unemailed(&mut self, work: &mut Work, timers: &mut TimerQueue, reason: &str) {
         let address = self.detail(EMAIL).unwrap_or_default();
         if let Some(into) = self.merged_into {
-            self.send_ticket_message(work, into, TicketMessage::Unemailed { address, reason: reason.to_owned() });
+            self.send_ticket_message(work, into, TicketMessage::Unemailed { address, reason: Some(reason.to_owned()) });
         } else {
             self.return_with_note(work, timers, &address, format!("The reply could not be emailed: {reason}"));
         }

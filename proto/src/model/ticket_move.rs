@@ -31,7 +31,7 @@ pub enum TicketMessage {
     /// To a merged session: its visitor has read it up to this seq.
     Read { upto: u64 },
     /// From a merged session: an unread reply could not be emailed. Without a reason, that was already noted there.
-    Unemailed { address: String, reason: String },
+    Unemailed { address: String, reason: Option<String> },
     /// Between a merged session and its target: the owner of this address has unsubscribed.
     Unsubscribed { address: String },
     /// To a merged session: its target's confirmed address. `before` is empty if there was none, or if it is unchanged.

@@ -80,7 +80,7 @@ pub fn merged_email_mails() -> [(&'static str, Mail); 5] {
     let mail = |message| Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message: Box::new(message) };
     [
         ("merged read", mail(TicketMessage::Read { upto: 4 })),
-        ("merged unemailed", mail(TicketMessage::Unemailed { address: "a@a.org".into(), reason: "550".into() })),
+        ("merged unemailed", mail(TicketMessage::Unemailed { address: "a@a.org".into(), reason: Some("550".into()) })),
         ("merged unsubscribed", mail(TicketMessage::Unsubscribed { address: "a@a.org".into() })),
         ("merged confirmed", mail(TicketMessage::Confirmed { change, is_by_agent: true })),
         ("merged retried", mail(TicketMessage::Retried)),
