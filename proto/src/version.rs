@@ -259,7 +259,7 @@ features! {
     ChatBounces = 6,
     /// The tickets of a user follow their email address.
     UserAddresses = 6,
-    /// A session still sends its queued emails after it is merged.
+    /// A session still sends its queued emails after it is merged, and their links stay valid.
     MergedEmails = 6,
     /// A merged session refuses a visitor's message that was on its way.
     LateMessagesRefused = 6,

@@ -14,6 +14,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
@@ -157,7 +158,9 @@ impl Shard {
             None => Ok(Reply::Rejected(Rejection::UnknownSession)),
             Some(Some(reply)) => Ok(reply),
             Some(None) => {
-                self.revoke_email_keys(rows, id)?;
+                if !self.work.has(Feature::MergedEmails) {
+                    self.revoke_email_keys(rows, id)?;
+                }
                 self.move_into(rows, id, into, session::merge::MergeInitiator::Agent)
             }
         }

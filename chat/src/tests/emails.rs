@@ -295,6 +295,18 @@ fn ending_all_logins_revokes_links_and_reply_addresses() {
 }
 
 #[test]
+fn a_supervisors_merge_keeps_links_and_reply_addresses_from_version_6() {
+    for version in [5, 6] {
+        let mut world = with_messages();
+        world.apply(Command::SetShardVersion { version });
+        let key = key_of(&mut world, 8);
+        world.apply(close(1, Party::System));
+        assert_eq!(world.apply(super::customers::merge(1, 2)).reply, Reply::Done);
+        assert_eq!(is_valid(&mut world, &key), version == 6);
+    }
+}
+
+#[test]
 fn a_restore_revokes_links_and_reply_addresses() {
     for keeps_credentials in [true, false] {
         let mut world = with_messages();

@@ -1,10 +1,11 @@
-//! Tests the emails that are queued when their visitor signs in.
+//! Tests the emails of a visitor who then signs in, or whom a supervisor merges into another customer.
 
 use super::chat_bounces::{answer_and_resolve, wait_until_returned};
 use super::replies::deliver;
 use super::reply_limits::last_reply_to;
 use super::*;
 use crate::desk::visitors::signed_token;
+use crate::email::inbound_mail::add_mailbox;
 
 const REPLY: &str = "your order has left";
 
@@ -20,6 +21,24 @@ async fn sign_in(mail: &MailSite, token: &str, user: &str, email: Option<&str>) 
     let me = Party::Visitor(text("visitor")?.parse()?);
     let page = Person::start(Config::new(mail.cluster.clients_from(0), text("token")?.to_owned(), me));
     Ok((text("session")?.parse()?, page))
+}
+
+fn link_in<'a>(text: &'a str, route: &str) -> anyhow::Result<&'a str> {
+    let at = text.find(route).with_context(|| format!("no link to {route} in {text}"))?;
+    text[at..].split_whitespace().next().context("no URL")
+}
+
+/// Answers the last email that the site sent.
+async fn answer_by_email(mail: &MailSite, from: &str, text: &str) -> anyhow::Result<Answer> {
+    let key = create_key(&mail.cluster.node(1).client, &mail.owner, text, &["mail:receive"]).await?;
+    let reply_to = last_reply_to(mail).context("no reply address")?;
+    let answer = format!("From: {from}\r\nTo: {reply_to}\r\nMessage-ID: <{text}@example.org>\r\n\r\n{text}\r\n");
+    deliver(mail, &format!("Bearer {key}"), &answer).await
+}
+
+async fn merge(mail: &MailSite, session: SessionId, into: SessionId) -> anyhow::Result<()> {
+    let body = json!({ "into": into.to_string() });
+    mail.call_ok("POST", &format!("/v1/customers/{session}/merge"), Some(body)).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -38,8 +57,7 @@ async fn unread_reply_goes_to_the_address_that_was_given_before_a_sign_in() -> a
     ensure!(emails[0].text.contains(REPLY), "{emails:?}");
     for address in ["noa@example.org", "mia@example.org"] {
         let text = mail.wait_for_emails(address, 1).await?.remove(0).text;
-        let at = text.find("/v1/confirm/").context("no confirmation link")?;
-        let path = text[at..].split_whitespace().next().context("no URL")?;
+        let path = link_in(&text, "/v1/confirm/")?;
         ensure!(!text.contains(REPLY) && mail.call("", "POST", path, None).await?.status == 200, "{text}");
         let emails = mail.wait_for_emails(address, 2).await?;
         ensure!(emails.iter().any(|email| email.text.contains(REPLY)), "{emails:?}");
@@ -57,10 +75,7 @@ async fn sign_in_with_the_same_address_confirms_it_and_continues_by_email() -> a
     let emails = mail.wait_for_emails("zoe@example.org", 2).await?;
     ensure!(emails.iter().any(|email| email.text.contains(REPLY)), "{emails:?}");
 
-    let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["mail:receive"]).await?;
-    let reply_to = last_reply_to(&mail).context("no reply address")?;
-    let answer = format!("From: zoe@example.org\r\nTo: {reply_to}\r\nMessage-ID: <1@example.org>\r\n\r\nWhen?\r\n");
-    let stored = json_of(&deliver(&mail, &format!("Bearer {key}"), &answer).await?)?;
+    let stored = json_of(&answer_by_email(&mail, "zoe@example.org", "when").await?)?;
     ensure!(stored["session"] == session.to_string(), "{stored}");
     Ok(())
 }
@@ -93,5 +108,46 @@ async fn offline_message_is_emailed_after_a_sign_in() -> anyhow::Result<()> {
     sign_in(&mail, &new.token, "zoe", None).await?;
     let emails = mail.wait_for_emails("desk@shop.example", 1).await?;
     ensure!(emails[0].text.contains("are you there?"), "{emails:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_and_answers_work_after_a_supervisors_merge() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, _) = answer_and_resolve(&mail, "mia@example.org").await?;
+    let text = mail.wait_for_emails("mia@example.org", 1).await?.remove(0).text;
+    // This page cannot show the merged chat, so it does not delay the email.
+    let (other, token, _page) = mail.unverified_visitor("mia@work.example").await?;
+    merge(&mail, session, other).await?;
+    mail.call("", "POST", link_in(&text, "/v1/confirm/")?, None).await?;
+    let emails = mail.wait_for_emails("mia@example.org", 2).await?;
+    let email = emails.iter().find(|email| email.text.contains(REPLY)).context("the reply was not sent")?;
+    ensure!(mail.call("", "POST", link_in(&email.text, "/v1/unsubscribe/")?, None).await?.status == 200);
+
+    // The answer follows both merges. Only agents see it, because the user has another address.
+    let (user, _page) = sign_in(&mail, &token, "mia", Some("mia@work.example")).await?;
+    ensure!(answer_by_email(&mail, "mia@example.org", "first-answer").await?.status == 403);
+    let events = mail.call_ok("GET", &format!("/v1/conversations/{user}/events"), None).await?.to_string();
+    ensure!(events.contains("first-answer"), "{events}");
+
+    add_mailbox(&mail.cluster, &mail.owner, json!({ "address": "help@shop.example" })).await?;
+    let stored = json_of(&answer_by_email(&mail, "mia@example.org", "second-answer").await?)?;
+    let ticket = stored["session"].as_str().filter(|ticket| *ticket != user.to_string()).context("no ticket")?;
+    let events = mail.call_ok("GET", &format!("/v1/conversations/{ticket}/events"), None).await?.to_string();
+    ensure!(events.contains("second-answer"), "{events}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn answer_continues_the_chat_after_a_merge_into_the_user_with_its_address() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, _) = answer_and_resolve(&mail, "zoe@example.org").await?;
+    let text = mail.wait_for_emails("zoe@example.org", 1).await?.remove(0).text;
+    mail.call("", "POST", link_in(&text, "/v1/confirm/")?, None).await?;
+    mail.wait_for_emails("zoe@example.org", 2).await?;
+    let (user, _, _page) = mail.verified_visitor().await?;
+    merge(&mail, session, user).await?;
+    let stored = json_of(&answer_by_email(&mail, "zoe@example.org", "when").await?)?;
+    ensure!(stored["session"] == user.to_string(), "{stored}");
     Ok(())
 }

@@ -44,7 +44,7 @@ pub struct Conversation {
     pub site: SiteId,
     pub session: SessionId,
     pub visitor: VisitorId,
-    /// The session that replaced this one when the visitor signed in.
+    /// The session that replaced this one when the visitor signed in or was merged.
     pub merged_into: Option<SessionId>,
     /// The visitor's current email address.
     pub address: Option<Address>,
@@ -268,7 +268,7 @@ fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: 
     let is_current = to.address.as_ref().is_none_or(|current| is_same_mailbox(current.as_ref(), recipient));
     let reason = match () {
         () if !is_same_mailbox(&reply.from, recipient) => "the reply address was not given to this sender",
-        () if to.merged_into.is_some() => "the reply address ended when the visitor signed in",
+        () if to.merged_into.is_some() => "the reply address ended when the visitor signed in or was merged",
         () if !is_current => "the visitor has a different email address now",
         () if reply.to.is_expired(now_ms) => "the reply address has expired",
         () => return Ok(()),

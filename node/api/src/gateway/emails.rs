@@ -346,8 +346,8 @@ async fn confirmed(
         .await
         .map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
     check_open(&app, view.site)?;
-    // The link becomes invalid when it expires, or when the visitor's address changes. After a sign-in, it only
-    // releases the email of the anonymous session.
+    // The link becomes invalid when it expires, or when the visitor's address changes. After a merge, it only
+    // releases the email of the merged session.
     let is_revoked = view.merged_into.is_some() && !app.cluster.has(Feature::MergedEmails);
     let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
     if until.is_some_and(|until| epoch_day(now_ms()) > until) || is_revoked || has_other {

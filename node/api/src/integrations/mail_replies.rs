@@ -36,6 +36,8 @@ pub const PATH: &str = "/v1/mail/inbound/mime";
 /// How many bytes of an email that is too large are read, and for how long.
 const START_BYTES: usize = 64 << 10;
 const START_TIMEOUT: Duration = Duration::from_secs(2);
+/// Two sessions that are merged into each other form a cycle for a moment.
+const MERGES_FOLLOWED_MAX: usize = 8;
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     vec![
@@ -170,22 +172,30 @@ async fn conversation_of(app: &Data<App>, site: SiteId, reply: &Reply) -> Result
         _ => problem,
     };
     let view = read_site_session(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
-    let user = Box::pin(user_with_same_address(app, &view)).await?;
-    let to = user.as_ref().unwrap_or(&view);
-    let address = address_of(to);
-    Ok((Conversation { site, session: to.session, visitor: to.visitor, merged_into: to.merged_into, address }, view))
+    let last = Box::pin(last_merge_target(app, &view)).await?;
+    let to = last.as_ref().filter(|last| is_user_with_same_address(last, &view)).unwrap_or(&view);
+    let merged_into =
+        last.as_ref().map_or(view.merged_into, |last| (last.session != to.session).then_some(last.session));
+    Ok((Conversation { site, session: to.session, visitor: to.visitor, merged_into, address: address_of(to) }, view))
 }
 
-/// The verified session in which a merged one continues. With another address, it may be someone else's.
-async fn user_with_same_address(app: &App, view: &SessionView) -> Result<Option<SessionView>, Problem> {
-    let Some((into, given)) = view.merged_into.zip(address_of(view)) else { return Ok(None) };
-    let user = match read_session(app, into).await {
-        Err(problem) if problem.status == 404 => return Ok(None),
-        other => other?,
-    };
-    let own = user.attributes.visitor.get("email");
-    let is_same = user.identified && own.is_some_and(|own| own.eq_ignore_ascii_case(given.as_ref()));
-    Ok(is_same.then_some(user))
+/// The session in which a merged one continues. A customer who was merged by a supervisor can later sign in.
+async fn last_merge_target(app: &App, view: &SessionView) -> Result<Option<SessionView>, Problem> {
+    let mut last = None;
+    for _ in 0..MERGES_FOLLOWED_MAX {
+        let Some(into) = last.as_ref().unwrap_or(view).merged_into else { break };
+        match read_session(app, into).await {
+            Err(problem) if problem.status == 404 => break,
+            other => last = Some(other?),
+        }
+    }
+    Ok(last)
+}
+
+/// A session that is not verified, or that has another address, may be someone else's.
+fn is_user_with_same_address(user: &SessionView, merged: &SessionView) -> bool {
+    let addresses = user.attributes.visitor.get("email").zip(address_of(merged));
+    user.identified && addresses.is_some_and(|(own, given)| own.eq_ignore_ascii_case(given.as_ref()))
 }
 
 fn view_of(arrival: Arrival) -> Result<ReceivedView, Error> {

@@ -22,7 +22,7 @@ use node_services::smtp::{Fault, Mailer, Origin, SendError};
 use node_services::transcript::{DisplayNames, Earlier, add_earlier};
 use node_sockets::calls::sessions::read_session;
 use node_sockets::site::site_clock::SiteClock;
-use proto::ids::{Epoch, SiteId};
+use proto::ids::{Epoch, SessionId, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
 use proto::model::desk::Channel;
 use proto::model::email::{
@@ -350,9 +350,9 @@ impl EmailWorker {
         if email.stage == EmailStage::Dead || is_stale {
             return record(EmailOutcome::Finished);
         }
-        let merged_into = view.merged_into.filter(|_| email.kind != EmailKind::Transcript);
+        let is_merged = view.merged_into.is_some() && email.kind != EmailKind::Transcript;
         // Before version 6, a merged session does not learn that its visitor has read it.
-        if merged_into.is_some() && !self.node.has(Feature::MergedEmails) {
+        if is_merged && !self.node.has(Feature::MergedEmails) {
             return record(EmailOutcome::Finished);
         }
         let is_missed = email.kind == EmailKind::Missed;
@@ -370,7 +370,7 @@ impl EmailWorker {
             if email.kind == EmailKind::Form && self.is_taken(&view).await {
                 return record(EmailOutcome::Finished);
             }
-            if is_missed && presence::anywhere(&self.app.hub, &self.node, merged_into.unwrap_or(session)).await {
+            if is_missed && self.can_read_in_chat(session, &view).await {
                 return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + PRESENT_RETRY_MS });
             }
         }
@@ -382,6 +382,13 @@ impl EmailWorker {
             return record(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
         Box::pin(self.prepare(email, &view, &settings, preferences.key, is_trial)).await
+    }
+
+    /// Whether the visitor has a page open that shows the session. After a merge, only a verified visitor sees it.
+    async fn can_read_in_chat(&self, session: SessionId, view: &SessionView) -> bool {
+        let is_online = presence::anywhere(&self.app.hub, &self.node, view.merged_into.unwrap_or(session)).await;
+        let Some(into) = view.merged_into.filter(|_| is_online) else { return is_online };
+        Box::pin(read_session(&self.app, into)).await.is_ok_and(|target| target.identified)
     }
 
     /// Whether an agent or a bot is known to have the conversation.
