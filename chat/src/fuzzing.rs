@@ -54,7 +54,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         HeaderRow, FeedBlockRow, SessionRow, BlockRow, DeviceRow, PageRow, SentRow, AgentRow, DeskRow, QueuedRow, RequestRow, VersionRow, TimerRow, TeamRow, SeatRow, LaneRow,
         WebhookRow, ItemRow, ResourceUsageRow, AuditRow, AuditChainRow, ArchivedRow, ObjectRow,
         AttachmentRow, ChunkRow, DailyUsageRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
-        EmailKeyRow, LegacyEmailRow,
+        EmailKeyRowV4, EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, StatsRow, AgentAccessRow, InboxRow, QuarterHoursRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::thread::ThreadRow,
         crate::session::carried::CarriedTicket,

@@ -71,7 +71,7 @@ pub use session::inherited::inherited_sources;
 pub use session::latest::LatestConversation;
 pub use session::marks::RESERVED_ATTRIBUTES;
 pub use session::notes::{
-    DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, trimmed_note_cid, trimmed_note_target,
+    DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, refused_note_cid, trimmed_note_cid, trimmed_note_target,
 };
 pub use session::replies::{EmailWork, ReplyHeaders};
 pub use session::rule_context::{RuleContext, possible_triggers};

@@ -263,6 +263,8 @@ features! {
     MergedEmails = 6,
     /// A merged session refuses a visitor's message that was on its way.
     LateMessagesRefused = 6,
+    /// A session recognizes replies to the emails that went to its previous address.
+    FormerEmailKey = 6,
 }
 
 /// The versions that a build supports, both ends included.

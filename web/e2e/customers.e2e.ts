@@ -156,6 +156,29 @@ test('a supervisor adds a customer and merges them with a visitor', async () => 
   await poll(() => customerOf(session)).toMatchObject({ name: 'Bo Tamarack', phone: '555 0199' })
 })
 
+test('a merge copies a typed address without confirming it, and warns about a visitor who has none', async () => {
+  const kept = await site.customer('Cleo')
+  const mergeIntoKept = async (name: string, email?: string) => {
+    const { chat, session } = await site.customer(name)
+    chat.about({ name, ...(email && { email }) })
+    await poll(() => customerOf(session)).toMatchObject({ name, email: email ?? null })
+    await site.api('POST', `conversations/${session}/close`, {})
+    await goTo(`#customers/${kept.session}`)
+    await button('Merge').click()
+    await dialog().getByRole('option', { name }).click()
+    await button('Keep the other customer').waitFor()
+    expect(await dialog().getByText('signs them out of the chat').count()).toBe(email ? 0 : 1)
+    await button('Merge customers').click()
+    await dialog().waitFor({ state: 'hidden' })
+  }
+  await mergeIntoKept('Cleo on a phone')
+  await mergeIntoKept('Cleo at home', 'cleo@hmoe.example')
+  await poll(() => customerOf(kept.session)).toMatchObject({ email: 'cleo@hmoe.example' })
+  const { attributes } = await conversationOf(kept.session)
+  expect(attributes.visitor).not.toHaveProperty('email')
+  await site.api('POST', `conversations/${kept.session}/close`, {})
+})
+
 test('an imported customer is linked to a visitor, unlinked, and erased as one person', async () => {
   await goTo('#customers')
   await button('Import').click()

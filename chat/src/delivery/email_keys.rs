@@ -7,7 +7,7 @@ use crate::limits::{EMAIL_SECRET_BYTES, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::ApplyError;
 use crate::state::cache::MemorySize;
 use crate::state::keys;
-use crate::state::rows::{self, EmailKeyRow, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};
+use crate::state::rows::{self, EmailKeyRow, EmailKeyRowV4, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};
 use crate::state::state_hash::Note;
 use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
@@ -61,9 +61,13 @@ impl EmailKey {
 impl EmailKeyRow {
     /// Decodes the row of any version.
     pub(crate) fn decode(bytes: &[u8]) -> Result<EmailKeyRow, ApplyError> {
-        let row = match bytes.first() == Some(&EmailKeyRow::TAG) {
-            true => rows::decode("email stand", bytes)?,
-            false => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None },
+        let row = match bytes.first().copied() {
+            Some(EmailKeyRow::TAG) => rows::decode("email stand", bytes)?,
+            Some(EmailKeyRowV4::TAG) => {
+                let EmailKeyRowV4 { preferences, key } = rows::decode("email stand", bytes)?;
+                EmailKeyRow { preferences, key, former_key: None }
+            }
+            _ => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None, former_key: None },
         };
         if row.preferences.asked.len() > TRANSCRIPTS_UNLIMITED_MAX {
             return Err(corrupt("email stand", "the request count exceeds the limit"));
@@ -71,15 +75,21 @@ impl EmailKeyRow {
         Ok(row)
     }
 
-    /// Encodes the row. Without a signing key, it has the format that every version reads.
+    /// Encodes the row. It has the oldest format that can hold it.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        if self.key.is_some() { codec::encode(self) } else { codec::encode(&self.preferences) }
+        match (&self.key, &self.former_key) {
+            (_, Some(_)) => codec::encode(self),
+            (Some(_), None) => {
+                codec::encode(&EmailKeyRowV4 { preferences: self.preferences.clone(), key: self.key.clone() })
+            }
+            (None, None) => codec::encode(&self.preferences),
+        }
     }
 
     /// Returns the row without its keys.
     pub(crate) fn revoked(&self) -> EmailKeyRow {
         let preferences = EmailPreferencesRow { secret: SecretBytes(Vec::new()), ..self.preferences.clone() };
-        EmailKeyRow { preferences, key: None }
+        EmailKeyRow { preferences, key: None, former_key: None }
     }
 
     fn legacy_key(&self) -> Option<EmailKey> {
@@ -98,7 +108,8 @@ impl EmailKeyRow {
 
 impl MemorySize for EmailKeyRow {
     fn bytes(&self) -> usize {
-        let keys = self.preferences.secret.0.len() + self.key.as_ref().map_or(0, |key| key.0.len());
+        let keys = self.preferences.secret.0.len()
+            + self.key.iter().chain(&self.former_key).map(|key| key.0.len()).sum::<usize>();
         size_of::<EmailKeyRow>() + keys + self.preferences.asked.len() * 24
     }
 }
@@ -122,7 +133,7 @@ impl Shard {
     pub(crate) fn put_preferences(&mut self, session: SessionId, row: EmailKeyRow) {
         self.work.journal.note_session(Note::Email, session, &[0]);
         self.work.journal.note_bytes(Note::Email, 0, &codec::encode_bare(&row.preferences));
-        if let Some(key) = &row.key {
+        for key in row.key.iter().chain(&row.former_key) {
             self.work.journal.note_bytes(Note::Email, 0, &key.0);
         }
         self.emails.settings.put(session, self.work.tick, Some(row));
@@ -151,6 +162,20 @@ impl Shard {
         let row = self.emails.settings(rows, id)?;
         if self.work.has(Feature::EmailKeys) && row != row.revoked() {
             self.put_preferences(id, row.revoked());
+        }
+        Ok(())
+    }
+
+    /// Called when the visitor's address is replaced. The previous recipient can no longer unsubscribe the session, but
+    /// an answer from them is still recognized, so that it reaches agents.
+    pub(crate) fn rotate_email_key(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        if !self.work.has(Feature::FormerEmailKey) {
+            return self.revoke_email_keys(rows, id);
+        }
+        let row = self.emails.settings(rows, id)?;
+        let rotated = EmailKeyRow { former_key: row.key.clone().or_else(|| row.former_key.clone()), ..row.revoked() };
+        if row != rotated {
+            self.put_preferences(id, rotated);
         }
         Ok(())
     }
@@ -185,7 +210,8 @@ impl Shard {
         let accepts_legacy =
             !self.work.has(Feature::EmailKeys) || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
         let row = self.emails.settings(rows, id)?;
-        let mut keys = row.signing_key().into_iter().chain(row.legacy_key().filter(|_| accepts_legacy));
+        let former = row.former_key.clone().map(EmailKey::Signing);
+        let mut keys = row.signing_key().into_iter().chain(former).chain(row.legacy_key().filter(|_| accepts_legacy));
         Ok(keys.any(|key| is_same(&key.sign(text), signature)))
     }
 

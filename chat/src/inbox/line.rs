@@ -8,6 +8,7 @@ use crate::session::Session;
 use crate::session::automatic::AutomaticText;
 use crate::session::event_log::event_bytes;
 use crate::session::history::{self, HistoryRange};
+use crate::session::notes::refused_reply_text;
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
@@ -273,7 +274,10 @@ impl LastMessage {
                 });
                 return;
             }
-            _ => return,
+            body => match refused_reply_text(body) {
+                Some(text) => (Party::Visitor, text),
+                None => return,
+            },
         };
         // An agent who replies has read the earlier messages.
         self.is_counting &= !matches!(from, Party::Agent(_));

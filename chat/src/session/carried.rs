@@ -102,6 +102,7 @@ impl Shard {
             TicketMessage::Unemailed { address, reason } => self.return_after_merge(rows, id, from, &address, reason),
             TicketMessage::Unsubscribed { address } => self.unsubscribe_after_merge(rows, id, site, &address),
             TicketMessage::Confirmed { change, is_by_agent } => self.adopt_address(rows, id, from, change, is_by_agent),
+            TicketMessage::NoAddress => self.offer_address(rows, id, from),
             TicketMessage::Retried => self.clear_failure(rows, id),
         }
     }

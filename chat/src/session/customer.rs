@@ -14,7 +14,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
@@ -133,10 +132,13 @@ impl Shard {
             let event = session.log.append(work.clock_ms, body);
             work.event(site, id, event);
         }
-        let is_replaced = address.is_some() && guard.detail(EMAIL) != address;
+        let after = guard.detail(EMAIL);
         drop(guard);
-        if is_replaced {
-            self.revoke_email_keys(rows, id)?;
+        match (address, after) {
+            (Some(before), Some(after)) if before != after => self.rotate_email_key(rows, id)?,
+            // Otherwise a confirmation link could bring the address back.
+            (Some(_), None) => self.revoke_email_keys(rows, id)?,
+            _ => {}
         }
         Ok(Reply::Done)
     }
@@ -158,9 +160,7 @@ impl Shard {
             None => Ok(Reply::Rejected(Rejection::UnknownSession)),
             Some(Some(reply)) => Ok(reply),
             Some(None) => {
-                if !self.work.has(Feature::MergedEmails) {
-                    self.revoke_email_keys(rows, id)?;
-                }
+                self.revoke_keys_for_merge(rows, id)?;
                 self.move_into(rows, id, into, session::merge::MergeInitiator::Agent)
             }
         }

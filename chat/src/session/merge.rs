@@ -4,7 +4,7 @@
 //! verified session.
 
 use crate::apply::{Shard, Work};
-use crate::limits::{ATTRIBUTES_MAX, MERGED_MAX};
+use crate::limits::{ATTRIBUTES_MAX, FACTS_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::carried::{CarriedTicket, MERGED_REASON};
 use crate::session::{self, Session};
@@ -129,6 +129,10 @@ impl Shard {
             let message = Box::new(TicketMessage::Unemailed { address, reason: None });
             mails.push(Mail::Ticket { session: into, site, from: id, message });
         }
+        let lacks_address = by == MergeInitiator::Agent && session.detail(EMAIL).is_none();
+        if lacks_address && work.has(Feature::MergedEmails) && session.unread_reply(rows, work, 0)?.is_some() {
+            mails.push(Mail::Ticket { session: into, site, from: id, message: Box::new(TicketMessage::NoAddress) });
+        }
         if is_open && session.is_encrypted {
             mails.push(Mail::Encrypted { session: into, from: id });
         }
@@ -205,7 +209,11 @@ impl Shard {
 }
 
 impl Session {
-    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), carried: MergedData) {
+    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), mut carried: MergedData) {
+        if work.has(Feature::MergedEmails) && self.detail(EMAIL).is_some() {
+            // An attribute would hide the address that the remaining customer has typed or written from.
+            carried.attributes.retain(|(name, value)| name != EMAIL || self.has_address(value));
+        }
         let mut copied = Vec::new();
         for (name, value) in carried.attributes {
             let known = |row: &AttributeRow| (row.whose, row.name.as_str()).cmp(&(Whose::Visitor, name.as_str()));
@@ -220,6 +228,8 @@ impl Session {
         if self.about == About::default() {
             self.about = carried.about;
             copied.extend(self.fact_names());
+        } else if work.has(Feature::MergedEmails) && self.copy_typed_address(carried.about) {
+            copied.push(DetailName::Fact(EMAIL.to_owned()));
         }
         if work.has(Feature::InheritedDetails) {
             self.inherit(from, copied);
@@ -233,5 +243,16 @@ impl Session {
         let event = self.log.append(work.clock_ms, EventBody::Act { from: Party::System, device, n: 0, cid, act });
         work.event(self.site, id, event);
         self.blocked_ms = self.blocked_ms.max(carried.blocked_ms);
+    }
+
+    /// Copies the address if this session has none. It remains a fact, so that it still needs a confirmation.
+    fn copy_typed_address(&mut self, other: About) -> bool {
+        let is_wanted = self.detail(EMAIL).is_none() && self.about.facts.len() < FACTS_MAX;
+        let typed = other.facts.into_iter().find(|(name, _)| name == EMAIL);
+        let Some(typed) = typed.filter(|_| is_wanted) else { return false };
+        self.about.facts.retain(|(name, _)| name != EMAIL);
+        self.about.facts.push(typed);
+        self.about.facts.sort();
+        true
     }
 }

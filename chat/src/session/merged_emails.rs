@@ -14,9 +14,15 @@ use proto::model::ticket_move::{AddressChange, TicketMessage};
 use proto::version::Feature;
 
 impl Session {
-    fn has_address(&self, address: &str) -> bool {
+    pub(super) fn has_address(&self, address: &str) -> bool {
         let is_same = |own: String| own.trim_ascii().eq_ignore_ascii_case(address.trim_ascii());
         !address.is_empty() && self.detail(EMAIL).is_some_and(is_same)
+    }
+
+    /// Whether this session's address may get the replies of one that was merged into it. An anonymous visitor might be
+    /// impersonating that customer.
+    fn may_get_merged_replies(&self) -> bool {
+        self.is_identified() || self.tokens.is_empty()
     }
 
     /// The visitor has read or answered the events after `before`, up to `last`. Tells each session that was merged
@@ -46,6 +52,19 @@ impl Session {
 }
 
 impl Shard {
+    /// Before version 6, a supervisor's merge invalidates the links and reply addresses of the merged session.
+    pub(super) fn revoke_keys_for_merge(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        if self.work.has(Feature::MergedEmails) { Ok(()) } else { self.revoke_email_keys(rows, id) }
+    }
+
+    /// Applies `TicketMessage::NoAddress`. The supervisor has vouched that both customers are the same person.
+    pub(super) fn offer_address(&mut self, rows: &dyn Rows, id: SessionId, from: SessionId) -> Result<(), ApplyError> {
+        if self.with_session(rows, id, Session::may_get_merged_replies)? == Some(true) {
+            self.share_address(rows, id, Some(from), "", true)?;
+        }
+        Ok(())
+    }
+
     /// Applies `TicketMessage::Read`.
     pub(super) fn read_after_merge(
         &mut self,
@@ -74,7 +93,8 @@ impl Shard {
         let is_target = |one: &Session| one.merged.contains(&from) && one.merged_into.is_none() && one.is_served(work);
         let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
         let Some(mut guard) = guard.filter(|one| is_target(one)) else { return Ok(()) };
-        if guard.attribute(EMAIL).is_some() && !guard.has_address(address) && !is_unsubscribed {
+        let has_other = guard.attribute(EMAIL).is_some() && !guard.has_address(address);
+        if has_other && guard.may_get_merged_replies() && !is_unsubscribed {
             drop(guard);
             return self.share_address(rows, id, Some(from), address, false);
         }
@@ -106,7 +126,8 @@ impl Shard {
         let work = &mut self.work;
         let session = session::hold(&mut self.sessions, rows, id, work.tick)?;
         let Some(session) = session.filter(|_| work.has(Feature::MergedEmails)) else { return Ok(()) };
-        let Some(address) = session.attribute(EMAIL).map(str::to_owned) else { return Ok(()) };
+        let is_confirmed = session.attribute(EMAIL).is_some() || session.has_mailbox();
+        let Some(address) = session.detail(EMAIL).filter(|_| is_confirmed) else { return Ok(()) };
         let message = match is_unsubscribed {
             true => TicketMessage::Unsubscribed { address },
             false => {
@@ -145,7 +166,7 @@ impl Shard {
         let act = Act::Attribute { whose: Whose::Visitor, name: EMAIL.to_owned(), value: Some(after) };
         session.log_act(id, work, Party::System, act);
         drop(guard);
-        if is_same { Ok(()) } else { self.revoke_email_keys(rows, id) }
+        if is_same { Ok(()) } else { self.rotate_email_key(rows, id) }
     }
 
     /// If the session is merged, its visitor also wants no emails to this address from the other session.
@@ -179,10 +200,11 @@ impl Shard {
         address: &str,
     ) -> Result<(), ApplyError> {
         let has_address = |session: &Session| session.site == site && session.has_address(address);
-        if self.with_session(rows, id, has_address)? == Some(true) {
-            let mut settings = self.emails.settings(rows, id)?;
+        let mut settings = self.emails.settings(rows, id)?;
+        if !settings.preferences.unsubscribed && self.with_session(rows, id, has_address)? == Some(true) {
             settings.preferences.unsubscribed = true;
             self.put_preferences(id, settings);
+            self.pass_on_unsubscribe(rows, id)?;
         }
         Ok(())
     }

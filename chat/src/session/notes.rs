@@ -11,6 +11,7 @@ use crate::session::turn::Turn;
 use crate::session::{Session, encrypted};
 use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
+use proto::client::limits::CID_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
@@ -24,6 +25,24 @@ pub const DEVICE_REFUSED_REPLY: &str = "email-refused";
 
 const TRIMMED_CID_PREFIX: &str = "trimmed-";
 const OMISSION_CID_PREFIX: &str = "omitted-";
+const REFUSED_CID_PREFIX: &str = "email-refused-";
+
+/// The cid of the first note with a refused reply, by which the console recognizes it. `hash` is ASCII.
+pub fn refused_note_cid(hash: &str) -> String {
+    REFUSED_CID_PREFIX.chars().chain(hash.chars()).take(CID_BYTES_MAX).collect()
+}
+
+/// The email's own text, if this is the first note with a refused reply. It follows a heading and an empty line.
+pub(crate) fn refused_reply_text(body: &EventBody) -> Option<&str> {
+    match body {
+        EventBody::Act { device, cid, act: Act::Note { text, .. }, .. }
+            if device.as_str() == DEVICE_REFUSED_REPLY && cid.as_str().starts_with(REFUSED_CID_PREFIX) =>
+        {
+            Some(text.split_once("\n\n").map_or(text, |(_, own)| own))
+        }
+        _ => None,
+    }
+}
 
 /// The cid of the note with the lines that were trimmed from the email at `seq`. It is stored, so it must never change.
 pub fn trimmed_note_cid(seq: u64) -> String {

@@ -98,7 +98,7 @@ impl Shard {
             return Ok(Vec::new());
         }
         self.begin(now_ms);
-        self.revoke_email_keys(rows, id)?;
+        self.revoke_keys_for_merge(rows, id)?;
         // The initiator was not recorded, so infer it. A merge by a visitor copies fewer details, and its target is
         // always a verified session.
         let by = if is_verified { MergeInitiator::Visitor } else { MergeInitiator::Agent };

@@ -275,7 +275,7 @@ pub(crate) const EMAIL_PREFERENCES: &[u8] = &[Kind::EmailPreferences as u8];
 /// When legacy signatures, which have no expiry date, stop being valid: `LegacyEmailRow`.
 pub(crate) const EMAIL_LEGACY: &[u8] = &[Kind::Channel as u8, 1];
 
-/// A visitor's email settings: `EmailPreferencesRow` or `EmailKeyRow`.
+/// A visitor's email settings: `EmailPreferencesRow`, `EmailKeyRowV4` or `EmailKeyRow`.
 pub(crate) fn email_preferences(session: SessionId) -> Vec<u8> {
     key(Kind::EmailPreferences, &[&session.0.to_be_bytes()])
 }

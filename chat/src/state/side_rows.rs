@@ -279,9 +279,18 @@ pub(crate) struct ObjectRow {
 /// A visitor's email settings with a signing key. Since version 4, it replaces `EmailPreferencesRow` once the session
 /// has such a key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EmailKeyRowV4 {
+    pub preferences: EmailPreferencesRow,
+    pub key: Option<SecretBytes>,
+}
+
+/// Since version 6, it replaces `EmailKeyRowV4` once the session has a former key.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct EmailKeyRow {
     pub preferences: EmailPreferencesRow,
     pub key: Option<SecretBytes>,
+    /// The key of the emails to the visitor's previous address.
+    pub former_key: Option<SecretBytes>,
 }
 
 /// When the links and reply addresses that a shard sent before version 4 expire.
@@ -314,7 +323,8 @@ pub(crate) struct BotRow {
 
 proto::frozen!(
     BotRow = 192,
-    EmailKeyRow = 190,
+    EmailKeyRowV4 = 190,
+    EmailKeyRow = 195,
     LegacyEmailRow = 191,
     AuditRow = 121,
     AuditChainRow = 122,

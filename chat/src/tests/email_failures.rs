@@ -6,6 +6,7 @@ use crate::{Rejection, Reply, Turn};
 use proto::ids::{AgentId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::customer::CustomerChange;
+use proto::model::desk::About;
 use proto::model::email::*;
 use proto::model::ticket::TicketChange;
 
@@ -319,4 +320,69 @@ fn message_after_a_sign_in_is_refused_in_the_old_session_and_answers_it_in_the_n
     run(&mut world, say(9, Party::Visitor, 1, "thanks"));
     let earlier = world.shard.session(&world.rows, session(1)).unwrap().unwrap();
     assert!(earlier.open.is_none() && earlier.visitor_cursor.read >= seq);
+}
+
+fn type_address(id: u128, address: &str) -> Command {
+    let facts = vec![("email".to_owned(), address.to_owned()), ("page".to_owned(), "/".to_owned())];
+    Command::SetVisitorInfo { session: session(id), about: About { facts, ..About::default() } }
+}
+
+/// The address of a session, and whether it is confirmed.
+fn address_of(world: &World, id: u128) -> Option<(String, bool)> {
+    let read = |one: &crate::session::Session| Some((one.detail("email")?, one.attribute("email").is_some()));
+    world.shard.with_session(&world.rows, session(id), read).unwrap().unwrap()
+}
+
+fn resolve_and_merge(world: &mut World, id: u128, into: u128) {
+    world.apply(close(id, Party::System));
+    run(world, super::customers::merge(id, into));
+}
+
+#[test]
+fn supervisors_merge_neither_replaces_nor_confirms_an_address() {
+    const OWN: &str = "mia@work.example";
+    for (is_confirmed, own, expected) in
+        [(true, OWN, (OWN, false)), (true, TYPO, (TYPO, true)), (true, "", (TYPO, true)), (false, "", (TYPO, false))]
+    {
+        let (mut world, _) = answered(6, ANN);
+        if !is_confirmed {
+            run(&mut world, super::customers::set(1, &[("email", None)]));
+            run(&mut world, type_address(1, TYPO));
+        }
+        run(&mut world, open(9));
+        run(&mut world, type_address(9, own));
+        resolve_and_merge(&mut world, 1, 9);
+        assert_eq!(address_of(&world, 9), Some((expected.0.to_owned(), expected.1)), "{is_confirmed} {own}");
+        assert_eq!(address_of(&world, 1), Some((TYPO.to_owned(), is_confirmed)));
+    }
+}
+
+#[test]
+fn reply_without_an_address_goes_to_the_remaining_customer_unless_they_are_anonymous() {
+    for is_anonymous in [false, true] {
+        let (mut world, seq) = answered(6, ANN);
+        run(&mut world, super::customers::set(1, &[("email", None)]));
+        attempt(&mut world, seq, EmailOutcome::Finished);
+        if is_anonymous {
+            run(&mut world, open(9));
+        }
+        run(&mut world, set_own_address(ANN, "mia@home.example"));
+        resolve_and_merge(&mut world, 1, 9);
+        assert_eq!(earlier_address(&world).as_deref(), (!is_anonymous).then_some("mia@home.example"));
+        assert_eq!(stages(&mut world).len(), usize::from(!is_anonymous));
+    }
+}
+
+#[test]
+fn unsubscribing_follows_two_merges() {
+    let (mut world, seq) = answered(6, ANN);
+    attempt(&mut world, seq, EmailOutcome::Sealed { secret: SecretBytes(vec![1; EMAIL_SECRET_BYTES]) });
+    run(&mut world, open(2));
+    run(&mut world, open(9));
+    resolve_and_merge(&mut world, 1, 2);
+    resolve_and_merge(&mut world, 2, 9);
+    let preferences = |world: &World, id| world.shard.email_preferences(&world.rows, session(id)).unwrap();
+    let secret = SecretBytes(preferences(&world, 1).key.unwrap().unsubscribe_key());
+    run(&mut world, Command::Email { change: EmailChange::Unsubscribe { session: session(1), secret } });
+    assert!(preferences(&world, 9).unsubscribed);
 }

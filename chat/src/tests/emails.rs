@@ -307,6 +307,24 @@ fn a_supervisors_merge_keeps_links_and_reply_addresses_from_version_6() {
 }
 
 #[test]
+fn a_replaced_address_can_still_answer_but_cannot_unsubscribe() {
+    let set_address = |address| super::customers::set(1, &[("email", address)]);
+    for version in [5, 6] {
+        let mut world = with_messages();
+        world.apply(Command::SetShardVersion { version });
+        world.apply(set_address(Some("old@example.org")));
+        let key = key_of(&mut world, 8);
+        world.apply(set_address(Some("new@example.org")));
+        let next = key_of(&mut world, 9);
+        assert_eq!([is_valid(&mut world, &key), is_valid(&mut world, &next)], [version == 6, true]);
+        let unsubscribe = EmailChange::Unsubscribe { session: session(1), secret: SecretBytes(key.unsubscribe_key()) };
+        assert_ne!(change(&mut world, unsubscribe), Reply::Done);
+        world.apply(set_address(None));
+        assert!(!is_valid(&mut world, &key) && !is_valid(&mut world, &next));
+    }
+}
+
+#[test]
 fn a_restore_revokes_links_and_reply_addresses() {
     for keeps_credentials in [true, false] {
         let mut world = with_messages();

@@ -146,13 +146,18 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("email stand", encode(&email_preferences())),
         (
             "email key row",
-            encode(&EmailKeyRow { preferences: email_preferences(), key: Some(SecretBytes(vec![8; 2])) }),
+            encode(&EmailKeyRowV4 { preferences: email_preferences(), key: Some(SecretBytes(vec![8; 2])) }),
         ),
         ("legacy email key", keys::EMAIL_LEGACY.to_vec()),
         ("legacy email", encode(&LegacyEmailRow { until_ms: 300 })),
         ("email course key", keys::EMAIL_PROGRESS.to_vec()),
         ("email course", encode(&progress)),
     ]
+}
+
+pub(super) fn former_email_key_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let row = EmailKeyRow { preferences: email_preferences(), key: None, former_key: Some(SecretBytes(vec![8; 2])) };
+    vec![("former email key row", encode(&row))]
 }
 
 pub(super) fn attachment_lines() -> Vec<(&'static str, Vec<u8>)> {

@@ -161,8 +161,8 @@ fn note_with_a_refused_reply_brings_the_chat_back_to_agents() {
         from: Party::System,
         device: device.into(),
         n: 0,
-        cid: "n".into(),
-        act: Act::Note { text: "Where is my order?".into(), mentions: Vec::new() },
+        cid: crate::refused_note_cid("n").into(),
+        act: Act::Note { text: "Refused.\n\nWhere is my order?".into(), mentions: Vec::new() },
     };
     let is_owed = |world: &World| {
         let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap();
@@ -172,6 +172,8 @@ fn note_with_a_refused_reply_brings_the_chat_back_to_agents() {
     assert!(!is_owed(&with_note(6, note(DEVICE))));
     let mut world = with_note(6, note(DEVICE_REFUSED_REPLY));
     assert!(is_owed(&world));
+    let line = world.shard.inbox_summary(&world.rows, session(1)).unwrap().unwrap();
+    assert!(line.text == "Where is my order?" && line.unread > 0, "{line:?}");
     world.apply(close(1, Party::System));
     world.apply(note(DEVICE_REFUSED_REPLY));
     assert!(!is_owed(&world), "the same email was delivered again");

@@ -75,7 +75,7 @@ pub fn readdress_mail() -> (&'static str, Mail) {
     ("readdress", Mail::Readdress { site: SITE, session: SESSION, change, next: OTHER })
 }
 
-pub fn merged_email_mails() -> [(&'static str, Mail); 5] {
+pub fn merged_email_mails() -> [(&'static str, Mail); 6] {
     let change = AddressChange { before: "a@a.org".into(), after: "b@a.org".into() };
     let mail = |message| Mail::Ticket { session: SESSION, site: SITE, from: OTHER, message: Box::new(message) };
     [
@@ -84,6 +84,7 @@ pub fn merged_email_mails() -> [(&'static str, Mail); 5] {
         ("merged unsubscribed", mail(TicketMessage::Unsubscribed { address: "a@a.org".into() })),
         ("merged confirmed", mail(TicketMessage::Confirmed { change, is_by_agent: true })),
         ("merged retried", mail(TicketMessage::Retried)),
+        ("merged no address", mail(TicketMessage::NoAddress)),
     ]
 }
 

@@ -96,8 +96,11 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   const blocker = mergeBlocker(removed)
   const merge = async () => {
     // A node copies stored details, but not always those that the visitor has only entered in a form. They are stored
-    // before the merge, so that erasing the removed customer also removes their copies.
-    const missing = CONTACT_FIELDS.filter(field => removed[field] && !removed.stored[field] && !kept[field])
+    // before the merge, so that erasing the removed customer also removes their copies. The node copies a typed email
+    // address itself, because storing one would confirm it.
+    const missing = CONTACT_FIELDS.filter(
+      field => field !== 'email' && removed[field] && !removed.stored[field] && !kept[field],
+    )
     const details = Object.fromEntries(missing.map(field => [field, removed[field]]))
     if (missing.length > 0) await desk.api.write('PUT', `customers/${removed.session}`, details)
     // After a lost response, a second attempt would otherwise set them on the remaining customer.
@@ -107,10 +110,12 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   }
   const row = (title: string, read: (customer: Customer) => string | null | undefined, stored?: string) =>
     [title, read(removed) ?? '', read(kept) ?? '', stored ?? read(kept) ?? read(removed) ?? ''].map(sanitizeName)
+  // A stored detail takes precedence over a typed one, but a merge never replaces an email address.
+  const storedResult = (field: string) =>
+    field === 'email' ? undefined : (kept.stored[field] ?? removed.stored[field])
+  const isCutOff = !blocker && removed.conversations > 0 && !removed.email && !kept.identified
   const rows = [
-    ...CONTACT_FIELDS.map(field =>
-      row(t(`contact.${field}`), customer => customer[field], kept.stored[field] ?? removed.stored[field]),
-    ),
+    ...CONTACT_FIELDS.map(field => row(t(`contact.${field}`), customer => customer[field], storedResult(field))),
     row(t('contact.user_id'), ({ user }) => user),
     ...Object.keys({ ...kept.attributes, ...removed.attributes }).map(name =>
       row(attributeTitle(name, attributes, t), customer => customer.attributes[name]),
@@ -156,6 +161,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
           {t('merge.swap')}
         </button>
       </p>
+      {isCutOff && <p>{t('merge.signed_out', { name: customerName(removed, t) })}</p>}
       <p class={blocker ? 'alert' : ''} role="status">
         {blocker ? t(blocker, { name: customerName(removed, t) }) : t('merge.warning')}
       </p>

@@ -32,6 +32,16 @@ it('a row has the waiting time and the unread count', () => {
   expect(rowFromConversation(view, events, 4)).toMatchObject({ unread: 1 })
 })
 
+it('a refused email reply is unread, and the row shows its own text', () => {
+  const { view, events } = sessionOf(
+    { kind: 'message', from: visitor, text: 'Hello' },
+    { kind: 'message', from: fern, text: 'Anything else?' },
+    { kind: 'note', cid: 'email-refused-1', text: 'An email reply was refused.\n\nYes, my address' },
+    { kind: 'note', cid: '2', text: 'Another note' },
+  )
+  expect(rowFromConversation(view, events)).toMatchObject({ text: 'Yes, my address', by: 'visitor', unread: 1 })
+})
+
 it('a row shows the edited text of the last message', () => {
   const { view, events } = sessionOf(
     { kind: 'message', from: visitor, text: 'Helo' },

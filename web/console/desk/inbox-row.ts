@@ -46,6 +46,12 @@ export interface InboxRow {
 /** A conversation that is reopened this soon keeps its waiting time, as on the server. */
 const UNDO_WITHIN_MS = 60_000
 
+/** An email reply that may not join its chat is a note below a heading. It needs an agent as a message does. */
+const withRefusedReply = (event: SessionEvent): SessionEvent =>
+  event.kind === 'note' && event.cid?.startsWith('email-refused-')
+    ? { ...event, kind: 'message', from: { kind: 'visitor', id: '' }, text: event.text?.replace(/.*\n\n/, '') }
+    : event
+
 /** `events` are the newest ones of the session, without gaps. */
 export function rowFromConversation(
   view: ConversationView,
@@ -60,7 +66,7 @@ export function rowFromConversation(
   const edits = new Map<number, string>()
   // An email that was undone has answered nobody.
   const undone = new Set(isTicket(view) ? events.filter(({ kind }) => kind === 'recalled').map(({ of }) => of) : [])
-  for (const event of events) {
+  for (const event of events.map(withRefusedReply)) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')
     if (event.kind === 'closed') {

@@ -68,6 +68,8 @@ export const customersEn = {
   'merge.swap': 'Keep the other customer',
   'merge.warning':
     "The customer you keep gets the other's conversations, and can read them if verified. Make sure they're the same person. This can't be undone.",
+  'merge.signed_out':
+    '{name} has no email address, and the merge signs them out of the chat. They may not see replies that they have not read yet.',
   'merge.has_user': '{name} is verified or has a user ID, so they must be the customer you keep.',
   'merge.is_open': '{name} has an unresolved conversation. Resolve it first, or keep this customer.',
 

@@ -66,6 +66,7 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'merge.swap': '改为保留另一位客户',
   'merge.warning':
     '保留的客户将获得另一位客户的对话，若身份已验证还能查看这些对话。请确认两者是同一个人，此操作无法撤销',
+  'merge.signed_out': '{name}没有邮箱地址，合并后会退出聊天，可能看不到尚未阅读的回复',
   'merge.has_user': '{name}身份已验证或有用户 ID，只能作为保留的客户',
   'merge.is_open': '{name}还有未结束的对话，请先结束对话，或改为保留该客户',
 

@@ -151,3 +151,17 @@ async fn answer_continues_the_chat_after_a_merge_into_the_user_with_its_address(
     ensure!(stored["session"] == user.to_string(), "{stored}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn answer_from_a_replaced_address_reaches_agents_as_unread() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, _, page) = mail.verified_visitor().await?;
+    drop(page);
+    mail.call_ok("POST", &format!("/v1/conversations/{session}/transcript/mail"), Some(json!({}))).await?;
+    mail.wait_for_emails("zoe@example.org", 1).await?;
+    mail.call_ok("PUT", &format!("/v1/customers/{session}"), Some(json!({ "email": "zoe@new.example" }))).await?;
+    ensure!(answer_by_email(&mail, "zoe@example.org", "late-answer").await?.status == 403);
+    let inbox = mail.call_ok("GET", "/v1/inbox", None).await?.to_string();
+    ensure!(inbox.contains(r#""text":"late-answer""#), "{inbox}");
+    Ok(())
+}

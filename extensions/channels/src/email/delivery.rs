@@ -210,13 +210,15 @@ pub(super) async fn store_as_notes(
     let text = format!("{heading}\n\n{}{rest}{}", content.text, content.remarks());
     let mut first: Option<u64> = None;
     for (number, part) in parts(&text).into_iter().enumerate() {
+        let cid = derive_cid(&format!("{id} text {number}"));
+        let is_listed = number == 0 && device == chat::DEVICE_REFUSED_REPLY;
         let note = Command::Act {
             session,
             site: Some(site),
             from: Party::System,
             device: device.into(),
             n: 0,
-            cid: derive_cid(&format!("{id} text {number}")).into(),
+            cid: if is_listed { chat::refused_note_cid(&cid) } else { cid }.into(),
             act: Act::Note { text: part.to_owned(), mentions: Vec::new() },
         };
         first = first.or(Some(append(host, session, note).await?.seq));
