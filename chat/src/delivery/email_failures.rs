@@ -105,6 +105,18 @@ impl Shard {
         self.on_missed_email_retried(rows, id)
     }
 
+    /// The visitor has typed another address. The next reply asks that one for a confirmation.
+    pub(crate) fn end_confirmation_request(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        if self.work.has(Feature::ChatBounces) {
+            self.emails.load(rows, self.work.tick)?;
+            let awaiting = self.missed_emails(id).filter(|email| email.reason == AWAITING_CONFIRMATION_TEXT);
+            for email in awaiting.collect::<Vec<_>>() {
+                self.remove_email((id, email.kind, email.number));
+            }
+        }
+        Ok(())
+    }
+
     /// Removes `$undelivered`, also from the session in which the chat continues.
     pub(super) fn on_missed_email_retried(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         self.clear_failure(rows, id)?;

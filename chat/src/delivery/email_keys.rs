@@ -5,6 +5,7 @@
 use crate::apply::Shard;
 use crate::limits::{EMAIL_SECRET_BYTES, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::ApplyError;
+use crate::session::merge::EMAIL;
 use crate::state::cache::MemorySize;
 use crate::state::keys;
 use crate::state::rows::{self, EmailKeyRow, EmailKeyRowV4, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};
@@ -20,6 +21,8 @@ use sha2::{Digest, Sha256};
 pub const EMAIL_SIGNATURE_BYTES: usize = 14;
 /// How long the links and reply addresses of older versions stay valid once version 4 is active.
 const LEGACY_VALID_MS: u64 = 30 * 86_400_000;
+/// How many previous addresses of a visitor can still answer.
+const FORMER_KEYS_MAX: usize = 8;
 /// The text that an unsubscribe link signs.
 const UNSUBSCRIBE: &str = "unsubscribe";
 
@@ -65,9 +68,9 @@ impl EmailKeyRow {
             Some(EmailKeyRow::TAG) => rows::decode("email stand", bytes)?,
             Some(EmailKeyRowV4::TAG) => {
                 let EmailKeyRowV4 { preferences, key } = rows::decode("email stand", bytes)?;
-                EmailKeyRow { preferences, key, former_key: None }
+                EmailKeyRow { preferences, key, former_keys: Vec::new() }
             }
-            _ => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None, former_key: None },
+            _ => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None, former_keys: Vec::new() },
         };
         if row.preferences.asked.len() > TRANSCRIPTS_UNLIMITED_MAX {
             return Err(corrupt("email stand", "the request count exceeds the limit"));
@@ -77,19 +80,19 @@ impl EmailKeyRow {
 
     /// Encodes the row. It has the oldest format that can hold it.
     pub(crate) fn encode(&self) -> Vec<u8> {
-        match (&self.key, &self.former_key) {
-            (_, Some(_)) => codec::encode(self),
-            (Some(_), None) => {
-                codec::encode(&EmailKeyRowV4 { preferences: self.preferences.clone(), key: self.key.clone() })
-            }
-            (None, None) => codec::encode(&self.preferences),
+        if !self.former_keys.is_empty() {
+            codec::encode(self)
+        } else if self.key.is_some() {
+            codec::encode(&EmailKeyRowV4 { preferences: self.preferences.clone(), key: self.key.clone() })
+        } else {
+            codec::encode(&self.preferences)
         }
     }
 
     /// Returns the row without its keys.
     pub(crate) fn revoked(&self) -> EmailKeyRow {
         let preferences = EmailPreferencesRow { secret: SecretBytes(Vec::new()), ..self.preferences.clone() };
-        EmailKeyRow { preferences, key: None, former_key: None }
+        EmailKeyRow { preferences, key: None, former_keys: Vec::new() }
     }
 
     fn legacy_key(&self) -> Option<EmailKey> {
@@ -109,7 +112,7 @@ impl EmailKeyRow {
 impl MemorySize for EmailKeyRow {
     fn bytes(&self) -> usize {
         let keys = self.preferences.secret.0.len()
-            + self.key.iter().chain(&self.former_key).map(|key| key.0.len()).sum::<usize>();
+            + self.key.iter().chain(&self.former_keys).map(|key| key.0.len()).sum::<usize>();
         size_of::<EmailKeyRow>() + keys + self.preferences.asked.len() * 24
     }
 }
@@ -133,7 +136,7 @@ impl Shard {
     pub(crate) fn put_preferences(&mut self, session: SessionId, row: EmailKeyRow) {
         self.work.journal.note_session(Note::Email, session, &[0]);
         self.work.journal.note_bytes(Note::Email, 0, &codec::encode_bare(&row.preferences));
-        for key in row.key.iter().chain(&row.former_key) {
+        for key in row.key.iter().chain(&row.former_keys) {
             self.work.journal.note_bytes(Note::Email, 0, &key.0);
         }
         self.emails.settings.put(session, self.work.tick, Some(row));
@@ -166,14 +169,16 @@ impl Shard {
         Ok(())
     }
 
-    /// Called when the visitor's address is replaced. The previous recipient can no longer unsubscribe the session, but
-    /// an answer from them is still recognized, so that it reaches agents.
+    /// Called when the visitor's address is replaced or removed. The previous recipient may be a stranger, so their
+    /// unsubscription ends and they cannot repeat it. An answer from them is still recognized, so that it reaches agents.
     pub(crate) fn rotate_email_key(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         if !self.work.has(Feature::FormerEmailKey) {
             return self.revoke_email_keys(rows, id);
         }
         let row = self.emails.settings(rows, id)?;
-        let rotated = EmailKeyRow { former_key: row.key.clone().or_else(|| row.former_key.clone()), ..row.revoked() };
+        let former_keys = row.key.iter().chain(&row.former_keys).take(FORMER_KEYS_MAX).cloned().collect();
+        let mut rotated = EmailKeyRow { former_keys, ..row.revoked() };
+        rotated.preferences.unsubscribed = false;
         if row != rotated {
             self.put_preferences(id, rotated);
         }
@@ -210,7 +215,9 @@ impl Shard {
         let accepts_legacy =
             !self.work.has(Feature::EmailKeys) || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
         let row = self.emails.settings(rows, id)?;
-        let former = row.former_key.clone().map(EmailKey::Signing);
+        // Nodes compare the signed address with the current one. Without that, they would take it for the visitor's.
+        let has_address = self.with_session(rows, id, |session| session.detail(EMAIL).is_some())? == Some(true);
+        let former = row.former_keys.iter().filter(|_| has_address).cloned().map(EmailKey::Signing);
         let mut keys = row.signing_key().into_iter().chain(former).chain(row.legacy_key().filter(|_| accepts_legacy));
         Ok(keys.any(|key| is_same(&key.sign(text), signature)))
     }

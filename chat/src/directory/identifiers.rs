@@ -306,6 +306,10 @@ impl Shard {
         edit: &Edit,
         before: Option<Address>,
     ) -> Result<(), ApplyError> {
+        let typed = self.with_session(rows, id, Session::email_address)?.flatten().filter(|after| !after.is_confirmed);
+        if typed.zip(before.as_ref()).is_some_and(|(typed, before)| typed.text != before.text) {
+            return self.end_confirmation_request(rows, id);
+        }
         let read = |session: &Session| {
             let after = session.email_address().filter(|after| after.is_confirmed && Some(after) != before.as_ref())?;
             Some((session.site, session.identifiers(edit), after))

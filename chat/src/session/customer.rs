@@ -14,6 +14,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
@@ -132,13 +133,13 @@ impl Shard {
             let event = session.log.append(work.clock_ms, body);
             work.event(site, id, event);
         }
-        let after = guard.detail(EMAIL);
+        let is_replaced = address.is_some_and(|before| match work.has(Feature::FormerEmailKey) {
+            true => !guard.has_address(&before),
+            false => guard.detail(EMAIL) != Some(before),
+        });
         drop(guard);
-        match (address, after) {
-            (Some(before), Some(after)) if before != after => self.rotate_email_key(rows, id)?,
-            // Otherwise a confirmation link could bring the address back.
-            (Some(_), None) => self.revoke_email_keys(rows, id)?,
-            _ => {}
+        if is_replaced {
+            self.rotate_email_key(rows, id)?;
         }
         Ok(Reply::Done)
     }

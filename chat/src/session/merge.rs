@@ -129,7 +129,7 @@ impl Shard {
             let message = Box::new(TicketMessage::Unemailed { address, reason: None });
             mails.push(Mail::Ticket { session: into, site, from: id, message });
         }
-        let lacks_address = by == MergeInitiator::Agent && session.detail(EMAIL).is_none();
+        let lacks_address = by == MergeInitiator::Agent && session.attribute(EMAIL).is_none();
         if lacks_address && work.has(Feature::MergedEmails) && session.unread_reply(rows, work, 0)?.is_some() {
             mails.push(Mail::Ticket { session: into, site, from: id, message: Box::new(TicketMessage::NoAddress) });
         }

@@ -57,7 +57,8 @@ impl Shard {
         if self.work.has(Feature::MergedEmails) { Ok(()) } else { self.revoke_email_keys(rows, id) }
     }
 
-    /// Applies `TicketMessage::NoAddress`. The supervisor has vouched that both customers are the same person.
+    /// Applies `TicketMessage::NoAddress`. The supervisor has vouched that both customers are the same person, and an
+    /// address that was only typed may be wrong.
     pub(super) fn offer_address(&mut self, rows: &dyn Rows, id: SessionId, from: SessionId) -> Result<(), ApplyError> {
         if self.with_session(rows, id, Session::may_get_merged_replies)? == Some(true) {
             self.share_address(rows, id, Some(from), "", true)?;

@@ -289,8 +289,8 @@ pub(crate) struct EmailKeyRowV4 {
 pub(crate) struct EmailKeyRow {
     pub preferences: EmailPreferencesRow,
     pub key: Option<SecretBytes>,
-    /// The key of the emails to the visitor's previous address.
-    pub former_key: Option<SecretBytes>,
+    /// The keys of the emails to the visitor's previous addresses, newest first.
+    pub former_keys: Vec<SecretBytes>,
 }
 
 /// When the links and reply addresses that a shard sent before version 4 expire.

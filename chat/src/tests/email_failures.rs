@@ -358,10 +358,11 @@ fn supervisors_merge_neither_replaces_nor_confirms_an_address() {
 }
 
 #[test]
-fn reply_without_an_address_goes_to_the_remaining_customer_unless_they_are_anonymous() {
-    for is_anonymous in [false, true] {
+fn reply_without_a_confirmed_address_goes_to_the_remaining_customer_unless_anonymous() {
+    for (typed, is_anonymous) in [("", false), (TYPO, false), ("", true), (TYPO, true)] {
         let (mut world, seq) = answered(6, ANN);
         run(&mut world, super::customers::set(1, &[("email", None)]));
+        run(&mut world, type_address(1, typed));
         attempt(&mut world, seq, EmailOutcome::Finished);
         if is_anonymous {
             run(&mut world, open(9));

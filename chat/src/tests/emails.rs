@@ -316,12 +316,32 @@ fn a_replaced_address_can_still_answer_but_cannot_unsubscribe() {
         let key = key_of(&mut world, 8);
         world.apply(set_address(Some("new@example.org")));
         let next = key_of(&mut world, 9);
-        assert_eq!([is_valid(&mut world, &key), is_valid(&mut world, &next)], [version == 6, true]);
+        let is_each_valid = |world: &mut World| [is_valid(world, &key), is_valid(world, &next)];
+        assert_eq!(is_each_valid(&mut world), [version == 6, true]);
         let unsubscribe = EmailChange::Unsubscribe { session: session(1), secret: SecretBytes(key.unsubscribe_key()) };
         assert_ne!(change(&mut world, unsubscribe), Reply::Done);
         world.apply(set_address(None));
-        assert!(!is_valid(&mut world, &key) && !is_valid(&mut world, &next));
+        assert_eq!(is_each_valid(&mut world), [false; 2]);
+        world.apply(set_address(Some("third@example.org")));
+        assert_eq!(is_each_valid(&mut world), [version == 6; 2]);
+        world.apply(Command::EndVisitorLogins { session: session(1) });
+        assert_eq!(is_each_valid(&mut world), [false; 2]);
     }
+}
+
+#[test]
+fn unsubscription_ends_only_when_the_address_is_replaced() {
+    let mut world = with_messages();
+    world.apply(Command::SetShardVersion { version: 6 });
+    let is_unsubscribed_after = |world: &mut World, address| {
+        world.apply(super::customers::set(1, &[("email", Some(address))]));
+        world.shard.email_preferences(&world.rows, session(1)).unwrap().unsubscribed
+    };
+    assert!(!is_unsubscribed_after(&mut world, "mia@hmoe.example"));
+    let secret = SecretBytes(key_of(&mut world, 8).unsubscribe_key());
+    change(&mut world, EmailChange::Unsubscribe { session: session(1), secret });
+    assert!(is_unsubscribed_after(&mut world, "Mia@hmoe.example"));
+    assert!(!is_unsubscribed_after(&mut world, "mia@home.example"));
 }
 
 #[test]

@@ -156,7 +156,7 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 pub(super) fn former_email_key_lines() -> Vec<(&'static str, Vec<u8>)> {
-    let row = EmailKeyRow { preferences: email_preferences(), key: None, former_key: Some(SecretBytes(vec![8; 2])) };
+    let row = EmailKeyRow { preferences: email_preferences(), key: None, former_keys: vec![SecretBytes(vec![8; 2])] };
     vec![("former email key row", encode(&row))]
 }
 

@@ -38,7 +38,7 @@ pub enum TicketMessage {
     Confirmed { change: AddressChange, is_by_agent: bool },
     /// From a merged session: the email that had failed is queued again.
     Retried,
-    /// From a session that a supervisor merged: it has an unread reply, and no address to email it to.
+    /// From a session that a supervisor merged: it has an unread reply, and no confirmed address.
     NoAddress,
 }
 

@@ -113,7 +113,9 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
   // A stored detail takes precedence over a typed one, but a merge never replaces an email address.
   const storedResult = (field: string) =>
     field === 'email' ? undefined : (kept.stored[field] ?? removed.stored[field])
-  const isCutOff = !blocker && removed.conversations > 0 && !removed.email && !kept.identified
+  // Unread replies stay readable for a verified customer, and are emailed to one who is not an anonymous visitor.
+  const getsReplies = kept.identified || (kept.email && (kept.conversations === 0 || kept.channel === 'email'))
+  const isCutOff = !blocker && removed.conversations > 0 && !removed.email && !getsReplies
   const rows = [
     ...CONTACT_FIELDS.map(field => row(t(`contact.${field}`), customer => customer[field], storedResult(field))),
     row(t('contact.user_id'), ({ user }) => user),

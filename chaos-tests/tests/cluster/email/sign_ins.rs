@@ -6,6 +6,7 @@ use super::reply_limits::last_reply_to;
 use super::*;
 use crate::desk::visitors::signed_token;
 use crate::email::inbound_mail::add_mailbox;
+use harness::http::Connection;
 
 const REPLY: &str = "your order has left";
 
@@ -164,4 +165,26 @@ async fn answer_from_a_replaced_address_reaches_agents_as_unread() -> anyhow::Re
     let inbox = mail.call_ok("GET", "/v1/inbox", None).await?.to_string();
     ensure!(inbox.contains(r#""text":"late-answer""#), "{inbox}");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_corrected_address_can_be_confirmed_after_a_typing_mistake() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let (session, token, page) = mail.unverified_visitor("mia@hmoe.example").await?;
+    drop(page);
+    mail.ann.client.send(session, REPLY).await?;
+    let text = mail.wait_for_emails("mia@hmoe.example", 1).await?.remove(0).text;
+    let customer = mail.call_ok("GET", &format!("/v1/customers/{session}"), None).await?;
+    let me = Party::Visitor(customer["visitor"].as_str().context("no visitor")?.parse()?);
+    let page = Person::start(Config::new(mail.cluster.clients_from(0), token, me));
+    mail.report_facts(&page, session, &[("email", "mia@home.example")]).await?;
+    let link = link_in(&text, "/v1/confirm/")?;
+    ensure!(mail.call("", "POST", link, None).await?.status == 404);
+    let headers = [("accept", "text/html"), ("accept-language", "zh-CN")];
+    let shown = Connection::open(&mail.cluster.node(1).client).await?.request("POST", link, &headers, &[]).await?;
+    ensure!(shown.status == 404 && shown.text().contains("<p>此链接已失效"), "{}", shown.text());
+
+    drop(page);
+    mail.ann.client.send(session, "it has arrived").await?;
+    link_in(&mail.wait_for_emails("mia@home.example", 1).await?[0].text, "/v1/confirm/").map(drop)
 }

@@ -335,21 +335,24 @@ async fn confirmed(
     path: Path<String>,
     query: Query<ConfirmQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let invalid_link = || Problem::not_found("this link is invalid or has expired");
+    result_page(&request, confirm(&app, &path, query.into_inner()).await, |texts| texts.confirmed)
+}
+
+async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Problem> {
     let session: SessionId = path.parse().map_err(|_| invalid_link())?;
-    let ConfirmQuery { key, address: to, until } = query.into_inner();
+    let ConfirmQuery { key, address: to, until } = query;
     let until = until.map(|day| day.parse::<u16>()).transpose().map_err(|_| invalid_link())?;
     let to = address(&to).ok_or_else(invalid_link)?.to_string();
     let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
-    let view = read_session(&app, session)
+    let view = read_session(app, session)
         .await
         .map_err(|problem| if problem.status == 404 { invalid_link() } else { problem })?;
-    check_open(&app, view.site)?;
+    check_open(app, view.site)?;
     // The link becomes invalid when it expires, or when the visitor's address changes. After a merge, it only
     // releases the email of the merged session.
     let is_revoked = view.merged_into.is_some() && !app.cluster.has(Feature::MergedEmails);
-    let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
+    let has_other = address_of(&view).is_some_and(|known| !to.eq_ignore_ascii_case(known.as_ref()));
     if until.is_some_and(|until| epoch_day(now_ms()) > until) || is_revoked || has_other {
         return Err(invalid_link());
     }
@@ -358,13 +361,13 @@ async fn confirmed(
     let (device, from) = (CONFIRM_DEVICE.into(), Party::System);
     let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
     for command in [Command::Email { change }, set_email] {
-        match call_session(&app, session, ShardCall::Propose(command)).await {
+        match call_session(app, session, ShardCall::Propose(command)).await {
             Ok(_) => {}
             Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
             Err(_) => return Err(invalid_link()),
         }
     }
-    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escape(texts.confirmed))))
+    Ok(())
 }
 
 /// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email
@@ -376,13 +379,39 @@ async fn unsubscribed(
     path: Path<String>,
     query: Query<LinkQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let invalid_link = || Problem::not_found("this link is invalid or has expired");
+    result_page(&request, unsubscribe(&app, &path, &query).await, |texts| texts.unsubscribed)
+}
+
+async fn unsubscribe(app: &App, path: &str, query: &LinkQuery) -> Result<(), Problem> {
     let session: SessionId = path.parse().map_err(|_| invalid_link())?;
     let change = EmailChange::Unsubscribe { session, secret: query.secret().ok_or_else(invalid_link)? };
-    match call_session(&app, session, ShardCall::Propose(Command::Email { change })).await {
-        Ok(_) => {}
-        Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
-        Err(_) => return Err(invalid_link()),
+    match call_session(app, session, ShardCall::Propose(Command::Email { change })).await {
+        Ok(_) => Ok(()),
+        Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => Err(problem),
+        Err(_) => Err(invalid_link()),
     }
-    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escape(texts.unsubscribed))))
+}
+
+fn invalid_link() -> Problem {
+    Problem::not_found("this link is invalid or has expired")
+}
+
+/// The response to a link's button. If the link is invalid, a browser gets a page, and a program gets the problem.
+fn result_page(
+    request: &HttpRequest,
+    outcome: Result<(), Problem>,
+    done: fn(&Texts) -> &'static str,
+) -> Result<HttpResponse, Problem> {
+    let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    let is_browser = accepted.is_some_and(|types| types.starts_with("text/html"));
+    let paragraph = |text: &str| format!("<p>{}</p>\n", escape(text));
+    match outcome {
+        Ok(()) => Ok(localized_page(request, |texts| paragraph(done(texts)))),
+        Err(problem) if is_browser && problem.status == StatusCode::NOT_FOUND.as_u16() => {
+            let mut page = localized_page(request, |texts| paragraph(texts.invalid_link));
+            *page.status_mut() = StatusCode::NOT_FOUND;
+            Ok(page)
+        }
+        Err(problem) => Err(problem),
+    }
 }
