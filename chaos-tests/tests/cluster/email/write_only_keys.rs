@@ -16,11 +16,13 @@ async fn a_write_only_key_cannot_choose_who_reads_a_conversation() -> anyhow::Re
     let (ada, _, _adas_page) = mail.unverified_visitor("ada@example.org").await?;
     ensure!([send(&key, zoe).await?, send(&key, ada).await?] == [204, 204], "the customers' own addresses");
 
+    // A merge copies an address only to a customer who has none.
+    let (noa, _, _noas_page) = mail.unverified_visitor("").await?;
     let eve = json!({ "email": "eve@example.org" });
     let added = call_ok(cluster, &key, "POST", "/v1/customers", Some(eve.clone())).await?;
     let merge = format!("/v1/customers/{}/merge", added["session"].as_str().context("no session")?);
     for (method, path, body, session, name) in [
-        ("POST", merge, json!({ "into": ada }), ada, "eve"),
+        ("POST", merge, json!({ "into": noa }), noa, "eve"),
         ("PUT", format!("/v1/customers/{zoe}"), eve, zoe, "eve"),
         ("POST", "/v1/customers".to_owned(), json!({ "session": ada, "email": "eve2@example.org" }), ada, "eve2"),
         (
