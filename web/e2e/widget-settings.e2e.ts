@@ -126,6 +126,36 @@ test('a voice message is recorded, sent and played', async () => {
   await expect.poll(() => player.evaluate((audio: HTMLAudioElement) => audio.currentTime)).toBeGreaterThan(0)
 })
 
+test('a visitor whose agent does not reply is asked for an address after two minutes', async () => {
+  await site.api('PUT', 'mail', { on: true, base_url: site.base })
+  const agent = new TestAgent([site.base], site.token)
+  try {
+    const page = await openShop({ available: true, email_replies: true })
+    await page.clock.install()
+    await page.reload()
+    const panel = await openWidget(page)
+    await panel.getByRole('button', { name: 'Send us a message' }).click()
+    await writeInWidget(panel, 'Is my tent ready?')
+    await panel.getByText('joined the conversation').waitFor()
+    const field = panel.getByLabel('Get our reply by email')
+    expect(await field.count()).toBe(0)
+    // The widget starts its timer after it has rendered.
+    await until('the widget asks for an address', WITHIN_MS, async () => {
+      await page.clock.fastForward('02:00')
+      return (await field.count()) > 0
+    })
+    await field.fill('ivy@home.example')
+    await field.press('Enter')
+    const thanks = panel.getByText("Thanks! We'll reply to ivy@home.example.")
+    await thanks.waitFor()
+    await expect.poll(() => factsOf(page)).toMatchObject({ email: 'ivy@home.example' })
+    await agent.post('events', { text: 'It is ready.' }, await sessionOf(page))
+    await thanks.waitFor({ state: 'hidden' })
+  } finally {
+    agent.stop()
+  }
+})
+
 test('the listed teams can be chosen while an agent is online', async () => {
   const teams = ['t8', 't9']
   for (const [at, name] of ['Sales', 'Returns'].entries()) await site.api('PUT', `teams/${teams[at]}`, { name })

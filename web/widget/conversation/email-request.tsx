@@ -9,7 +9,7 @@ interface EmailRequestProps {
   onSave: (email: string) => void
 }
 
-/** Asks for the email address of a visitor who is waiting while no agent is online. */
+/** Asks for the email address of a visitor who is waiting for a reply. */
 export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
   const t = useTranslator()
   const [email, setEmail] = useState('')

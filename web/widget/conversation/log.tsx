@@ -19,11 +19,12 @@ import { useScroll } from '../../ui/use-scroll.ts'
 import { Greeting } from './greeting.tsx'
 import { Message } from './message.tsx'
 import { Notice } from './notice.tsx'
-import { QueuePosition } from './queue-position.tsx'
+import { LongWait, QueuePosition } from './queue-position.tsx'
 import { Rating } from './rating.tsx'
 import { type BubbleItem, openChoices, rowsOf } from './thread.ts'
 import { BotTyping, Typing } from './typing.tsx'
 import { useDeviceOffline } from './use-device-offline.ts'
+import { useLongWait } from './use-long-wait.ts'
 import { useMarkRead } from './use-mark-read.ts'
 
 interface LogProps {
@@ -64,6 +65,8 @@ export function Log(props: LogProps) {
   }
   const isNotHandoffChoice = (choice: string) => conversation?.state !== 'bot' || choice !== t('chat.handoff')
   const isWaiting = isNewest && conversation?.state === 'waiting'
+  const isAssigned = isNewest && conversation?.state === 'open'
+  const isLongWait = useLongWait(isWaiting || isAssigned, thread) && state.site.emailsReplies === true
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
   const typingName = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, t)
@@ -123,8 +126,15 @@ export function Log(props: LogProps) {
       {typing && <Typing agent={typing} />}
       {botDraft && <BotTyping draft={botDraft} />}
       {isWaiting && (
-        <QueuePosition state={state} chat={chat} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />
+        <QueuePosition
+          state={state}
+          chat={chat}
+          onEmail={saveEmail}
+          hasDelivered={thread.some(isDelivered)}
+          isLongWait={isLongWait}
+        />
       )}
+      {isAssigned && isLongWait && <LongWait state={state} chat={chat} onEmail={saveEmail} />}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
         <Rating chat={chat} submitted={conversation.rating} canComment={!isEncrypted} />
       )}

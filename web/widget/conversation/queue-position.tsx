@@ -20,20 +20,21 @@ interface QueuePositionProps {
   onEmail: (email: string) => void
   /** Until a message is delivered, the visitor has no place in the queue to keep. */
   hasDelivered: boolean
+  isLongWait: boolean
 }
 
 /**
- * Shows the visitor's position in the queue, and that they can leave the page. While no agent is online, it asks for
- * their email address.
+ * Shows the visitor's position in the queue, and that they can leave the page. While no agent is online, or after a
+ * long wait, it asks for their email address.
  */
-export function QueuePosition({ state, chat, onEmail, hasDelivered }: QueuePositionProps) {
+export function QueuePosition({ state, chat, onEmail, hasDelivered, isLongWait }: QueuePositionProps) {
   const t = useTranslator()
   const { queue, site, email } = state
   // At position 0 the conversation is being offered to an agent, whatever the site's last status was.
   const isClosed = queue
     ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
     : isUnstaffed(site)
-  const needsEmail = useNeedsEmail(chat, state, isClosed)
+  const needsEmail = useNeedsEmail(chat, state, isClosed || isLongWait)
   const dotsAhead = Math.min((queue?.position ?? 1) - 1, DOTS_AHEAD_MAX)
   return (
     // A bot may be about to answer, so the card appears after a short delay unless the position is known.
@@ -58,6 +59,7 @@ export function QueuePosition({ state, chat, onEmail, hasDelivered }: QueuePosit
           <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, t) : describePosition(queue, t)}</strong>
           {!isClosed && queue?.waitMs && queue.position > 0 && <p>{t('queue.wait', { n: minutesOf(queue.waitMs) })}</p>}
           {isClosed && <p>{email && site.emailsReplies ? t('away.thanks', { email }) : t('away.thanks_here')}</p>}
+          {!isClosed && isLongWait && email && <p>{t('away.thanks', { email })}</p>}
           {!isClosed && hasDelivered && <p>{t('queue.leave')}</p>}
         </div>
       </div>
@@ -66,11 +68,24 @@ export function QueuePosition({ state, chat, onEmail, hasDelivered }: QueuePosit
   )
 }
 
+/** Asks for the email address of a visitor whose agent has not replied for a long time. */
+export function LongWait({ state, chat, onEmail }: Pick<QueuePositionProps, 'state' | 'chat' | 'onEmail'>) {
+  const t = useTranslator()
+  const { email } = state
+  const needsEmail = useNeedsEmail(chat, state, true)
+  if (email) return <li class="log-notice">{t('away.thanks', { email })}</li>
+  return needsEmail ? (
+    <li>
+      <EmailRequest isAutomatic onSave={onEmail} />
+    </li>
+  ) : null
+}
+
 /** An identity may have no address, and signing in drops the one that the visitor gave before. */
-function useNeedsEmail(chat: ChatActions, state: ChatState, isClosed: boolean): boolean {
+function useNeedsEmail(chat: ChatActions, state: ChatState, isWanted: boolean): boolean {
   const { email, isIdentified, site, visitor, connection } = state
   const [sessionWithoutEmail, setSessionWithoutEmail] = useState<string | null>(null)
-  const isMissing = isClosed && !email
+  const isMissing = isWanted && !email
   const session = isMissing && isIdentified && site.emailsReplies ? visitor?.session : undefined
   useEffect(() => {
     if (!session || connection !== 'online') return
