@@ -346,7 +346,7 @@ upgrade-test: build-tests ## test a rolling upgrade from this build to a simulat
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --test upgrade --no-capture $(ARGS)
 
-RELEASE ?= 47a5408d
+RELEASE ?= 5d1921019
 MEGABYTES ?= 40
 .PHONY: upgrade-release-test
 upgrade-release-test: setup ## test an upgrade from the commit RELEASE to this build while visitors chat, with MEGABYTES of files (builds that commit once, unless RELEASE_BIN is its binary)

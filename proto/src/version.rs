@@ -8,7 +8,7 @@ use std::fmt;
 /// Oldest version that this build supports.
 pub const VERSION_MIN: u16 = 1;
 /// Newest version that this build supports. The feature `next` simulates the next release in upgrade tests.
-pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 7 } else { 6 };
+pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 8 } else { 7 };
 /// The first released version, from commit ffdbc82. Its types and commands can be written under every version.
 pub const VERSION_FIRST: u16 = 1;
 
@@ -265,6 +265,7 @@ features! {
     LateMessagesRefused = 6,
     /// A session recognizes replies to the emails that went to its previous address.
     FormerEmailKey = 6,
+
 }
 
 /// The versions that a build supports, both ends included.
