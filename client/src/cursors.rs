@@ -10,6 +10,7 @@ use proto::ids::SessionId;
 
 /// A protocol violation by the node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Violation {
     /// Events are missing.
     #[error("session {session}: expected seq {expected}, got {got}")]
@@ -213,9 +214,6 @@ mod tests {
             ts: seq,
             kind: EventKind::Closed { by: Party::System, reason: None },
             bot: None,
-            note_files: Vec::new(),
-            delivery: None,
-            encrypted: None,
         }
     }
 
@@ -226,9 +224,6 @@ mod tests {
             ts: seq,
             kind: EventKind::Assigned { agent: AgentId(1), name: None },
             bot: None,
-            note_files: Vec::new(),
-            delivery: None,
-            encrypted: None,
         }
     }
 

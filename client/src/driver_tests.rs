@@ -70,13 +70,10 @@ impl Log {
             let cid = Some(send.cid.clone().into_owned().into());
             self.events.push(Event {
                 bot: None,
-                note_files: Vec::new(),
-                delivery: None,
-                encrypted: None,
                 session: S,
                 seq,
                 ts: seq,
-                kind: EventKind::Message { from: ME, text, attachments: Vec::new(), reply_to, cid },
+                kind: EventKind::Message { from: ME, text, attachments: Vec::new(), reply_to, cid, encrypted: None },
             });
         }
         if self.break_every > 0 && self.sends.is_multiple_of(self.break_every) {

@@ -27,6 +27,7 @@ const COMMANDS_LEN_MAX: usize = 1024;
 /// How frames are exchanged with a node. All transports carry the same frames.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
+#[non_exhaustive]
 pub enum Via {
     /// One WebSocket.
     #[default]
@@ -100,6 +101,7 @@ impl Config {
 
 /// An event or notification that the client delivers to the application.
 #[derive(Debug, Clone)]
+#[non_exhaustive]
 pub enum Item {
     /// The next event of a session. Our own messages are included, once they are acked.
     Event(Event<'static>),
@@ -132,6 +134,7 @@ pub enum Item {
 
 /// Counters since the client was started.
 #[derive(Debug, Default)]
+#[non_exhaustive]
 pub struct Stats {
     /// Successful connections after the first one.
     pub reconnects: AtomicU64,

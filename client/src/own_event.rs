@@ -9,16 +9,14 @@ pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) 
         // The names and URLs of attached files are available only from the history.
         Content::Text { text, reply_to, .. } => {
             let text = ack.text.clone().map_or(text, Into::into);
-            EventKind::Message { from, text, attachments: Vec::new(), reply_to, cid }
+            EventKind::Message { from, text, attachments: Vec::new(), reply_to, cid, encrypted: None }
         }
-        Content::Encrypted { envelope, .. } => {
-            return Event::of_envelope((ack.session, ack.seq, ack.ts), (from, cid), envelope, Vec::new());
-        }
+        Content::Encrypted { envelope, .. } => EventKind::of_envelope(from, cid, envelope, Vec::new()),
         Content::Act(mut act) => {
             if let (Some(text), Some(stored)) = (text_of(&mut act), &ack.text) {
                 text.clone_from(stored);
             }
-            EventKind::Act { from, act, cid }
+            EventKind::act(from, act, cid)
         }
     };
     Event {
@@ -27,9 +25,6 @@ pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) 
         ts: ack.ts,
         kind,
         bot: None,
-        note_files: Vec::new(),
-        delivery: None,
-        encrypted: None,
     }
 }
 

@@ -43,11 +43,7 @@ impl Received {
         let assignees = session_events.filter_map(|event| match event.kind {
             EventKind::Assigned { agent, .. } => Some(Some(agent)),
             EventKind::Closed { .. } | EventKind::Queued { .. } => Some(None),
-            EventKind::Message { .. }
-            | EventKind::Act { .. }
-            | EventKind::Gone
-            | EventKind::Erased { .. }
-            | EventKind::Hidden => None,
+            _ => None,
         });
         { assignees }.next_back().flatten()
     }

@@ -16,6 +16,7 @@ pub use sessions::{AgentSession, VisitorSession};
 
 /// An encryption or decryption error. Never fall back to plain text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Error {
     /// Stop: the node may have been tampered with, or the fingerprint or recovery code is wrong.
     #[error("the key does not match the fingerprint or signature, or is outdated")]

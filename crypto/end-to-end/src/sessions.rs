@@ -102,7 +102,7 @@ impl AgentSession {
     /// Trusts this event's key.
     /// A new key means a new conversation, another device, or a node that poses as the visitor.
     pub fn accept_key(&mut self, event: &Event<'_>) {
-        self.accepted.extend(event.encrypted.as_ref().map(|envelope| envelope.wrapped.clone()));
+        self.accepted.extend(event.encrypted().map(|envelope| envelope.wrapped.clone()));
     }
 
     /// Encrypts a private note, with a key that the visitor never has.

@@ -1,9 +1,9 @@
 //! Tests that clients of both suites detect tampering by a node.
 
 use super::*;
-use proto::client::{Content, Event, Party};
+use proto::client::{Content, Event, EventKind, Party};
 use proto::ids::{AgentId, SessionId, VisitorId};
-use proto::model::end_to_end::{AgentDevice, Binary};
+use proto::model::end_to_end::{AgentDevice, Binary, Envelope};
 
 const SESSION: SessionId = SessionId(7);
 const ANN: AgentId = AgentId(17);
@@ -46,7 +46,12 @@ fn sites() -> [Site; 2] {
 
 fn event(seq: u64, from: Party, content: Result<Content<'static>, Error>) -> Event<'static> {
     let Ok(Content::Encrypted { envelope, .. }) = content else { panic!("not encrypted") };
-    Event::of_envelope((SESSION, seq, 0), (from, None), envelope, Vec::new())
+    Event { session: SESSION, seq, ts: 0, kind: EventKind::of_envelope(from, None, envelope, Vec::new()), bot: None }
+}
+
+fn envelope_mut<'a>(event: &'a mut Event<'_>) -> &'a mut Envelope {
+    let EventKind::Message { encrypted: Some(envelope), .. } = &mut event.kind else { panic!("not encrypted") };
+    envelope
 }
 
 #[test]
@@ -93,9 +98,9 @@ fn a_changed_moved_or_repeated_message_is_rejected() {
         let content = site.visitor().encrypt(&"hello".into());
         let real = event(1, VISITOR, content.clone());
         let mut changed = [real.clone(), real.clone(), real.clone(), event(1, Party::Agent(ANN), content)];
-        changed[0].encrypted.as_mut().unwrap().data.0[20] ^= 1;
-        changed[1].encrypted.as_mut().unwrap().wrapped.0[20] ^= 1;
-        changed[2].encrypted.as_mut().unwrap().wrapped.0 = vec![0];
+        envelope_mut(&mut changed[0]).data.0[20] ^= 1;
+        envelope_mut(&mut changed[1]).wrapped.0[20] ^= 1;
+        envelope_mut(&mut changed[2]).wrapped.0 = vec![0];
         for event in changed {
             assert_eq!(agent.decrypt(&secrets, &event).err(), Some(Error::NotAuthentic));
         }
@@ -136,7 +141,7 @@ fn keys_and_messages_of_the_web_client_are_readable() {
     assert!(site.visitor().encrypt(&"hello".into()).is_ok());
     for secrets in [site.device.unlock(&site.keyring).unwrap(), site.approve()] {
         let [message, note] = [("message", VISITOR), ("note", Party::Agent(ANN))].map(|(name, from)| {
-            let event = Event::of_envelope((SESSION, 1, 0), (from, None), recorded(name), Vec::new());
+            let event = event(1, from, Ok(Content::Encrypted { envelope: recorded(name), attachments: Vec::new() }));
             AgentSession::new(SESSION).decrypt(&secrets, &event).unwrap()
         });
         assert_eq!([message.text, note.text], ["你好", "note"]);

@@ -296,7 +296,7 @@ fn format_event(event: &Event<'_>) -> String {
         EventKind::Act { from, act, .. } => format!("{prefix} -- {} {}", party(*from), describe_action(act)),
         EventKind::Gone => format!("{prefix} -- (erased)"),
         EventKind::Erased { upto } => format!("{prefix} -- erased up to #{upto}"),
-        EventKind::Hidden => format!("{prefix} -- (agents only)"),
+        _ => format!("{prefix} -- (agents only)"),
     }
 }
 

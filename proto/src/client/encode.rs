@@ -76,7 +76,7 @@ pub fn encode_history(id: u64, page: &HistoryPage<'_>, out: &mut Vec<u8>) {
 }
 
 fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
-    if is_rare(&event.kind) || event.bot.is_some() || event.encrypted.is_some() {
+    if is_rare(&event.kind) || event.bot.is_some() {
         serde_json::to_writer(out, event).expect("a Vec takes every byte and no field can fail to serialize");
         return;
     }
@@ -87,8 +87,8 @@ fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
     push_u64(event.seq, out);
     match &event.kind {
         // Rare kinds were written by serde above.
-        EventKind::Act { .. } | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden => {}
-        EventKind::Message { from, text, attachments, reply_to, cid } => {
+        EventKind::Act { .. } | EventKind::Delivery(_) | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden => {}
+        EventKind::Message { from, text, attachments, reply_to, cid, encrypted: _ } => {
             out.extend_from_slice(b",\"kind\":\"message\",\"from\":");
             push_party(*from, out);
             out.extend_from_slice(b",\"text\":");
@@ -135,7 +135,7 @@ fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
 }
 
 fn is_rare(kind: &EventKind<'_>) -> bool {
-    matches!(kind, EventKind::Act { .. } | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden)
+    !matches!(kind, EventKind::Message { encrypted: None, .. } | EventKind::Assigned { .. } | EventKind::Closed { .. } | EventKind::Queued { .. })
 }
 
 fn push_party(party: Party, out: &mut Vec<u8>) {

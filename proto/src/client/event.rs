@@ -27,14 +27,6 @@ pub struct Event<'a> {
     pub kind: EventKind<'a>,
     /// Set if a bot is the author. `from` is then the system.
     pub bot: Option<Box<Bot>>,
-    /// The files of a note. On the wire they are `attachments`, as in a message.
-    pub note_files: Vec<Attachment<'a>>,
-    /// For agents: the state of a message on its way to a messaging platform.
-    /// The kind is then `hidden`, which older clients skip.
-    pub delivery: Option<Box<Delivery>>,
-    /// The ciphertext of an end-to-end encrypted message or note, whose text is then a placeholder.
-    /// In JSON, the kind is `encrypted`.
-    pub encrypted: Option<Box<Envelope>>,
 }
 
 /// The bot that wrote an event or is typing.
@@ -49,8 +41,9 @@ pub struct Bot {
     pub record: Option<BotRecord>,
 }
 
-/// The content of an event.
+/// The content of an event. Later releases add kinds and fields, so match with `_` and `..`.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum EventKind<'a> {
     /// A message.
     Message {
@@ -64,6 +57,9 @@ pub enum EventKind<'a> {
         reply_to: Option<u64>,
         /// The author's own id of the message, by which the author's other tabs recognise it.
         cid: Option<Cow<'a, str>>,
+        /// The ciphertext, if the message is end-to-end encrypted. The text is then a placeholder, and the kind in JSON
+        /// is `encrypted`.
+        encrypted: Option<Box<Envelope>>,
     },
     /// The open conversation now belongs to this agent.
     Assigned {
@@ -92,7 +88,14 @@ pub enum EventKind<'a> {
         act: Act,
         /// The author's own id of the act.
         cid: Option<Cow<'a, str>>,
+        /// The files of a note.
+        attachments: Vec<Attachment<'a>>,
+        /// The ciphertext of an end-to-end encrypted note, as in a message.
+        encrypted: Option<Box<Envelope>>,
     },
+    /// For agents: the state of a message on its way to a messaging platform or a mailbox.
+    /// On the wire, it is a `hidden` event with the field `delivery`.
+    Delivery(Box<Delivery>),
     /// The content of this event was erased.
     Gone,
     /// All events up to a seq were erased.
@@ -127,7 +130,28 @@ pub const EVENT_KINDS: [&str; 19] = [
     "erased",
 ];
 
-impl EventKind<'_> {
+impl<'a> EventKind<'a> {
+    /// An action without files or ciphertext.
+    pub fn act(from: Party, act: Act, cid: Option<Cow<'a, str>>) -> EventKind<'a> {
+        EventKind::Act { from, act, cid, attachments: Vec::new(), encrypted: None }
+    }
+
+    /// An encrypted message or note.
+    pub fn of_envelope(
+        from: Party,
+        cid: Option<Cow<'a, str>>,
+        envelope: Box<Envelope>,
+        attachments: Vec<Attachment<'a>>,
+    ) -> EventKind<'a> {
+        let text = envelope.placeholder();
+        if envelope.note {
+            let act = Act::Note { text: text.into(), mentions: envelope.mentions.clone() };
+            EventKind::Act { from, act, cid, attachments, encrypted: Some(envelope) }
+        } else {
+            EventKind::Message { from, text: text.into(), attachments, reply_to: None, cid, encrypted: Some(envelope) }
+        }
+    }
+
     /// The name of the kind on the wire.
     pub fn name(&self) -> &'static str {
         match self {
@@ -138,66 +162,55 @@ impl EventKind<'_> {
             EventKind::Act { act, .. } => acts::kind(act),
             EventKind::Gone => "gone",
             EventKind::Erased { .. } => "erased",
-            EventKind::Hidden => "hidden",
+            EventKind::Delivery(_) | EventKind::Hidden => "hidden",
         }
     }
 }
 
-impl<'a> Event<'a> {
-    /// The event of an encrypted message or note.
-    pub fn of_envelope(
-        (session, seq, ts): (SessionId, u64, u64),
-        (from, cid): (Party, Option<Cow<'a, str>>),
-        envelope: Box<Envelope>,
-        attachments: Vec<Attachment<'a>>,
-    ) -> Event<'a> {
-        let text = envelope.placeholder();
-        let (kind, note_files) = if envelope.note {
-            let act = Act::Note { text: text.into(), mentions: envelope.mentions.clone() };
-            (EventKind::Act { from, act, cid }, attachments)
-        } else {
-            (EventKind::Message { from, text: text.into(), attachments, reply_to: None, cid }, Vec::new())
-        };
-        Event { session, seq, ts, kind, bot: None, note_files, delivery: None, encrypted: Some(envelope) }
-    }
-
+impl Event<'_> {
     /// The files of a message or a note.
     pub fn attachments(&self) -> &[Attachment<'_>] {
         match &self.kind {
-            EventKind::Message { attachments, .. } => attachments,
-            _ => &self.note_files,
+            EventKind::Message { attachments, .. } | EventKind::Act { attachments, .. } => attachments,
+            _ => &[],
+        }
+    }
+
+    /// The ciphertext of an end-to-end encrypted message or note.
+    pub fn encrypted(&self) -> Option<&Envelope> {
+        match &self.kind {
+            EventKind::Message { encrypted, .. } | EventKind::Act { encrypted, .. } => encrypted.as_deref(),
+            _ => None,
         }
     }
 
     /// A copy that no longer borrows from the frame.
     pub fn into_owned(self) -> Event<'static> {
         let kind = match self.kind {
-            EventKind::Message { from, text, attachments, reply_to, cid } => EventKind::Message {
+            EventKind::Message { from, text, attachments, reply_to, cid, encrypted } => EventKind::Message {
                 from,
                 text: owned(text),
                 attachments: attachments.into_iter().map(Attachment::into_owned).collect(),
                 reply_to,
                 cid: cid.map(owned),
+                encrypted,
             },
             EventKind::Assigned { agent, name } => EventKind::Assigned { agent, name: name.map(owned) },
             EventKind::Closed { by, reason } => EventKind::Closed { by, reason: reason.map(owned) },
             EventKind::Queued { by } => EventKind::Queued { by },
-            EventKind::Act { from, act, cid } => EventKind::Act { from, act, cid: cid.map(owned) },
+            EventKind::Act { from, act, cid, attachments, encrypted } => EventKind::Act {
+                from,
+                act,
+                cid: cid.map(owned),
+                attachments: attachments.into_iter().map(Attachment::into_owned).collect(),
+                encrypted,
+            },
+            EventKind::Delivery(delivery) => EventKind::Delivery(delivery),
             EventKind::Gone => EventKind::Gone,
             EventKind::Erased { upto } => EventKind::Erased { upto },
             EventKind::Hidden => EventKind::Hidden,
         };
-        let note_files = self.note_files.into_iter().map(Attachment::into_owned).collect();
-        Event {
-            session: self.session,
-            seq: self.seq,
-            ts: self.ts,
-            kind,
-            bot: self.bot,
-            note_files,
-            delivery: self.delivery,
-            encrypted: self.encrypted,
-        }
+        Event { session: self.session, seq: self.seq, ts: self.ts, kind, bot: self.bot }
     }
 }
 
@@ -210,9 +223,9 @@ impl Serialize for Event<'_> {
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("session", &format_args!("{}", self.session))?;
         map.serialize_entry("seq", &self.seq)?;
-        map.serialize_entry("kind", if self.encrypted.is_some() { "encrypted" } else { self.kind.name() })?;
+        map.serialize_entry("kind", if self.encrypted().is_some() { "encrypted" } else { self.kind.name() })?;
         match &self.kind {
-            EventKind::Message { from, text, attachments, reply_to, cid } => {
+            EventKind::Message { from, text, attachments, reply_to, cid, encrypted: _ } => {
                 map.serialize_entry("from", from)?;
                 map.serialize_entry("text", text)?;
                 if !attachments.is_empty() {
@@ -238,26 +251,26 @@ impl Serialize for Event<'_> {
                 }
             }
             EventKind::Queued { by } => map.serialize_entry("by", by)?,
-            EventKind::Act { from, act, cid } => {
+            EventKind::Act { from, act, cid, attachments, encrypted: _ } => {
                 map.serialize_entry("from", from)?;
                 acts::fields(act, &mut map)?;
-                if !self.note_files.is_empty() {
-                    map.serialize_entry("attachments", &self.note_files)?;
+                if !attachments.is_empty() {
+                    map.serialize_entry("attachments", attachments)?;
                 }
                 if let Some(cid) = cid {
                     map.serialize_entry("cid", cid)?;
                 }
             }
             EventKind::Erased { upto } => map.serialize_entry("upto", upto)?,
-            EventKind::Gone | EventKind::Hidden => {}
+            EventKind::Delivery(_) | EventKind::Gone | EventKind::Hidden => {}
         }
         if let Some(bot) = &self.bot {
             map.serialize_entry("bot", bot)?;
         }
-        if let Some(delivery) = &self.delivery {
+        if let EventKind::Delivery(delivery) = &self.kind {
             map.serialize_entry("delivery", delivery)?;
         }
-        if let Some(envelope) = &self.encrypted {
+        if let Some(envelope) = self.encrypted() {
             map.serialize_entry("encrypted", envelope)?;
         }
         map.serialize_entry("ts", &self.ts)?;
@@ -321,7 +334,6 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
         if let Some(envelope) = &any.encrypted {
             any.kind = Cow::Borrowed(if envelope.note { "note" } else { "message" });
         }
-        let note_files = if any.kind == "note" { std::mem::take(&mut any.attachments) } else { Vec::new() };
         let kind = match &*any.kind {
             "message" if any.choices.is_some() => EventKind::Act {
                 from: any.from.ok_or_else(|| Error::missing_field("from"))?,
@@ -330,6 +342,8 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                     choices: any.choices.unwrap_or_default(),
                 },
                 cid: any.cid,
+                attachments: any.attachments,
+                encrypted: any.encrypted,
             },
             "message" => EventKind::Message {
                 from: any.from.ok_or_else(|| Error::missing_field("from"))?,
@@ -337,6 +351,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                 attachments: any.attachments,
                 reply_to: any.reply_to,
                 cid: any.cid,
+                encrypted: any.encrypted,
             },
             "assigned" => {
                 let agent = any.agent.ok_or_else(|| Error::missing_field("agent"))?;
@@ -344,7 +359,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
             }
             "closed" => EventKind::Closed { by: any.by.ok_or_else(|| Error::missing_field("by"))?, reason: any.reason },
             "queued" => EventKind::Queued { by: any.by.ok_or_else(|| Error::missing_field("by"))? },
-            "hidden" => EventKind::Hidden,
+            "hidden" => any.delivery.map_or(EventKind::Hidden, EventKind::Delivery),
             "gone" => EventKind::Gone,
             "erased" => EventKind::Erased { upto: any.upto.ok_or_else(|| Error::missing_field("upto"))? },
             other => {
@@ -354,19 +369,11 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                 let sent = AnyAct { earlier, upto, ..sent };
                 let act = AnyAct { score, comment, whose, name, value, trigger, ..sent }.of_event(other);
                 let act = act.ok_or_else(|| Error::custom("not an event of protocol v1, or a field is missing"))?;
-                EventKind::Act { from: any.from.ok_or_else(|| Error::missing_field("from"))?, act, cid: any.cid }
+                let from = any.from.ok_or_else(|| Error::missing_field("from"))?;
+                EventKind::Act { from, act, cid: any.cid, attachments: any.attachments, encrypted: any.encrypted }
             }
         };
-        Ok(Event {
-            session: any.session,
-            seq: any.seq,
-            ts: any.ts,
-            kind,
-            bot: any.bot,
-            note_files,
-            delivery: any.delivery,
-            encrypted: any.encrypted,
-        })
+        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind, bot: any.bot })
     }
 }
 

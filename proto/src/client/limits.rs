@@ -97,9 +97,3 @@ pub const WRITE_STALL_TIMEOUT: Duration = Duration::from_secs(45);
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// An agent stays online for this long after their last socket was closed.
 pub const PRESENCE_GRACE: Duration = Duration::from_secs(30);
-
-// The names of release 0.3.0, which programs that use the Rust client may import.
-pub use {
-    CONSECUTIVE_ERRORS_MAX as FAULTS_IN_A_ROW_MAX, HELLO_TIMEOUT as HELLO_WITHIN, MISSED_PINGS_MAX as SILENT_PINGS_MAX,
-    PING_INTERVAL as PING_EVERY, RESPONSE_TIMEOUT as ANSWER_WITHIN, WRITE_STALL_TIMEOUT as UNTAKEN_MAX,
-};

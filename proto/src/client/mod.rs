@@ -36,8 +36,8 @@ pub use reply::{
     ServerFrame, TriggerWaits, Triggers, TypingNotice, Waiting, Welcome,
 };
 pub use request::{
-    About, ClientFrame, Close, Cursor, Dismiss, Handoff, Hello, History, HistoryFrom, Offer, PageSeen, Ping, QueueAsk,
-    QueueQuery, SeatSaid, Send, SetSeatState, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
+    About, ClientFrame, Close, Cursor, Dismiss, Handoff, Hello, History, HistoryFrom, Offer, PageSeen, Ping,
+    QueueQuery, Send, SetSeatState, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
 };
 pub use sla::{SlaClock, SlaCounts, SlaState, SlaTarget};
 

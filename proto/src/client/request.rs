@@ -404,6 +404,3 @@ impl Serialize for History {
         map.end()
     }
 }
-
-// The names of release 0.3.0, which programs that use the Rust client may import.
-pub use {QueueQuery as QueueAsk, SetSeatState as SeatSaid};

@@ -113,6 +113,27 @@ fn bot() -> impl Strategy<Value = Option<Box<Bot>>> {
     option::of(bot.prop_map(|(id, name, record)| Box::new(Bot { id: BotId(id), name: name.into_owned(), record })))
 }
 
+/// Notes with files, encrypted messages and notes, and delivery states.
+fn kind_with_details() -> impl Strategy<Value = EventKind<'static>> {
+    use crate::model::channel::{Delivery, DeliveryState};
+    use crate::model::end_to_end::{Binary, Envelope};
+    let files = || proptest::collection::vec(attachment(), 0..3);
+    let note = (party(), text(), files()).prop_map(|(from, text, attachments)| {
+        let act = Act::Note { text: text.into_owned(), mentions: Vec::new() };
+        EventKind::Act { from, act, cid: None, attachments, encrypted: None }
+    });
+    let encrypted = (party(), any::<bool>(), files()).prop_map(|(from, note, attachments)| {
+        let envelope = Envelope { key: 1, wrapped: Binary(vec![1]), data: Binary(vec![2]), note, mentions: Vec::new() };
+        EventKind::of_envelope(from, None, Box::new(envelope), attachments)
+    });
+    let delivery = (any::<u64>(), text()).prop_map(|(of, detail)| {
+        let detail = detail.into_owned();
+        let delivery = Delivery { of, state: DeliveryState::Failed, reason: None, detail, platform_id: String::new() };
+        EventKind::Delivery(Box::new(delivery))
+    });
+    prop_oneof![note, encrypted, delivery]
+}
+
 fn event() -> impl Strategy<Value = Event<'static>> {
     let kind = prop_oneof![
         (
@@ -127,10 +148,12 @@ fn event() -> impl Strategy<Value = Event<'static>> {
                 text,
                 attachments,
                 reply_to,
-                cid
+                cid,
+                encrypted: None
             }),
         (party(), prop_oneof![act(), server_only_act(), proactive_act()], proptest::option::of(name()))
-            .prop_map(|(from, act, cid)| EventKind::Act { from, act, cid }),
+            .prop_map(|(from, act, cid)| EventKind::act(from, act, cid)),
+        kind_with_details(),
         Just(EventKind::Hidden),
         Just(EventKind::Gone),
         any::<u64>().prop_map(|upto| EventKind::Erased { upto }),
@@ -145,9 +168,6 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         ts,
         kind,
         bot,
-        note_files: Vec::new(),
-        delivery: None,
-        encrypted: None,
     })
 }
 

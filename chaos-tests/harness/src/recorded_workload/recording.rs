@@ -47,8 +47,7 @@ impl ClientRecorder {
             Item::ProtocolViolation(violation) => Body::Broken { client, what: violation.to_string() },
             Item::Stopped(error) => Body::Broken { client, what: format!("stopped: {}", error.code) },
             // The client also reports each failed attempt to connect, which is not recorded.
-            Item::Disconnected { .. } | Item::Typing(_) | Item::Presence(_) | Item::Seat(_) => return,
-            Item::Raw(_) | Item::Place(_) | Item::Triggers(_) | Item::Inbox(_) => return,
+            _ => return,
         });
     }
 
@@ -95,9 +94,10 @@ pub(crate) fn event_of(event: &Event<'_>) -> history::Event {
             (None, Some(act)) => history::EventKind::Act { from: party_of(*from), act },
             (None, None) => history::EventKind::Other,
         },
-        EventKind::Hidden => history::EventKind::Hidden,
+        EventKind::Delivery(_) | EventKind::Hidden => history::EventKind::Hidden,
         EventKind::Gone => history::EventKind::Gone,
         EventKind::Erased { upto } => history::EventKind::Erased { upto: Seq(*upto) },
+        _ => history::EventKind::Other,
     };
     history::Event { session: name(event.session), seq: Seq(event.seq), ts: event.ts, kind }
 }

@@ -211,7 +211,7 @@ async fn agent_can_read_earlier_messages_after_a_transfer() -> anyhow::Result<()
     chat.send_content(session, keys.encrypt(&ann.secrets, &"reply".into())?).await?;
     let note = chat.send_content(session, keys.encrypt_note(&ann.secrets, &"note".into(), Vec::new())?).await?;
     let hidden = received(&visitor.person, note.seq).await?;
-    ensure!(hidden.kind == EventKind::Hidden && hidden.encrypted.is_none());
+    ensure!(hidden.kind == EventKind::Hidden);
 
     site.cluster.process(1).context("no process")?.terminate(DEFAULT_TIMEOUT).await?;
     site.cluster.run(1).await?;
@@ -258,7 +258,8 @@ async fn a_removed_agent_cannot_read_new_conversations() -> anyhow::Result<()> {
     let secrets = site.approve(&mut ann.device).await?;
     ensure!(read(&secrets, &old)? == "old" && read(&secrets, &new)? == "new");
     ensure!(read(&bob.secrets, &old)? == "old" && read(&bob.secrets, &new) == Err(Error::MissingKey));
-    new.encrypted.as_mut().context("not encrypted")?.key = 1;
+    let EventKind::Message { encrypted: Some(envelope), .. } = &mut new.kind else { anyhow::bail!("not encrypted") };
+    envelope.key = 1;
     ensure!(read(&bob.secrets, &new) == Err(Error::NotAuthentic));
     Ok(())
 }

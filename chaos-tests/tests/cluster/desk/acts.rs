@@ -19,15 +19,8 @@ async fn start_conversation(cluster: &Cluster) -> anyhow::Result<(Vec<(AgentId, 
 
 fn kinds(events: &[Event<'_>]) -> Vec<&'static str> {
     let kind = |event: &Event<'_>| match &event.kind {
-        EventKind::Message { .. } => "message",
-        EventKind::Assigned { .. } => "assigned",
-        EventKind::Closed { reason: None, .. } => "closed",
         EventKind::Closed { reason: Some(_), .. } => "closed because",
-        EventKind::Queued { .. } => "queued",
-        EventKind::Gone => "gone",
-        EventKind::Erased { .. } => "erased",
-        EventKind::Hidden => "hidden",
-        EventKind::Act { act, .. } => proto::client::acts::kind(act),
+        kind => kind.name(),
     };
     events.iter().map(kind).collect()
 }

@@ -127,7 +127,7 @@ async fn edited_and_deleted_note_stays_hidden_from_the_visitor() -> anyhow::Resu
     wait_for_hits("voucher", 1).await?;
     wait_for_hits("mastercard", 0).await?;
     let seen = desk.ann.client.history(session, HistoryFrom::After(seq - 1), None).await?;
-    let url = seen.events[0].note_files.first().context("no file")?.url.to_string();
+    let url = seen.events[0].attachments().first().context("no file")?.url.to_string();
     ensure!(get(addr, "", &url).await?.body == b"a scan");
     ensure!(get(addr, &new.token, url.split('?').next().unwrap_or_default()).await?.status == 404);
 

@@ -112,13 +112,11 @@ pub(super) async fn check_assigned_once(
                     ensure!(is_open && known && assignee.replace(*agent).is_none(), "assigned twice at {}", event.seq);
                 }
                 EventKind::Queued { .. } => anyhow::bail!("requeued at {}", event.seq),
-                EventKind::Act { .. } | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden => {
-                    anyhow::bail!("unexpected event at {}", event.seq)
-                }
                 EventKind::Closed { .. } => {
                     ensure!(assignee.take().is_some(), "closed while unassigned, at {}", event.seq);
                     is_open = false;
                 }
+                _ => anyhow::bail!("unexpected event at {}", event.seq),
             }
         }
         after = page.events.last().map_or(after, |event| event.seq);

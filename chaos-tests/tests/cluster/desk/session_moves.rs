@@ -152,11 +152,7 @@ async fn check(
                 ensure!(assignee == Some(*agent), "{agent} wrote seq {seq} without being assigned")
             }
             EventKind::Closed { .. } | EventKind::Queued { .. } => assignee = None,
-            EventKind::Message { .. }
-            | EventKind::Act { .. }
-            | EventKind::Gone
-            | EventKind::Erased { .. }
-            | EventKind::Hidden => {}
+            _ => {}
         }
         // Both agents receive the event that moves the session. The first agent also receives the events from before
         // the first assignment.

@@ -104,7 +104,7 @@ pub async fn check_decryption(cluster: &Cluster, owner: &str, encrypted: Encrypt
     let page = Request::new(owner, format!("/v1/conversations/{session}/events")).send(cluster).await?;
     let text = page["events"].to_string();
     let events: Vec<Event<'_>> = serde_json::from_str(&text)?;
-    let encrypted: Vec<_> = events.iter().filter(|event| event.encrypted.is_some()).collect();
+    let encrypted: Vec<_> = events.iter().filter(|event| event.encrypted().is_some()).collect();
     let [question, reply] = encrypted[..] else { anyhow::bail!("expected two encrypted messages: {page}") };
     ensure!(AgentSession::new(session).decrypt(&site_secrets, question)?.text == QUESTION);
     ensure!(visitor.decrypt(reply)?.text == REPLY);

@@ -12,7 +12,7 @@ pub fn client_party(party: Party, visitor: VisitorId) -> proto::client::Party {
     match party {
         Party::Visitor => proto::client::Party::Visitor(visitor),
         Party::Agent(agent) => proto::client::Party::Agent(agent),
-        // Released clients know only three kinds of author.
+        // `Event::bot` names the bot.
         Party::System | Party::Bot(_) => proto::client::Party::System,
     }
 }
@@ -33,19 +33,24 @@ pub fn client_event(
             attachments: client_attachments(session, attachments),
             reply_to: *reply_to,
             cid: (!cid.is_empty()).then_some(Cow::Borrowed(cid.as_str())),
+            encrypted: None,
         },
         EventBody::Act { from, cid, act, .. } => {
-            EventKind::Act { from: client_party(*from, visitor), act: act.clone(), cid: some(cid).map(Cow::Owned) }
+            EventKind::act(client_party(*from, visitor), act.clone(), some(cid).map(Cow::Owned))
         }
-        EventBody::Private(private) => {
-            let cid = some(&private.cid).map(Cow::Owned);
-            EventKind::Act { from: client_party(private.from, visitor), act: private.act.clone(), cid }
-        }
-        EventBody::Encrypted(sent) => {
-            let author = (client_party(sent.from, visitor), Some(Cow::Borrowed(sent.cid.as_str())));
-            let (envelope, files) = (Box::new(sent.envelope.clone()), client_attachments(session, &sent.attachments));
-            return Event::of_envelope((session, event.seq, event.ts_ms), author, envelope, files);
-        }
+        EventBody::Private(private) => EventKind::Act {
+            from: client_party(private.from, visitor),
+            act: private.act.clone(),
+            cid: some(&private.cid).map(Cow::Owned),
+            attachments: client_attachments(session, &private.attachments),
+            encrypted: None,
+        },
+        EventBody::Encrypted(sent) => EventKind::of_envelope(
+            client_party(sent.from, visitor),
+            Some(Cow::Borrowed(sent.cid.as_str())),
+            Box::new(sent.envelope.clone()),
+            client_attachments(session, &sent.attachments),
+        ),
         EventBody::Assigned { agent, .. } => EventKind::Assigned { agent: *agent, name: None },
         EventBody::Closed { by, reason, .. } => {
             let reason = some(reason).filter(|_| for_agents).map(Cow::Owned);
@@ -53,25 +58,18 @@ pub fn client_event(
         }
         EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
         EventBody::Gone => EventKind::Gone,
-        EventBody::Delivery(_) | EventBody::Headers(_) => EventKind::Hidden,
+        EventBody::Delivery(delivery) => EventKind::Delivery(delivery.clone()),
+        EventBody::Headers(_) => EventKind::Hidden,
         EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
         // Clients that do not know bots show the record as a note.
         EventBody::BotRecord { .. } | EventBody::BotTurn(_) => {
             let text = event.body.bot_record().map(|(_, _, record)| record.text()).unwrap_or_default();
             let act = Act::Note { text, mentions: Vec::new() };
-            EventKind::Act { from: proto::client::Party::System, act, cid: None }
+            EventKind::act(proto::client::Party::System, act, None)
         }
     };
     let bot = if kind == EventKind::Hidden { None } else { bot_of(&event.body) };
-    let note_files = match &event.body {
-        EventBody::Private(private) if for_agents => client_attachments(session, &private.attachments),
-        _ => Vec::new(),
-    };
-    let delivery = match &event.body {
-        EventBody::Delivery(delivery) if for_agents => Some(delivery.clone()),
-        _ => None,
-    };
-    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files, delivery, encrypted: None }
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot }
 }
 
 fn bot_of(body: &EventBody) -> Option<Box<Bot>> {

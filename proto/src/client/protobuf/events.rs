@@ -10,10 +10,10 @@ use crate::model::end_to_end::Envelope;
 impl Convert<wire::Event> for Event<'_> {
     fn to_wire(&self) -> wire::Event {
         let (kind, author, cid) = match &self.kind {
-            EventKind::Message { from, text, reply_to, cid, attachments: _ } => {
+            EventKind::Message { from, text, reply_to, cid, .. } => {
                 (Kind::Message(event::Message { text: text.to_wire(), reply_to: *reply_to }), Some(from), cid.to_wire())
             }
-            EventKind::Act { from, act, cid } => (Kind::Action(act.to_wire()), Some(from), cid.to_wire()),
+            EventKind::Act { from, act, cid, .. } => (Kind::Action(act.to_wire()), Some(from), cid.to_wire()),
             EventKind::Assigned { agent, name } => {
                 (Kind::Assigned(event::Assigned { agent: agent.0, name: name.to_wire() }), None, None)
             }
@@ -21,9 +21,13 @@ impl Convert<wire::Event> for Event<'_> {
                 (Kind::Closed(event::Closed { reason: reason.to_wire() }), Some(by), None)
             }
             EventKind::Queued { by } => (Kind::Queued(Empty {}), Some(by), None),
-            EventKind::Hidden => (Kind::Hidden(Empty {}), None, None),
+            EventKind::Delivery(_) | EventKind::Hidden => (Kind::Hidden(Empty {}), None, None),
             EventKind::Gone => (Kind::Gone(Empty {}), None, None),
             EventKind::Erased { upto } => (Kind::Erased(event::Erased { upto: *upto }), None, None),
+        };
+        let delivery = match &self.kind {
+            EventKind::Delivery(delivery) => Some(Delivery::to_wire(delivery)),
+            _ => None,
         };
         wire::Event {
             session: self.session.to_wire(),
@@ -34,41 +38,32 @@ impl Convert<wire::Event> for Event<'_> {
             kind: Some(kind),
             attachments: self.attachments().iter().map(Attachment::to_wire).collect(),
             bot: self.bot.to_wire(),
-            delivery: self.delivery.to_wire(),
-            encrypted: self.encrypted.to_wire(),
+            delivery,
+            encrypted: self.encrypted().map(Envelope::to_wire),
         }
     }
 
     fn from_wire(wire: wire::Event) -> Result<Self, Invalid> {
         let wire::Event { session, seq, ts, author, cid, kind, attachments, bot, delivery, encrypted } = wire;
         let (author, cid) = (|| field(author, "author"), field(cid, "cid")?);
-        let mut files = field(attachments, "attachments")?;
+        let attachments = field(attachments, "attachments")?;
+        let encrypted = field(encrypted, "encrypted")?;
+        let delivery: Option<Box<Delivery>> = field(delivery, "delivery")?;
         let kind = match required(kind, "kind")? {
             Kind::Message(event::Message { text, reply_to }) => {
-                let attachments = std::mem::take(&mut files);
-                EventKind::Message { from: author()?, text: text.into(), attachments, reply_to, cid }
+                EventKind::Message { from: author()?, text: text.into(), attachments, reply_to, cid, encrypted }
             }
-            Kind::Action(action) => EventKind::Act { from: author()?, act: field(action, "action")?, cid },
+            Kind::Action(action) => EventKind::Act { from: author()?, act: field(action, "action")?, cid, attachments, encrypted },
             Kind::Assigned(to) => {
                 EventKind::Assigned { agent: field(to.agent, "agent")?, name: field(to.name, "name")? }
             }
             Kind::Closed(closed) => EventKind::Closed { by: author()?, reason: field(closed.reason, "reason")? },
             Kind::Queued(_) => EventKind::Queued { by: author()? },
-            Kind::Hidden(_) => EventKind::Hidden,
+            Kind::Hidden(_) => delivery.map_or(EventKind::Hidden, EventKind::Delivery),
             Kind::Gone(_) => EventKind::Gone,
             Kind::Erased(event::Erased { upto }) => EventKind::Erased { upto },
         };
-        let (session, bot, delivery) = (field(session, "session")?, field(bot, "bot")?, field(delivery, "delivery")?);
-        Ok(Event {
-            session,
-            seq,
-            ts,
-            kind,
-            bot,
-            note_files: files,
-            delivery,
-            encrypted: field(encrypted, "encrypted")?,
-        })
+        Ok(Event { session: field(session, "session")?, seq, ts, kind, bot: field(bot, "bot")? })
     }
 }
 
