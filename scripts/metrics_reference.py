@@ -16,7 +16,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 DECLARATIONS = "node/base/src/telemetry/metrics.rs"
-ALIASES = "node/base/src/telemetry/metric_aliases.rs"
 CPU_TIME = "node/base/src/telemetry/cpu_time.rs"
 PAGE = "docs/reference/metrics.md"
 BEGIN = f"<!-- begin generated: edit {DECLARATIONS}, then run `make fix` -->\n"
@@ -97,14 +96,11 @@ def add_labels(metrics: dict[str, Metric]) -> None:
             metrics[name].labels += [label for label in labels if label not in metrics[name].labels]
 
 
-def render(metrics: dict[str, Metric], aliases: dict[str, str]) -> str:
+def render(metrics: dict[str, Metric]) -> str:
     lines = ["## All metrics", "", "| Name | Type | Labels | Meaning |", "|---|---|---|---|"]
     for name, metric in sorted(metrics.items()):
         labels = ", ".join(f"`{label}`" for label in metric.labels)
         lines.append(f"| `{name}` | {metric.kind} | {labels} | {metric.description} |")
-    lines += ["", "## Aliases", "", "These metrics are also exported under a second name, with the same values.", ""]
-    lines += ["| Name | Alias |", "|---|---|"]
-    lines += [f"| `{name}` | `{alias}` |" for name, alias in sorted(aliases.items())]
     return "\n".join(lines) + "\n"
 
 
@@ -115,7 +111,6 @@ def main() -> None:
 
     metrics = declared_metrics() | cpu_metrics()
     add_labels(metrics)
-    aliases = dict(re.findall(r'"(\w+)",\s*"(\w+)"', find(r"const ALIASES: [^=]+= \[(.*?)\n\];", ALIASES)))
 
     page = read(PAGE)
     before, _, rest = page.partition(BEGIN)
@@ -124,7 +119,7 @@ def main() -> None:
         raise SystemExit(f"{PAGE} must contain the lines {BEGIN.strip()} and {END.strip()}")
     if unknown := set(re.findall(r"`(chat_\w+)`", before + after)) - metrics.keys():
         raise SystemExit(f"{PAGE} names metrics that do not exist: {', '.join(sorted(unknown))}")
-    wanted = f"{before}{BEGIN}\n{render(metrics, aliases)}\n{END}{after}"
+    wanted = f"{before}{BEGIN}\n{render(metrics)}\n{END}{after}"
 
     if wanted == page:
         return

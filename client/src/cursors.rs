@@ -208,23 +208,11 @@ mod tests {
     const S: SessionId = SessionId(1);
 
     fn closed(seq: u64) -> Event<'static> {
-        Event {
-            session: S,
-            seq,
-            ts: seq,
-            kind: EventKind::Closed { by: Party::System, reason: None },
-            bot: None,
-        }
+        Event { session: S, seq, ts: seq, kind: EventKind::Closed { by: Party::System, reason: None }, bot: None }
     }
 
     fn assigned(seq: u64) -> Event<'static> {
-        Event {
-            session: S,
-            seq,
-            ts: seq,
-            kind: EventKind::Assigned { agent: AgentId(1), name: None },
-            bot: None,
-        }
+        Event { session: S, seq, ts: seq, kind: EventKind::Assigned { agent: AgentId(1), name: None }, bot: None }
     }
 
     #[test]

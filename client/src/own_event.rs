@@ -19,13 +19,7 @@ pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) 
             EventKind::act(from, act, cid)
         }
     };
-    Event {
-        session: ack.session,
-        seq: ack.seq,
-        ts: ack.ts,
-        kind,
-        bot: None,
-    }
+    Event { session: ack.session, seq: ack.seq, ts: ack.ts, kind, bot: None }
 }
 
 pub(super) fn to_ack(event: &Event<'_>, cid: String, sent: &Content<'_>) -> Ack<'static> {

@@ -95,8 +95,7 @@ impl MessageKey {
 }
 
 pub(crate) fn sender_and_envelope<'a>(event: &'a Event<'_>) -> Result<(Option<AgentId>, &'a Envelope), Error> {
-    let envelope =
-        event.encrypted().filter(|envelope| !envelope.data.is_empty()).ok_or(Error::NotEncrypted)?;
+    let envelope = event.encrypted().filter(|envelope| !envelope.data.is_empty()).ok_or(Error::NotEncrypted)?;
     match (&event.kind, envelope.note) {
         (EventKind::Message { from: Party::Visitor(_), .. }, false) => Ok((None, envelope)),
         (EventKind::Message { from: Party::Agent(agent), .. }, false)

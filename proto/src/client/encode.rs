@@ -87,7 +87,11 @@ fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
     push_u64(event.seq, out);
     match &event.kind {
         // Rare kinds were written by serde above.
-        EventKind::Act { .. } | EventKind::Delivery(_) | EventKind::Gone | EventKind::Erased { .. } | EventKind::Hidden => {}
+        EventKind::Act { .. }
+        | EventKind::Delivery(_)
+        | EventKind::Gone
+        | EventKind::Erased { .. }
+        | EventKind::Hidden => {}
         EventKind::Message { from, text, attachments, reply_to, cid, encrypted: _ } => {
             out.extend_from_slice(b",\"kind\":\"message\",\"from\":");
             push_party(*from, out);
@@ -135,7 +139,13 @@ fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
 }
 
 fn is_rare(kind: &EventKind<'_>) -> bool {
-    !matches!(kind, EventKind::Message { encrypted: None, .. } | EventKind::Assigned { .. } | EventKind::Closed { .. } | EventKind::Queued { .. })
+    !matches!(
+        kind,
+        EventKind::Message { encrypted: None, .. }
+            | EventKind::Assigned { .. }
+            | EventKind::Closed { .. }
+            | EventKind::Queued { .. }
+    )
 }
 
 fn push_party(party: Party, out: &mut Vec<u8>) {

@@ -44,11 +44,10 @@ export function ApiKeys() {
           <>
             {keys.length === 0 && <FirstStep feature="api_keys" addLabel="api_key.new" onAdd={() => open('new')} />}
             <ul class="rows">
-              {keys.map(({ name, scopes, created_ms, expires_ms, expired, can_set_passwords }) => (
+              {keys.map(({ name, scopes, created_ms, expires_ms, expired }) => (
                 <li key={name}>
                   <div>
                     <b>{name}</b> {expired && <span class="tag warn">{t('api_key.expired')}</span>}{' '}
-                    {can_set_passwords && <span class="tag warn">{t('api_key.passwords')}</span>}{' '}
                     {scopes.some(isBroad) && <span class="tag warn">{t('api_key.broad')}</span>}{' '}
                     <span class="muted">
                       {expires_ms
@@ -56,7 +55,6 @@ export function ApiKeys() {
                         : t('api_key.created_on', { day: date(created_ms) })}
                     </span>
                     <span class="truncate">{scopes.join(', ')}</span>
-                    {can_set_passwords && <p class="hint error">{t('api_key.passwords_hint')}</p>}
                     {scopes.some(isBroad) && <p class="hint error">{t('api_key.broad_hint')}</p>}
                   </div>
                   <button

@@ -124,13 +124,6 @@ it('search finds and opens every setting by its name', async () => {
   expect([...missing, ...faults]).toEqual([])
 })
 
-it('marks only the keys that can still set passwords', async () => {
-  const { page } = await screens.window(WIDE)
-  await screens.show(page, { state: 'api-keys' })
-  const marked = page.getByRole('listitem').filter({ hasText: 'can create teammates with passwords' })
-  await expect.poll(() => marked.locator('b').allTextContents()).toEqual(['crm'])
-})
-
 it('shows the storage use, and warns when the quota is used up', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'retention' })

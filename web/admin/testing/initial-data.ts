@@ -190,7 +190,6 @@ export const initialData = () => ({
       {
         name: 'crm',
         scopes: ['conversations:read', 'events:read', 'people:write'],
-        can_set_passwords: true,
         created_ms: 1_790_000_000_000,
         expires_ms: null,
         expired: false,

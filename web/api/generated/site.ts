@@ -1329,7 +1329,6 @@ export interface components {
             readonly keys: readonly components["schemas"]["KeyView"][];
         };
         readonly KeyView: {
-            readonly can_set_passwords: boolean;
             readonly created_ms: number;
             readonly expired: boolean;
             readonly expires_ms?: number | null;

@@ -66,9 +66,6 @@ export const adminSystemsEn = {
   'api_key.expiration': 'Expiration',
   'api_key.no_expiration': 'No expiration',
   'api_key.expired': 'Expired',
-  'api_key.passwords': 'Can set passwords',
-  'api_key.passwords_hint':
-    'This older key can create teammates with passwords, which gives it access to conversations. Switch to a new key, then revoke this one.',
   'api_key.broad': 'Broad access',
   'api_key.broad_hint':
     'The webhooks permissions of this key also cover channels and LLMs. Switch to a new key with only the permissions it needs, then revoke this one.',

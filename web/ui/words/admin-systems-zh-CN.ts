@@ -65,8 +65,6 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'api_key.expiration': '有效期',
   'api_key.no_expiration': '永久有效',
   'api_key.expired': '已过期',
-  'api_key.passwords': '可设置密码',
-  'api_key.passwords_hint': '此旧版密钥可以创建成员并设置密码，进而访问对话。请换用新密钥，再撤销此密钥',
   'api_key.broad': '权限过宽',
   'api_key.broad_hint': '此密钥的 webhooks 权限还涵盖渠道和大模型。请换用仅含必要权限的新密钥，再撤销此密钥',
   'api_key.expires_on': '有效期至 {day}',

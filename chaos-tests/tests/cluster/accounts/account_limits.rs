@@ -9,7 +9,7 @@ use harness::http::Connection;
 use std::time::Duration;
 
 #[tokio::test]
-async fn new_api_key_can_add_agents_but_cannot_sign_in_as_them() -> anyhow::Result<()> {
+async fn api_key_can_add_agents_but_cannot_sign_in_as_them() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (olga, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let scopes = ["conversations:read", "people:write"];
@@ -28,7 +28,7 @@ async fn new_api_key_can_add_agents_but_cannot_sign_in_as_them() -> anyhow::Resu
     }
     ensure!(http::login(&cluster.node(1).client, SITE, "ben", "").await.is_err());
     let listed = call_ok(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0].clone();
-    ensure!(listed["can_set_passwords"] == false && listed["scopes"] == json!(scopes), "{listed}");
+    ensure!(listed["scopes"] == json!(scopes), "{listed}");
     let me = call_ok(&cluster, &key, "GET", "/v1/me", None).await?;
     ensure!(me["key"]["scopes"] == listed["scopes"], "{me}");
     Ok(())

@@ -323,8 +323,6 @@ async fn profiles_run_one_at_a_time_and_docs_need_no_token() -> anyhow::Result<(
     ensure!(call(addr, "", "GET", guide.trim_end_matches('.'), None).await?.status == 200, "{guide} is not served");
     let page = call(addr, "", "GET", "/docs/", None).await?;
     ensure!(page.status == 200 && page.text().contains("/assets/"), "{}", page.text());
-    let old_page = call(&cluster.node(1).client, "", "GET", "/demo/agent/?nodes=a", None).await?;
-    ensure!(plain::header(&old_page.head, "location") == Some("../../console/?nodes=a"), "{}", old_page.head);
     ensure!(!page.text().contains("//cdn") && !page.text().contains("https://unpkg"), "{}", page.text());
     Ok(())
 }

@@ -80,12 +80,6 @@ struct PageQuery {
 
 /// Registers the pages on the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
-    for (path, console) in [("/demo/agent", "../console/"), ("/demo/agent/", "../../console/")] {
-        register_public(
-            config,
-            web::resource(path).get(move |request: HttpRequest| async move { redirect(&request, console) }),
-        );
-    }
     for path in ["/widget.js", "/assets/{file:.*}"].into_iter().chain(PAGES).chain(MANUAL) {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }

@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-/// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to
-/// set passwords. It grants nothing, so older builds can store it too.
+/// Stored with the scopes of a key that has `people:write`. Only nodes of 0.5.0 read it: during an upgrade or after a
+/// rollback, they would let a key without it set passwords.
 const NO_PASSWORDS: &str = "-passwords";
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
@@ -48,12 +48,6 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
         .works_without_desk()
         .audited(),
     ]
-}
-
-/// Whether a key with these stored scopes can add an agent with a password, and so log in as them.
-pub fn can_set_passwords(scopes: &[String]) -> bool {
-    let has = |name: &str| scopes.iter().any(|scope| scope == name);
-    Scope::WritePeople.name().is_some_and(has) && !has(NO_PASSWORDS)
 }
 
 /// The stored scopes of a key, as the API shows them.
@@ -97,8 +91,6 @@ pub struct KeyView {
     pub created_ms: u64,
     pub expires_ms: Option<u64>,
     pub expired: bool,
-    /// True for an older key with `people:write` that can still add agents with a password. Replace the key to remove that right.
-    pub can_set_passwords: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -122,7 +114,7 @@ async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Res
         let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         return Err(Problem::refused(format!("scopes: must be one or more of {}", known.join(", "))));
     }
-    if can_set_passwords(&scopes) {
+    if scopes.iter().any(|scope| Scope::WritePeople.name() == Some(scope.as_str())) {
         scopes.push(NO_PASSWORDS.to_owned());
     }
     let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("failed to generate random bytes"))?;
@@ -138,7 +130,6 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
         let view = |row: &ApiKeyRow| KeyView {
             name: row.name.clone(),
             scopes: display_scopes(&row.scopes),
-            can_set_passwords: can_set_passwords(&row.scopes),
             created_ms: row.created_ms,
             expires_ms: row.expires_ms,
             expired: row.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms),
@@ -155,16 +146,4 @@ async fn revoke(app: Data<App>, Tenant(site): Tenant, path: Path<KeyPath>) -> Re
     }
     propose(&app, MetaCommand::RevokeApiKey { site, name: path.name.clone() }).await?;
     Ok(HttpResponse::NoContent().finish())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_keys_stored_by_older_builds_can_set_passwords() {
-        let can = |scopes: &[&str]| can_set_passwords(&scopes.iter().map(ToString::to_string).collect::<Vec<_>>());
-        assert!(can(&["desk:read", "people:write"]));
-        assert!(!can(&["people:write", "-passwords"]) && !can(&["people:read"]));
-    }
 }

@@ -137,7 +137,7 @@ pub struct NewAgent {
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
     /// The password: at least 8 characters, and not a common one. If omitted, the agent sets it using a link: see `POST
-    /// /v1/agents/{agent}/link`. API keys must omit it unless they have `can_set_passwords`.
+    /// /v1/agents/{agent}/link`. API keys must omit it.
     #[serde(default)]
     #[schema(max_length = 1024, format = "password", write_only, nullable = false)]
     pub password: Option<String>,
@@ -154,7 +154,7 @@ async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAgent>
     if role > caller.role() {
         return Err(Problem::new(StatusCode::FORBIDDEN, "you cannot grant a role higher than yours"));
     }
-    if password.is_some() && matches!(&caller.who, Who::Key { scopes, .. } if !keys::can_set_passwords(scopes)) {
+    if password.is_some() && matches!(caller.who, Who::Key { .. }) {
         let detail = "API keys cannot set passwords: omit the password and ask an admin to create a password link";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }

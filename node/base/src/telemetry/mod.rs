@@ -4,10 +4,8 @@
 pub mod copy_progress;
 pub mod cpu_time;
 pub mod message_trace;
-pub mod metric_aliases;
 pub mod metric_recorder;
 pub mod metrics;
-mod moved_targets;
 pub mod repeated_lines;
 pub mod warnings;
 
@@ -134,9 +132,7 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
     let is_unnamed = |target: &str| !parts.iter().any(|part| part.starts_with(target));
     let quiet = NOISY_LIBRARIES.iter().filter(|(target, _)| is_verbose && is_unnamed(target));
     let quiet: String = quiet.map(|(target, level)| format!(",{target}={level}")).collect();
-    let moved = parts.iter().flat_map(|part| moved_targets::for_current_targets(part));
-    let moved: String = moved.map(|directive| format!(",{directive}")).collect();
-    EnvFilter::try_new(format!("{}{moved}{quiet}", parts.join(","))).map_err(|error| error.to_string())
+    EnvFilter::try_new(format!("{}{quiet}", parts.join(","))).map_err(|error| error.to_string())
 }
 
 /// Replaces the filter. `None` restores the filter from startup.

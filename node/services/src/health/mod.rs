@@ -83,8 +83,7 @@ fn can_read_metrics(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
 pub async fn render_metrics(app: Data<App>) -> HttpResponse {
     crate::health::gauges::refresh(&app).await;
     metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app, true).is_empty())));
-    let text = node_base::telemetry::metric_aliases::with_aliases(app.metrics.render())
-        + &node_base::telemetry::cpu_time::render();
+    let text = app.metrics.render() + &node_base::telemetry::cpu_time::render();
     HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)
 }
 

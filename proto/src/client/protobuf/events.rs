@@ -53,7 +53,9 @@ impl Convert<wire::Event> for Event<'_> {
             Kind::Message(event::Message { text, reply_to }) => {
                 EventKind::Message { from: author()?, text: text.into(), attachments, reply_to, cid, encrypted }
             }
-            Kind::Action(action) => EventKind::Act { from: author()?, act: field(action, "action")?, cid, attachments, encrypted },
+            Kind::Action(action) => {
+                EventKind::Act { from: author()?, act: field(action, "action")?, cid, attachments, encrypted }
+            }
             Kind::Assigned(to) => {
                 EventKind::Assigned { agent: field(to.agent, "agent")?, name: field(to.name, "name")? }
             }
