@@ -98,7 +98,7 @@ const SETTINGS: &[Setting] = &[
     Setting {
         name: RATE_LIMITS_MODE,
         kind: Kind::Choice(&["off", "observe", "enforce"]),
-        default: Some("observe"),
+        default: Some("enforce"),
         about: "Whether rate limits are ignored (off), only counted in the metrics (observe), or enforced (enforce).",
     },
 ];

@@ -134,18 +134,15 @@ async fn limited_address_can_create_visitors_with_proof_of_work() -> anyhow::Res
 }
 
 #[tokio::test]
-async fn upgraded_cluster_only_observes_limits_until_enforced() -> anyhow::Result<()> {
+async fn upgraded_cluster_enforces_limits_unless_set_to_observe() -> anyhow::Result<()> {
     let cluster = crate::released::start(3).await?;
-    let status = cluster.command(&["status"], "").await?;
-    ensure!(status.contains("settings set rate_limits --value enforce"), "{status}");
     let addr = &cluster.node(1).client;
     let visitor = http::create_visitor(addr, SITE).await?;
     let mut socket = Socket::hello(addr, &visitor.token, None).await?;
     let session = visitor.session.to_string();
-    ensure!(flood(&mut socket, &session, 1, "hi").await? == (300, Value::Null));
+    ensure!(flood(&mut socket, &session, 1, "hi").await?.1["code"] == "rate_limited");
+    cluster.command(&["admin", "settings", "set", "rate_limits", "--value", "observe"], "").await?;
+    ensure!(flood(&mut socket, &session, 2, "hi").await? == (300, Value::Null));
     ensure!(cluster.metric(1, r#"chat_rate_limited_total{limit="visitor_sends",mode="observe"}"#).await? > 0.0);
-    cluster.command(&["admin", "settings", "set", "rate_limits", "--value", "enforce"], "").await?;
-    ensure!(flood(&mut socket, &session, 2, "hi").await?.1["code"] == "rate_limited");
-    ensure!(!cluster.command(&["status"], "").await?.contains("rate_limits"));
     Ok(())
 }

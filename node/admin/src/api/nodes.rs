@@ -219,7 +219,7 @@ async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let archive_advice = node_api::settings::site::archive_advice(&app);
     // A site's admins fix its mailboxes, so these do not affect the state.
     let mailboxes = mailboxes.into_iter().flat_map(|(_, sentences)| sentences);
-    let others = node_sockets::rate_limits::advice(&app.cluster).into_iter().chain(archive_advice).chain(mailboxes);
+    let others = archive_advice.into_iter().chain(mailboxes);
     let layout = super::layout_advice::advice(&nodes, &shards, &node_base::settings::text(&app.cluster, LEADER_ZONE));
     for advice in layout.into_iter().chain(others).chain(super::backup_schedule::advice(&app)) {
         health.summary = format!("{} {advice}", health.summary);

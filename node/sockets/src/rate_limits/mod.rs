@@ -192,19 +192,12 @@ pub async fn follow_settings(hub: Weak<Hub>) {
     }
 }
 
-/// Stores the mode of a new cluster. An upgraded cluster has no stored mode, and counts without enforcing.
+/// Stores the mode of a new cluster.
 pub async fn set_first_mode(node: &ClusterNode, mode: Mode) {
     let command = MetaCommand::SetSetting { name: RATE_LIMITS_MODE.into(), value: Some(mode.name().into()) };
     if node.meta_propose(command, Duration::from_secs(10)).await != MetaReply::Done {
-        tracing::warn!("failed to save the rate_limits setting: limits are counted but not enforced");
+        tracing::warn!("failed to save --rate-limits: run `everdesk admin settings set rate_limits`");
     }
-}
-
-/// Returns advice for the operator if no mode has been chosen.
-pub fn advice(node: &ClusterNode) -> Option<String> {
-    let text = "Rate limits are counted but not enforced. Check the metric chat_rate_limited_total, then run \
-        `everdesk admin settings set rate_limits --value enforce`.";
-    node.with_meta(|state| state.setting(RATE_LIMITS_MODE).is_none())?.then(|| text.to_owned())
 }
 
 /// Registers every series of the metric, so that it is exported before its first hit.
