@@ -292,7 +292,7 @@ def test_a_restore_makes_a_copy_and_outlasts_the_startup_probe() -> None:
     probe = container(objects)["startupProbe"]
     assert probe["failureThreshold"] * probe["periodSeconds"] >= 7 * 24 * 3600
     live = {"from": "/backups/desk", "id": "b1", "copy": False, "extraArgs": ["--archive", "s3://desk/archive"]}
-    assert env(render(restore=live))["EVERDESK_RESTORE_ARGS"] == "b1 --archive s3://desk/archive"
+    assert env(render(restore=live))["EVERDESK_RESTORE_ARGS"] == "b1 --copy=false --archive s3://desk/archive"
     assert "founding.mode=first" in error_of(restore={"from": "/backups/desk"}, founding={"mode": "never"})
 
 

@@ -20,6 +20,14 @@ use crate::workload::{Acked, Visitor};
 
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Makes a restored copy live.
+/// # Errors
+/// The cluster does not accept the promotion in time.
+pub async fn promote(cluster: &Cluster) -> anyhow::Result<()> {
+    let promoted = async || cluster.command(&["backup", "promote", "--yes"], "").await.ok();
+    wait::until("the copy is promoted", ANSWER_TIMEOUT, promoted).await.map(drop)
+}
+
 /// Checks that a restored cluster has the old cluster's events up to the head (the last seq) of each session.
 /// Returns the acked messages beyond those heads.
 /// `records` is the recorded history of the old cluster's clients.

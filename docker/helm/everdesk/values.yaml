@@ -40,7 +40,8 @@ backup:
 # With `from`, pod 0 restores a backup instead of creating an empty cluster. A cluster that already exists is never overwritten.
 restore:
   from: "" # the backup location
-  id: "" # defaults to the newest backup
+  # The ID of a backup or a cluster. Defaults to the newest backup, and is required if several clusters use the location.
+  id: ""
   # A copy contacts no other system until you run `everdesk backup promote`.
   copy: true
   # Further arguments of `everdesk backup restore`, e.g. [--keep-credentials]

@@ -62,9 +62,10 @@ pub enum BackupCommand {
         #[arg(long)]
         across_clusters: bool,
     },
-    /// Restore a backup into the data directory of a new single-node cluster. Uses the newest backup unless you specify an ID.
+    /// Restore a backup into the data directory of a new single-node cluster, which is a copy until you promote it.
     Restore {
         place: String,
+        /// The ID of a backup, or of the cluster whose newest backup to restore. Default: the newest backup. Required if the location has backups of several clusters.
         id: Option<String>,
         /// The data directory to create. If it exists, it must be empty.
         #[arg(long)]
@@ -72,8 +73,8 @@ pub enum BackupCommand {
         /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, except those that the erasure list shows as revoked later. Password links are always revoked.
         #[arg(long)]
         keep_credentials: bool,
-        /// Create a copy that contacts no other system until `everdesk backup promote`. Without this flag, the cluster is live when it starts.
-        #[arg(long)]
+        /// Create a copy that contacts no other system until `everdesk backup promote`. With --copy=false, the cluster sends what is queued as soon as it starts.
+        #[arg(long, value_name = "BOOL", action = clap::ArgAction::Set, num_args = 0..=1, require_equals = true, default_value_t = true, default_missing_value = "true")]
         copy: bool,
         /// Put the archived conversations and files that this archive lacks back into it. While the original cluster runs, do not specify its archive.
         #[arg(long, value_name = "PLACE")]
@@ -133,11 +134,6 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
             } => {
                 let place = BackupLocation::open(&place, false)?;
                 let manifest = backup::find(&place, id.as_deref()).await?;
-                if id.is_none() {
-                    let effect =
-                        format!("The newest is of cluster {}. To restore another, pass its ID.", manifest.name);
-                    warn_if_shared(&place, &effect).await?;
-                }
                 check_encrypted(&manifest, &masters, require_encrypted)?;
                 let options = RestoreOptions {
                     keeps_credentials: keep_credentials,
@@ -272,9 +268,10 @@ async fn prune(place: &str, keep: usize, is_across_clusters: bool) -> anyhow::Re
     let place = BackupLocation::open(place, false)?;
     let counting = if is_across_clusters { Counting::Together } else { Counting::PerCluster };
     let pruned = backup::prune(&place, keep, counting, now_ms()).await?;
-    if !is_across_clusters {
-        let effect = "The newest of each are kept, unless you count them together with --across-clusters.";
-        warn_if_shared(&place, effect).await?;
+    if !is_across_clusters && backup::cluster_names(&place).await?.len() > 1 {
+        println!(
+            "WARNING: this location has backups of several clusters. The newest of each are kept, unless you count them together with --across-clusters."
+        );
     }
     println!(
         "deleted {} backups and {} chunks; {} backups and {} chunks remain",
@@ -285,15 +282,6 @@ async fn prune(place: &str, keep: usize, is_across_clusters: bool) -> anyhow::Re
     );
     if pruned.objects_deleted + pruned.objects_kept > 0 {
         println!("deleted {} archive objects; {} remain", pruned.objects_deleted, pruned.objects_kept);
-    }
-    Ok(())
-}
-
-/// Only warns, because a location may hold the backups of a cluster that a new one has replaced.
-async fn warn_if_shared(place: &BackupLocation, effect: &str) -> anyhow::Result<()> {
-    let names: Vec<String> = backup::cluster_names(place).await?.iter().map(ToString::to_string).collect();
-    if names.len() > 1 {
-        println!("WARNING: this location has backups of several clusters ({}). {effect}", names.join(", "));
     }
     Ok(())
 }

@@ -68,23 +68,24 @@ impl Shop {
         Ok(Shop { cluster, site, owner: Agent { id, token } })
     }
 
-    /// Replaces the cluster with one that is restored from a new backup.
+    /// Replaces the cluster with a live one that is restored from a new backup.
     pub async fn restore(&mut self) -> anyhow::Result<()> {
         self.back_up().await?;
-        self.restore_with(&[]).await.map(drop)
+        self.restore_copy().await?;
+        harness::restored::promote(&self.cluster).await
     }
 
     pub async fn back_up(&self) -> anyhow::Result<String> {
         self.cluster.command(&["backup", "create", &backup_dir(&self.cluster)], "").await
     }
 
-    /// Replaces the cluster with one that is restored from its newest backup. Returns what the command printed.
-    pub async fn restore_with(&mut self, flags: &[&str]) -> anyhow::Result<String> {
+    /// Replaces the cluster with a copy that is restored from its newest backup. Returns what the command printed.
+    pub async fn restore_copy(&mut self) -> anyhow::Result<String> {
         let backups = backup_dir(&self.cluster);
         let mut restored = Cluster::empty(&NODE_ARGS[..2])?;
         let dir = restored.dir().join("restored");
         let restore = ["backup", "restore", &backups, "--data-dir", &dir.display().to_string(), "--keep-credentials"];
-        let printed = restored.offline(&[&restore[..], flags].concat(), "").await?;
+        let printed = restored.offline(&restore, "").await?;
         let number = restored.add_node(Some(dir.clone()))?;
         restored.run(number).await?;
         harness::restored::wait_for_voters(&restored, DEFAULT_TIMEOUT).await?;

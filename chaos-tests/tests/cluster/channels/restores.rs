@@ -59,7 +59,7 @@ async fn a_copy_sends_nothing_and_new_replies_get_new_ids() -> anyhow::Result<()
     }
 
     let old_ids = webhook_ids(&webhook, "after the backup").await?;
-    let printed = inbox.shop.restore_with(&["--copy"]).await?;
+    let printed = inbox.shop.restore_copy().await?;
     ensure!(printed.contains("shop: secrets of the channel feishu"), "{printed}");
     ensure!(printed.contains("Reset every webhook receiver"), "{printed}");
     ensure!(causes(&inbox.shop).await?.contains("shop: secrets of the channel feishu"));

@@ -44,7 +44,7 @@ fn failure(result: anyhow::Result<String>) -> anyhow::Result<String> {
 /// `archive` has the original's objects.
 async fn check_copy_needs_confirmation(cluster: &Cluster, backups: &str, archive: &str) -> anyhow::Result<()> {
     let dir = cluster.dir().join("copy").display().to_string();
-    let restore: [&str; 8] = ["backup", "restore", backups, "--copy", "--data-dir", &dir, "--archive", archive];
+    let restore: [&str; 7] = ["backup", "restore", backups, "--data-dir", &dir, "--archive", archive];
     let refusal = failure(cluster.offline(&restore, "").await)?;
     ensure!(refusal.contains("has objects of the original cluster"), "{refusal}");
     let printed = cluster.offline(&[&restore[..], &["--original-stopped"][..]].concat(), "").await?;

@@ -118,6 +118,7 @@ async fn restore(location: &str, id: &str, nodes: usize) -> anyhow::Result<Clust
         cluster.run(number).await?;
     }
     restored::wait_for_voters(&cluster, REPLICATION_TIMEOUT).await?;
+    restored::promote(&cluster).await?;
     Ok(cluster)
 }
 
@@ -174,6 +175,19 @@ async fn wait_until_quiet(cluster: &Cluster) -> anyhow::Result<()> {
         (since.elapsed() >= QUIET_PERIOD).then_some(())
     };
     wait::until("the shards stop changing", LOAD_TIMEOUT, is_quiet).await
+}
+
+/// `location` has the cluster's `newest` backup, and a newer one of another cluster.
+async fn check_cluster_must_be_named(cluster: &Cluster, location: &str, newest: &str) -> anyhow::Result<()> {
+    let target = cluster.dir().join("chosen").display().to_string();
+    let status = cluster.status(1).await?;
+    let name = status.raw["name"].as_str().context("no name")?;
+    let refusal = cluster.offline(&["backup", "restore", location, "--data-dir", &target], "").await;
+    let refusal = format!("{:#}", refusal.err().context("the restore chose a cluster")?);
+    ensure!(refusal.contains("several clusters") && refusal.contains(name), "{refusal}");
+    let printed = cluster.offline(&["backup", "restore", location, name, "--data-dir", &target], "").await?;
+    ensure!(printed.contains(&format!("restored {newest} ")), "{printed}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -239,6 +253,7 @@ async fn backups_are_incremental_and_damaged_chunks_are_detected() -> anyhow::Re
     ensure!(format!("{error:#}").contains("there is no backup 2027 at"), "{error:#}");
     let other = Cluster::start(1).await?;
     create(&other, &location, &[]).await?;
+    check_cluster_must_be_named(&cluster, &location, &third.id).await?;
     let pruned = cluster.offline(&["backup", "prune", &location, "--keep", "1"], "").await?;
     ensure!(pruned.contains("backups of several clusters"), "{pruned}");
     let listed = cluster.offline(&["backup", "list", &location], "").await?;

@@ -268,7 +268,7 @@ async fn promotion_takes_over_the_archive_of_the_original() -> anyhow::Result<()
     desk.cluster.command(&["backup", "create", &location], "").await?;
     desk.cluster = Cluster::empty(&["--retention-day-s", "2", "--archive", &archive, KEY_FILE, &key_file])?;
     let restore = ["backup", "restore", &location, "--keep-credentials", "--data-dir", &restored, KEY_FILE, &key_file];
-    desk.cluster.offline(&restore, "").await?;
+    desk.cluster.offline(&[&restore[..], &["--copy=false"]].concat(), "").await?;
     desk.cluster.add_node(Some(restored.into()))?;
     desk.cluster.run(1).await?;
 

@@ -29,7 +29,7 @@ pub async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<Pat
     listed.await
 }
 
-/// Restores the newest backup. Returns the running cluster and what the command printed.
+/// Restores the newest backup. Returns the promoted cluster and what the command printed.
 pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster, String)> {
     let mut cluster = Cluster::empty(&[])?;
     let dir = cluster.dir().join("restored");
@@ -41,6 +41,7 @@ pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster,
     let number = cluster.add_node(Some(dir))?;
     cluster.run(number).await?;
     harness::restored::wait_for_voters(&cluster, DEFAULT_TIMEOUT).await?;
+    harness::restored::promote(&cluster).await?;
     Ok((cluster, printed))
 }
 

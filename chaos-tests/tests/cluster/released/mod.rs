@@ -212,7 +212,9 @@ async fn restore_into(cluster: Cluster, backups: &Path) -> anyhow::Result<Cluste
     let key_flag = cluster.args.chunks(2).find(|flag| flag[0] == "--encryption-key-file");
     args.extend(key_flag.into_iter().flatten().map(String::as_str));
     cluster.offline(&args, "").await?;
-    run(cluster).await
+    let cluster = run(cluster).await?;
+    harness::restored::promote(&cluster).await?;
+    Ok(cluster)
 }
 
 /// Checks that all data of a release is present, and that the credentials that it issued are valid.

@@ -47,7 +47,7 @@ capabilities:
 
 {{/* The arguments of `everdesk backup restore` that follow the location. Takes the `restore` values. */}}
 {{- define "everdesk.restoreArgs" -}}
-{{- $copy := eq (toString .copy) "false" | ternary "" "--copy" -}}
+{{- $copy := eq (toString .copy) "false" | ternary "--copy=false" "--copy" -}}
 {{- concat (list .id $copy) (.extraArgs | default list) | compact | join " " -}}
 {{- end }}
 

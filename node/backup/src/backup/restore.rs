@@ -13,7 +13,7 @@ use cluster::meta::{MetaState, NewClusterParams};
 use cluster::offline::{ClusterBuilder, ErasureOutcome, OfflineError, RestoreSummary};
 use futures_util::StreamExt;
 use node_base::setup_link;
-use proto::ids::{META_SHARD, SessionId};
+use proto::ids::{ClusterId, META_SHARD, SessionId};
 use proto::log::command::Target;
 use proto::peer::LogPoint;
 use std::path::Path;
@@ -38,18 +38,38 @@ pub struct Restored {
     pub objects: RestoredObjects,
 }
 
-/// Reads the manifest of the backup `id`, or of the newest one.
+/// Reads the manifest of the backup to restore. `id` names a backup, or the cluster whose newest backup is wanted.
 /// # Errors
-/// `Damaged`, `Location`.
+/// `Invalid`: there is no `id`, and the location has backups of several clusters. `Damaged`, `Location`.
 pub async fn find(place: &BackupLocation, id: Option<&str>) -> Result<Manifest, BackupError> {
-    let id = match id {
-        Some(id) => id.to_owned(),
-        None => manifest::ids(place)
-            .await?
-            .pop()
-            .ok_or_else(|| BackupError::Damaged(format!("there is no backup at {}", place.text())))?,
+    let cluster = match id.map(|id| (id, id.parse::<ClusterId>())) {
+        Some((_, Ok(cluster))) => Some(cluster),
+        Some((id, Err(_))) => return Manifest::read(place, id).await,
+        None => only_cluster(place).await?,
     };
-    Manifest::read(place, &id).await
+    for id in manifest::ids(place).await?.iter().rev() {
+        // A damaged manifest is an error, because skipping it could silently restore older data.
+        let manifest = Manifest::read(place, id).await?;
+        if cluster.is_none_or(|name| name == manifest.name) {
+            return Ok(manifest);
+        }
+    }
+    let of_cluster = cluster.map(|name| format!(" of cluster {name}")).unwrap_or_default();
+    Err(BackupError::Damaged(format!("there is no backup{of_cluster} at {}", place.text())))
+}
+
+/// The cluster that made the backups at the location, or `None` if none of them is readable.
+async fn only_cluster(place: &BackupLocation) -> Result<Option<ClusterId>, BackupError> {
+    let names = manifest::cluster_names(place).await?;
+    if names.len() > 1 {
+        let names: Vec<String> = names.iter().map(ToString::to_string).collect();
+        return Err(BackupError::Invalid(format!(
+            "this location has backups of several clusters ({}): add the ID of a cluster or of a backup from \
+             `everdesk backup list`",
+            names.join(", ")
+        )));
+    }
+    Ok(names.first().copied())
 }
 
 /// Creates a cluster of one node in `dir` from a backup. This uses blocking calls, so do not run it on a node's own
