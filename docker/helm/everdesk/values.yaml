@@ -115,7 +115,7 @@ networkPolicy:
 monitoring:
   # Adds prometheus.io/* annotations to the pods.
   annotations: true
-  # Networks that may read /metrics, e.g. [10.42.0.0/16]. If empty, anyone who can reach the pods may, including through the ingress.
+  # Networks that may read /metrics, e.g. [10.42.0.0/16]. If empty, private addresses may, but not through the ingress.
   allowedNetworks: []
   # Creates a ServiceMonitor and the alert rules for the Prometheus Operator.
   operator: false

@@ -30,7 +30,7 @@ pub struct App {
     /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
     pub verified_password_hash: Mutex<Option<TokenHash>>,
     pub metrics: Arc<node_base::telemetry::metric_recorder::Recorder>,
-    /// Networks that may read the metrics on the client listener. If empty, anyone may.
+    /// Networks that may read the metrics on the client listener. If empty, private addresses may, without a proxy.
     pub metrics_allow: Vec<ipnet::IpNet>,
     pub gauges: crate::health::gauges::GaugeCache,
     /// Hash of this node's own admin token, which is in its data directory.

@@ -145,8 +145,8 @@ pub struct Config {
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,
-    /// Networks that may read /metrics on the client address, e.g. 10.0.0.0/8. Default: all networks. On the admin address, any valid token can
-    /// read it.
+    /// Networks that may read /metrics on the client address, e.g. 10.0.0.0/8. Default: private addresses that connect without a proxy. On the admin
+    /// address, any valid token can read it.
     #[arg(long, env = "EVERDESK_METRICS_ALLOW", help_heading = "Security", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub metrics_allow: Vec<ipnet::IpNet>,
     /// Maximum number of chat connections from one client address to this node. Set --trusted-proxy, or all visitors behind a proxy count as one address.

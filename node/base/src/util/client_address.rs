@@ -21,9 +21,9 @@ pub fn of_head(head: &RequestHead, trusted: &[IpNet]) -> Option<IpAddr> {
     Some(first_untrusted(head.peer_addr?.ip(), &hops, trusted))
 }
 
-/// Whether the request has an `X-Forwarded-For` header.
+/// Whether the request has a header in which a proxy names its client.
 pub fn is_forwarded(request: &HttpRequest) -> bool {
-    request.headers().contains_key(FORWARDED)
+    [FORWARDED, "forwarded", "x-real-ip"].into_iter().any(|name| request.headers().contains_key(name))
 }
 
 /// Returns the part of an address that limits apply to. For IPv6 this is the /64, because each subscriber has at least

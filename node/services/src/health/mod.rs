@@ -17,7 +17,6 @@ use node_base::http::refusal::{refuse, retry_after};
 use node_base::http::scheme::is_https;
 use node_base::util::client_address;
 use proto::client::ErrorCode;
-use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
 /// The retry delay that is returned while the node is not ready, in milliseconds.
@@ -59,24 +58,28 @@ pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
     HttpResponse::ServiceUnavailable().insert_header(retry_after(RETRY_AFTER_MS)).json(body)
 }
 
-/// `GET /metrics` on the client listener. It is open to anyone, or only to the networks that the operator listed.
+/// `GET /metrics` on the client listener.
 /// The HTTPS listener faces the internet, so it serves metrics only to listed networks.
 pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
     if app.metrics_allow.is_empty() && is_https(&request) {
         return refuse(ErrorCode::NotFound, "no such path");
     }
-    let peer = request.peer_addr().map(|address| address.ip().to_canonical());
-    let address = client_address::of(&request, &app.trusted_proxies);
-    // Behind a proxy that is not configured as trusted, the caller's real address is unknown.
-    let is_hidden = address == peer && client_address::is_forwarded(&request);
-    if !can_read_metrics(&app.metrics_allow, address.filter(|_| !is_hidden)) {
-        return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
+    if !can_read_metrics(&request, &app.metrics_allow, &app.trusted_proxies) {
+        return refuse(ErrorCode::Forbidden, "your network may not read the metrics: add it to --metrics-allow");
     }
     render_metrics(app).await
 }
 
-fn can_read_metrics(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
-    allowed.is_empty() || address.is_some_and(|address| allowed.iter().any(|network| network.contains(&address)))
+/// Without `allowed` networks, only direct connections from private addresses may read the metrics.
+fn can_read_metrics(request: &HttpRequest, allowed: &[IpNet], trusted_proxies: &[IpNet]) -> bool {
+    let Some(address) = client_address::of(request, trusted_proxies) else { return false };
+    let is_forwarded = client_address::is_forwarded(request);
+    if allowed.is_empty() {
+        return !is_forwarded && client_address::public_network(address).is_none();
+    }
+    // Behind a proxy that is not configured as trusted, the caller's real address is unknown.
+    let is_hidden = is_forwarded && request.peer_addr().is_some_and(|peer| peer.ip().to_canonical() == address);
+    !is_hidden && allowed.iter().any(|network| network.contains(&address))
 }
 
 /// All metrics, in the Prometheus text format.
@@ -90,13 +93,40 @@ pub async fn render_metrics(app: Data<App>) -> HttpResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use actix_web::test::TestRequest;
+    use std::net::SocketAddr;
+
+    const PROXY: &str = "10.0.0.1";
+
+    fn can_read(allowed: &[IpNet], peer: &str, header: Option<(&'static str, &'static str)>) -> bool {
+        let mut request = TestRequest::default().peer_addr(SocketAddr::new(peer.parse().unwrap(), 4711));
+        if let Some(header) = header {
+            request = request.insert_header(header);
+        }
+        can_read_metrics(&request.to_http_request(), allowed, &[IpNet::new(PROXY.parse().unwrap(), 32).unwrap()])
+    }
 
     #[test]
-    fn metrics_are_open_to_all_or_only_to_listed_networks() {
-        let address = |text: &str| text.parse().ok();
-        assert!(can_read_metrics(&[], address("198.51.100.7")) && can_read_metrics(&[], None));
-        let allowed = ["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
-        assert!(can_read_metrics(&allowed, address("10.1.2.3")) && can_read_metrics(&allowed, address("fd00::7")));
-        assert!(!can_read_metrics(&allowed, address("198.51.100.7")) && !can_read_metrics(&allowed, None));
+    fn metrics_refuse_public_and_forwarded_clients_by_default() {
+        for peer in ["127.0.0.1", "::1", PROXY, "192.168.1.2", "100.64.0.3", "fd00::7", "::ffff:10.1.2.3"] {
+            assert!(can_read(&[], peer, None), "{peer}");
+            for header in
+                [("x-forwarded-for", "10.1.2.3"), ("forwarded", "for=198.51.100.7"), ("x-real-ip", "198.51.100.7")]
+            {
+                assert!(!can_read(&[], peer, Some(header)), "{peer} {header:?}");
+            }
+        }
+        for peer in ["198.51.100.7", "2001:db8::1", "::ffff:198.51.100.7"] {
+            assert!(!can_read(&[], peer, None), "{peer}");
+        }
+    }
+
+    #[test]
+    fn listed_networks_replace_the_default() {
+        let allowed = ["10.0.0.0/8".parse().unwrap(), "198.51.100.0/24".parse().unwrap()];
+        assert!(can_read(&allowed, "198.51.100.7", None) && !can_read(&allowed, "192.168.1.2", None));
+        assert!(can_read(&allowed, PROXY, Some(("x-forwarded-for", "198.51.100.7"))));
+        assert!(!can_read(&allowed, PROXY, Some(("x-forwarded-for", "203.0.113.7"))));
+        assert!(!can_read(&allowed, "10.0.0.2", Some(("x-forwarded-for", "198.51.100.7"))), "the proxy is not trusted");
     }
 }

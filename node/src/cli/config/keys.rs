@@ -66,7 +66,7 @@ impl Key {
                 Ok(if *is_on { vec![format!("--{}", self.name)] } else { Vec::new() })
             }
             DeValue::Array(_) if !self.is_list() => Err("takes one value, not a list".into()),
-            // `metrics-allow = []` looks like "no network", but the flag's default is all networks.
+            // `metrics-allow = []` looks like "no network", but the flag's default is the private networks.
             DeValue::Array(items) if items.is_empty() => {
                 Err("is an empty list: add a value, or remove the line to use the default".into())
             }
