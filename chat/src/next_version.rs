@@ -1,5 +1,5 @@
 //! A command and a row field that simulate the next release in upgrade tests. They are not part of a released build.
-//! Invariant: neither is written before version 7 is active.
+//! Invariant: neither is written before that release's version is active.
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Reply};
@@ -8,10 +8,10 @@ use crate::state::rows::{Rows, SessionRow};
 use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::SessionId;
-use proto::version::Versions;
+use proto::version::{VERSION_MAX, Versions};
 
 /// The version that introduces this command and field.
-const VERSION: u16 = 7;
+const VERSION: u16 = VERSION_MAX;
 
 /// A session's row with an additional field.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -23,7 +23,7 @@ pub(crate) struct TalliedRow {
 proto::frozen!(TalliedRow = 240);
 
 impl Shard {
-    /// Returns up to `max` cached sessions that can be tallied. Returns none before version 7.
+    /// Returns up to `max` cached sessions that can be tallied. Returns none before that version.
     pub fn to_tally(&self, max: usize) -> Vec<SessionId> {
         if self.work.version < VERSION {
             return Vec::new();

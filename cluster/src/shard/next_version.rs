@@ -1,6 +1,6 @@
 //! Simulates a feature of the next release for upgrade tests: it counts sessions and notifies the other nodes. It is
 //! not part of a shipped build.
-//! Invariant: it sends no message before version 7 is active for the shard.
+//! Invariant: it sends no message before the next release's version is active for the shard.
 
 use super::Shard;
 use crate::router::Router;

@@ -312,7 +312,7 @@ impl Command {
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
-            Command::Tally { .. } => 7,
+            Command::Tally { .. } => crate::version::VERSION_MAX,
             Command::Ownership { .. } | Command::LeftChat { .. } => Feature::Ownership.since(),
             Command::CloseIfRead { .. } => Feature::Turns.since(),
             Command::MergeTicket { .. } | Command::LinkTicket { .. } => Feature::TicketMoves.since(),
