@@ -266,6 +266,8 @@ features! {
     /// A session recognizes replies to the emails that went to its previous address.
     FormerEmailKey = 6,
 
+    /// An LLM's settings can turn masking off.
+    LlmMask = 7,
 }
 
 /// The versions that a build supports, both ends included.

@@ -205,7 +205,7 @@ impl Bots {
     ) -> Result<Reply, LlmError> {
         shedding::admit(Work::Llm)
             .map_err(|_| LlmError::Limit("LLM calls are paused while the server is overloaded"))?;
-        let LlmSettings { format, url, model, daily_tokens, extra, .. } = llm.settings.clone();
+        let LlmSettings { format, url, model, daily_tokens, mask, extra, .. } = llm.settings.clone();
         // This also loads today's token count.
         self.base_of(site).await;
         if daily_tokens > 0 && site.tokens_today(&llm.name) >= daily_tokens {
@@ -214,7 +214,7 @@ impl Bots {
         let (Ok(_site_permit), Ok(_node_permit)) = (site.llm_calls.try_acquire(), self.llm_calls.try_acquire()) else {
             return Err(LlmError::Limit("too many LLM requests are in progress: try again in a moment"));
         };
-        let (id, mask) = ((url.clone(), model.clone()), !egress::is_private(&url).await);
+        let id = (url.clone(), model.clone());
         let plain = site.llms_without_schema.lock().contains(&id);
         let mut endpoint =
             Endpoint { format, url, model, key: llm.key.clone(), mask, plain, extra, source_halvings: 0 };
@@ -223,7 +223,7 @@ impl Bots {
         let mut first_failure = None;
         loop {
             let (mut request, call) = make(&endpoint)?;
-            // Text for a private address is not masked, so it must not follow a redirect either.
+            // Unmasked text must not follow a redirect to another host.
             if endpoint.key.is_empty() && endpoint.mask {
                 request = host::without_secret(request);
             }

@@ -300,6 +300,8 @@ pub struct LlmSettings {
     pub daily_tokens: u64,
     /// Lets agents use this LLM to draft, rewrite, summarize and translate.
     pub assist: bool,
+    /// Replaces card numbers, ID numbers, phone numbers and email addresses with placeholders. Default: true.
+    pub mask: bool,
     /// Fields that are added to each request, such as `reasoning_effort` or Dify's `inputs`. Null removes a field.
     /// Up to 4 KiB. It is replaced as a whole, and omitted from responses if empty.
     // Released nodes cannot read settings with this field.
@@ -311,7 +313,19 @@ pub struct LlmSettings {
 impl Default for LlmSettings {
     fn default() -> LlmSettings {
         let (url, model, extra) = (String::new(), String::new(), Map::new());
-        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false, extra }
+        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false, mask: true, extra }
+    }
+}
+
+impl LlmSettings {
+    /// The JSON to store. It omits the default of `mask`, so that it is readable before `Feature::LlmMask`.
+    pub fn to_stored(&self) -> String {
+        let mut fields: Map<String, Value> =
+            serde_json::to_value(self).and_then(serde_json::from_value).expect("settings are a plain object");
+        if self.mask {
+            fields.remove("mask");
+        }
+        Value::Object(fields).to_string()
     }
 }
 
@@ -339,6 +353,15 @@ mod tests {
         let stored = bot(json!({ "llm_decides": true, "source_links": false })).unwrap().json;
         let changed = Bot::parse("shop", &stored).unwrap();
         assert!(changed.settings().llm_decides && !changed.settings().source_links);
+    }
+
+    #[test]
+    fn llm_masks_unless_its_stored_settings_turn_that_off() {
+        for mask in [true, false] {
+            let stored = LlmSettings { mask, ..LlmSettings::default() }.to_stored();
+            assert_eq!(stored.contains("mask"), !mask, "{stored}");
+            assert_eq!(serde_json::from_str::<LlmSettings>(&stored).unwrap().mask, mask);
+        }
     }
 
     #[test]

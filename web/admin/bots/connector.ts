@@ -19,6 +19,7 @@ export const connectorDraftOf = (connector: Connector | null) => ({
   /** Empty for no limit. */
   dailyTokens: String(connector?.daily_tokens || ''),
   assist: connector?.assist ?? false,
+  mask: connector?.mask ?? true,
   /** A JSON object, or empty. */
   extra: connector?.extra ? JSON.stringify(connector.extra, null, 2) : '',
   /** Empty to keep the saved key, which the API never returns. */
@@ -39,7 +40,7 @@ export function parseExtra(text: string): object | null {
 }
 
 export function connectorBody(draft: ConnectorDraft) {
-  const { on, format, url, model, dailyTokens, assist, extra, key, removesKey } = draft
+  const { on, format, url, model, dailyTokens, assist, mask, extra, key, removesKey } = draft
   return {
     kind: 'llm',
     on,
@@ -48,6 +49,7 @@ export function connectorBody(draft: ConnectorDraft) {
     model: format === 'dify' ? '' : model.trim(),
     daily_tokens: Number(dailyTokens),
     assist,
+    mask,
     extra: parseExtra(extra),
     ...((key.trim() || removesKey) && { key: key.trim() }),
   }

@@ -125,6 +125,7 @@ export function LlmSheet({
         isOn={draft.assist}
         onSwitch={assist => change({ assist })}
       />
+      <Switch label={t('llm.mask')} hint={t('llm.mask_hint')} isOn={draft.mask} onSwitch={mask => change({ mask })} />
       <Switch label={t('bots.enabled')} isOn={draft.on} onSwitch={on => change({ on })} />
     </Sheet>
   )

@@ -147,7 +147,7 @@ export const botReport: BotReport = {
   ],
 }
 
-const llm = { kind: 'llm', on: true, assist: false, has_key: true, last_error: null } as const
+const llm = { kind: 'llm', on: true, assist: false, mask: true, has_key: true, last_error: null } as const
 
 export const connectors: readonly Connector[] = [
   {

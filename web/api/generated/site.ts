@@ -629,6 +629,7 @@ export interface components {
             readonly daily_tokens?: number;
             readonly extra?: components["schemas"]["ConnectorBody_extra"];
             readonly format?: components["schemas"]["LlmFormat"];
+            readonly mask?: boolean;
             readonly model?: string;
             readonly on?: boolean;
             readonly url?: string;
@@ -653,6 +654,7 @@ export interface components {
                 readonly [key: string]: unknown;
             };
             readonly format?: components["schemas"]["LlmFormat"];
+            readonly mask?: boolean;
             readonly model?: string;
             readonly on?: boolean;
             readonly url?: string;
@@ -1398,6 +1400,7 @@ export interface components {
                 readonly [key: string]: unknown;
             };
             readonly format?: components["schemas"]["LlmFormat"];
+            readonly mask?: boolean;
             readonly model?: string;
             readonly on?: boolean;
             readonly url?: string;

@@ -535,6 +535,9 @@ export const adminBotsEn = {
     'Providers charge by the token. When the budget is used up, the LLM is skipped until midnight UTC. Leave blank for no limit.',
   'llm.assist': 'Agent assist',
   'llm.assist_hint': 'Agents can use this LLM to draft, rewrite, summarize, and translate.',
+  'llm.mask': 'Mask personal data',
+  'llm.mask_hint':
+    'The LLM receives placeholders instead of card numbers, ID numbers, phone numbers, and email addresses. Turn this off only for a model that you host yourself.',
   'llm.budget_spent': 'Budget used up',
   'llm.tokens': { one: '{n} token used today', other: '{n} tokens used today' },
   'llm.tokens_of': '{n} of {budget} tokens used today',

@@ -486,6 +486,8 @@ export const adminBotsZhCN: Readonly<Record<keyof typeof adminBotsEn, Word>> = {
   'llm.budget_hint': '服务商按 Token 计费。达到上限后，在 UTC 零点前不再调用大模型。留空则不限',
   'llm.assist': '客服 AI 助手',
   'llm.assist_hint': '客服可以用此大模型起草、润色、总结和翻译',
+  'llm.mask': '个人信息脱敏',
+  'llm.mask_hint': '银行卡号、证件号、电话号码和邮箱地址会替换为占位符后再发给大模型。仅在使用自行部署的模型时关闭',
   'llm.budget_spent': '已达上限',
   'llm.tokens': '今日已用 {n} Token',
   'llm.tokens_of': '今日已用 {n} / {budget} Token',

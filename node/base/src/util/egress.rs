@@ -430,20 +430,6 @@ pub async fn read_body(mut received: reqwest::Response, bytes_max: usize) -> Res
     Ok(response)
 }
 
-/// Whether all addresses of a URL's host are outside the internet, and so in the operator's own networks.
-pub async fn is_private(url: &str) -> bool {
-    let addresses: Vec<IpAddr> = match Url::parse(url).as_ref().ok().and_then(Url::host) {
-        Some(Host::Ipv4(address)) => vec![address.into()],
-        Some(Host::Ipv6(address)) => vec![address.into()],
-        Some(Host::Domain(name)) => {
-            let found = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::lookup_host((name, 0))).await;
-            found.into_iter().flatten().flatten().map(|address| address.ip()).collect()
-        }
-        None => Vec::new(),
-    };
-    !addresses.is_empty() && addresses.into_iter().all(|address| !is_public(plain(address)))
-}
-
 /// The retry delay that a busy receiver requests in `Retry-After`, as seconds or a date. Source: RFC 9110, section
 /// 10.2.3.
 fn retry_after_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Duration {

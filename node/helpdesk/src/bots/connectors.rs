@@ -147,6 +147,9 @@ async fn set(
     if !settings.extra.is_empty() {
         app.cluster.require(Feature::LlmExtra).map_err(Problem::refused)?;
     }
+    if !settings.mask {
+        app.cluster.require(Feature::LlmMask).map_err(Problem::refused)?;
+    }
     (settings.url, settings.model) = (settings.url.trim().to_owned(), settings.model.trim().to_owned());
     let url = Url::parse(&settings.url)
         .map_err(|_| Problem::refused("url must be a complete URL, such as https://llm.example.com/v1"))?;
@@ -165,7 +168,7 @@ async fn set(
     let endpoint = Endpoint { format, url, model, key: llm.key.clone(), extra, ..Endpoint::default() };
     Call::ping(&endpoint).map_err(|error| Problem::refused(error.to_string()))?;
     let key = ConnectorKey { site, kind: ConnectorKind::Llm, name: llm.name.clone() };
-    let settings = serde_json::to_string(&llm.settings).expect("settings are plain data");
+    let settings = llm.settings.to_stored();
     let secret = new_key.map(|key| SecretBytes(key.into_bytes()));
     change_connector(&app, MetaCommand::PutConnector { key, settings, secret }).await?;
     // The settings are saved, so a desk without a leader only leaves an old error on display.
