@@ -48,7 +48,8 @@ pub const INPUTS: [(&str, MakeInput); 12] = [
             "application/wasm",
             &wat::parse_str(INFINITE_LOOP_PLUGIN)?,
         );
-        let settings = by.json("PUT /v1/plugins/loop", &by.agent, &json!({ "filter": true, "events": ["note"] }));
+        let settings = json!({ "filter": true, "on_filter_error": "pass", "events": ["note"] });
+        let settings = by.json("PUT /v1/plugins/loop", &by.agent, &settings);
         let route = format!("POST /v1/conversations/{}/events", by.session);
         let note = by.json(&route, &by.agent, &json!({ "note": { "text": "hello" } }));
         let remove = by.request("DELETE /v1/plugins/loop", &by.agent, "text/plain", b"");

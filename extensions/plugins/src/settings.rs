@@ -30,7 +30,7 @@ pub struct Settings {
     pub give_up_s: u32,
 }
 
-/// What happens to a message if the filter fails.
+/// What happens to a message if the filter fails. Default: `reject`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum OnFilterError {
@@ -44,7 +44,7 @@ impl Default for Settings {
             on: true,
             events: Vec::new(),
             filter: false,
-            on_filter_error: OnFilterError::Pass,
+            on_filter_error: OnFilterError::Reject,
             hosts: Vec::new(),
             config: BTreeMap::new(),
             give_up_s: 86_400,

@@ -108,7 +108,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
         <SelectField
           label={t('plugin.on_error')}
           value={draft.on_filter_error}
-          options={(['pass', 'reject'] as const).map(choice => [choice, t(`plugin.${choice}`)] as const)}
+          options={(['reject', 'pass'] as const).map(choice => [choice, t(`plugin.${choice}`)] as const)}
           onPick={on_filter_error => change({ on_filter_error })}
         />
       )}

@@ -31,7 +31,7 @@ export const draftOf = (plugin: Plugin | null) => ({
   name: plugin?.name ?? '',
   events: (plugin?.events ?? []) as readonly string[],
   filter: plugin?.filter ?? false,
-  on_filter_error: plugin?.on_filter_error ?? 'pass',
+  on_filter_error: plugin?.on_filter_error ?? 'reject',
   hosts: plugin?.hosts.join(', ') ?? '',
   config: Object.entries(plugin?.config ?? {}).map(([name, value]): Pair => ({ name, value })),
   secrets: (plugin?.secrets ?? []).map((name): Pair => ({ name, value: '', isSaved: true })),

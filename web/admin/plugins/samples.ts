@@ -14,7 +14,7 @@ export const SAMPLES: readonly Sample[] = [
   {
     name: 'card-filter',
     url: new URL('../../../extensions/plugins/samples/card-filter.wasm', import.meta.url),
-    settings: { filter: true, on_filter_error: 'reject' },
+    settings: { filter: true },
   },
   {
     name: 'order-lookup',

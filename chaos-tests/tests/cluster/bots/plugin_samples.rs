@@ -35,7 +35,7 @@ async fn order_lookup_answers_from_the_shops_api() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn card_filter_masks_numbers_in_messages_of_any_length() -> anyhow::Result<()> {
     let shop = Shop::start(1).await?;
-    install(&shop, "card-filter", json!({ "on": true, "filter": true, "on_filter_error": "reject" })).await?;
+    install(&shop, "card-filter", json!({ "on": true, "filter": true })).await?;
     let stored = async |text: &str| {
         let visitor = shop.visitor().await?;
         visitor.send(text).await?;

@@ -136,7 +136,8 @@ async fn endless_plugin_blocks_no_other_work() -> anyhow::Result<()> {
     let broken =
         [("endless", ENDLESS, "out of fuel"), ("greedy", GREEDY, "16 MiB"), ("crashing", "unreachable", "crashed")];
     for (name, handle, _) in broken {
-        shop.add_plugin(name, module(handle, &[])?, json!({ "events": ["message"], "filter": true })).await?;
+        let settings = json!({ "events": ["message"], "filter": true, "on_filter_error": "pass" });
+        shop.add_plugin(name, module(handle, &[])?, settings).await?;
     }
     for _ in 0..3 {
         shop.visitor().await?.send("Hello").await?;
@@ -176,7 +177,7 @@ async fn retried_send_gets_the_first_result_of_the_filter() -> anyhow::Result<()
     let retry = send("masked").await?;
     ensure!(retry["ack"]["dup"] == true && retry["ack"]["text"] == "****", "{retry}");
 
-    shop.add_plugin("risk", module(ENDLESS, &[])?, json!({ "on_filter_error": "reject" })).await?;
+    shop.add_plugin("risk", module(ENDLESS, &[])?, json!({})).await?;
     ensure!(send("failed").await?["error"]["code"] == "forbidden");
     ensure!(send("masked").await?["ack"]["dup"] == true);
     shop.put("/v1/plugins/risk", json!({ "on_filter_error": "pass" })).await?;

@@ -334,7 +334,7 @@ async fn turn_on(inbox: &Inbox, rule: Rule) -> anyhow::Result<()> {
         Rule::LowDisk => return fill_disk(inbox).await,
         Rule::SlaAndWebhooks | Rule::Blocklist | Rule::EndToEnd => return Ok(()),
     }
-    let settings = json!({ "on": true, "filter": true, "on_filter_error": "reject" });
+    let settings = json!({ "on": true, "filter": true });
     inbox.shop.put("/v1/plugins/card-filter", settings).await.map(drop)
 }
 
