@@ -23,7 +23,7 @@ pub enum KnowledgeCommand {
 
 #[derive(Debug, clap::Args)]
 pub struct ImportArgs {
-    /// The file to import. Entries with the same name are replaced, and others stay.
+    /// The file to import. Entries with the same name are updated, and others stay.
     file: PathBuf,
     /// Client address of a node.
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:8080")]
@@ -37,12 +37,15 @@ pub struct ImportArgs {
     /// Show what would be imported, without changing anything.
     #[arg(long)]
     dry_run: bool,
-    /// Keep edits, and what the file has no column for, instead of replacing entries.
+    /// Keep edits, and what the file has no column for, instead of replacing entries. This is the default.
     #[arg(long)]
     merge: bool,
-    /// Make a heading that is not a question the phrasing of its section.
-    #[arg(long)]
-    headings: bool,
+    /// Overwrite entries with the same name, including their edits.
+    #[arg(long, conflicts_with = "merge")]
+    replace: bool,
+    /// Whether a heading that is not a question becomes the phrasing of its section. Default: true.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    headings: Option<bool>,
     /// The document's web address, against which relative links are resolved.
     #[arg(long, value_name = "URL")]
     base_url: Option<String>,
@@ -65,7 +68,7 @@ pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
 }
 
 fn import(
-    ImportArgs { file, url, api_key, bot, dry_run, merge, headings, base_url, visibility }: ImportArgs,
+    ImportArgs { file, url, api_key, bot, dry_run, merge, replace, headings, base_url, visibility }: ImportArgs,
 ) -> anyhow::Result<()> {
     let (mut bytes, bytes_max) = (Vec::new(), knowledge::FILE_BYTES_MAX as u64);
     let read = std::fs::File::open(&file).and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes));
@@ -80,7 +83,8 @@ fn import(
         .extend_pairs(bot.map(|bot| ("bot", bot)))
         .extend_pairs(visibility.map(|visibility| ("visibility", visibility)))
         .extend_pairs(merge.then_some(("mode", "merge")))
-        .extend_pairs(headings.then_some(("headings", "true")))
+        .extend_pairs(replace.then_some(("mode", "replace")))
+        .extend_pairs(headings.map(|headings| ("headings", headings.to_string())))
         .extend_pairs(base_url.map(|base_url| ("base_url", base_url)));
     let request = super::call::http_agent(Some(IMPORT_TIMEOUT)).put(url.as_str());
     let request = request.header("authorization", format!("Bearer {}", api_key.trim()));

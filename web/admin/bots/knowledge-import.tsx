@@ -41,8 +41,8 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
     const query = new URLSearchParams({
       file: chosen.name,
       dry_run: String(isDryRun),
-      mode: replaces ? 'replace' : 'merge',
-      headings: String(headings),
+      ...(replaces && { mode: 'replace' }),
+      ...(!headings && { headings: 'false' }),
       ...(bot && { bot }),
       ...(visibility && { visibility }),
       ...(baseUrl && { base_url: baseUrl }),

@@ -77,7 +77,7 @@ async fn entry_for_agents_reaches_no_visitor_or_llm() -> anyhow::Result<()> {
     let (shop, llm) = Shop::with_llm().await?;
     let file = format!("Title,Question,Answer\nDiscount,{QUESTION},Use the code {SECRET}\n");
     // A later import that names no visibility must keep it.
-    for query in ["&visibility=agents", "", "&mode=merge"] {
+    for query in ["&visibility=agents", "", "&mode=replace"] {
         let imported = shop.upload(&format!("/v1/knowledge?file=a.csv{query}"), file.as_bytes()).await?;
         ensure!(json_of(&imported)?["preview"][0]["agents_only"] == true, "{query}: {}", imported.text());
     }

@@ -12,7 +12,7 @@ async fn import_works_over_http_and_command_line() -> anyhow::Result<()> {
     let table = "\u{feff}Title;Question;Answer\r\nGift wrap;Do you wrap gifts?;Yes, for free.\r\nhours;When are you open?;Always.\r\n";
     for (is_dry_run, total) in [(true, 3), (false, 4)] {
         let result = json_of(
-            &shop.upload(&format!("/v1/knowledge?file=faq.csv&dry_run={is_dry_run}"), table.as_bytes()).await?,
+            &shop.upload(&format!("/v1/knowledge?file=faq.csv&mode=replace&dry_run={is_dry_run}"), table.as_bytes()).await?,
         )?;
         ensure!(result["entries"] == 2 && result["added"] == 1 && result["changed"] == 1, "{result}");
         ensure!(shop.get("/v1/knowledge").await?["total"] == total);
@@ -31,6 +31,8 @@ async fn import_works_over_http_and_command_line() -> anyhow::Result<()> {
         "# FAQ\n\n## 可以开发票吗？\n\n可以，下单时填写抬头。\n\n## Do you ship to Norway?\n\nYes, in **5 days**.\n";
     let printed = import("faq.md", document.as_bytes()).await?;
     ensure!(printed.contains("2 new"), "{printed}");
+    let preview = json_of(&shop.upload("/v1/knowledge?file=a.md&dry_run=true", b"# Warranty\nTwo years.").await?)?;
+    ensure!(preview["preview"][0]["questions"] == json!(["Warranty"]), "{preview}");
     shop.wait_for_training().await?;
     for (question, answer) in [
         ("Do you wrap gifts?", "Yes, for free."),
@@ -39,6 +41,14 @@ async fn import_works_over_http_and_command_line() -> anyhow::Result<()> {
     ] {
         shop.ask_first(question).await?.expect_answer("knowledge", answer)?;
     }
+
+    // A corrected sheet changes the answer, and keeps every edit.
+    let edited = json!({ "questions": ["Do you wrap gifts?", "Gift paper?"], "answer": "Yes, for free.", "on": false, "bots": ["helper"] });
+    shop.put("/v1/knowledge/Gift%20wrap", edited.clone()).await?;
+    import("faq.csv", table.replace("for free", "for $2").as_bytes()).await?;
+    let merged = shop.get("/v1/knowledge/Gift%20wrap").await?;
+    let is_kept = ["questions", "on", "bots"].iter().all(|field| merged[*field] == edited[*field]);
+    ensure!(is_kept && merged["answer"] == "Yes, for $2.", "{merged}");
 
     let rows: String = (0..10_001).map(|number| format!("Where is shop {number}?,In street {number}.\n")).collect();
     for (name, bytes, status, cause) in [

@@ -141,7 +141,7 @@ async fn entries_follow_a_website_and_keep_edits() -> anyhow::Result<()> {
     ensure!(preview["preview"]["entries"][0]["questions"] == json!(["Shipping"]), "{preview}");
     ensure!(shop.get("/v1/knowledge-sources").await?["sources"] == json!([]));
 
-    let path = "/v1/knowledge?file=faq.csv&mode=merge";
+    let path = "/v1/knowledge?file=faq.csv";
     shop.upload(path, b"Title,Question,Answer\nPets,Are dogs allowed?,Yse\n").await?;
     shop.put("/v1/knowledge/Pets", json!({ "questions": ["Dogs?"], "answer": "Yse", "on": false })).await?;
     shop.upload(path, b"Title,Question,Answer\nPets,Are dogs allowed?,Yes\n").await?;

@@ -55,11 +55,11 @@ pub struct ImportQuery {
     /// Restricts the imported entries to this bot.
     #[param(max_length = 64, nullable = false)]
     bot: Option<String>,
-    /// `replace` (default) overwrites entries with the same name. `merge` keeps edits, and what the file has no
-    /// column for.
+    /// `merge` (default) keeps edits, and what the file has no column for. `replace` overwrites entries with the same
+    /// name.
     #[param(inline, nullable = false)]
     mode: Option<ImportMode>,
-    /// Set to true to make a heading that is not a question the phrasing of its section.
+    /// Whether a heading that is not a question becomes the phrasing of its section. Default: true.
     #[param(nullable = false)]
     headings: Option<bool>,
     /// The document's web address, against which relative links are resolved.
@@ -97,7 +97,7 @@ async fn import(
     let all = settings::all(&app, &bots, site).await;
     let find = |name: String| all.iter().find(|bot| is_same(&bot.name, &name)).map(|bot| bot.name.clone());
     let bot = bot.map(|name| find(name).ok_or_else(|| Problem::refused("bot: no such bot"))).transpose()?;
-    let (file_name, headings) = (file.unwrap_or_default(), headings == Some(true));
+    let (file_name, headings) = (file.unwrap_or_default(), headings.unwrap_or(true));
     let base_url = base_url.as_deref().map(checked_base_url).transpose()?.unwrap_or_default();
     let options = ImportOptions { file_name, headings, base_url, ..ImportOptions::default() };
     let bytes = read_file(&request, body, knowledge::FILE_BYTES_MAX).await?;
@@ -105,7 +105,7 @@ async fn import(
     let Parsed { content, imported: Imported { mut entries, mut warnings }, cleared } =
         document_parser::parse(&options, &bytes).await?;
     let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
-    let is_merged = mode == Some(ImportMode::Merge) && content != Content::Export;
+    let is_merged = mode != Some(ImportMode::Replace) && content != Content::Export;
     let (stored, has_origin) = (base.clone(), Feature::EntryFields.is_in(version));
     let prepare = move || {
         if let Some(bot) = bot {
