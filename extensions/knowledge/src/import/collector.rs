@@ -115,7 +115,9 @@ impl Collector {
                 self.drafts[at].entry.questions.extend(draft.entry.questions);
             }
             None if entry.answer.is_empty() => {
-                self.warn(place, format_args!("skipped, because {} has no answer", quote(label)));
+                let others: Vec<_> = entry.questions.iter().filter(|it| *it != label).map(|it| quote(it)).collect();
+                let others = if others.is_empty() { String::new() } else { format!(" (also {})", others.join(", ")) };
+                self.warn(place, format_args!("skipped, because {} has no answer{others}", quote(label)));
             }
             None if self.drafts.len() == ENTRIES_MAX => return Err(too_large(ENTRIES_MAX, "entries")),
             None => {

@@ -27,7 +27,9 @@ pub fn sniff(text: &str) -> Dialect {
         // Pipes also form Markdown tables and separate phrasings, and Chinese commas are in most sentences.
         let is_usual = !matches!(delimiter, '|' | '，');
         let has_header = table.header().is_some() && (is_usual || !sample.lines().any(super::markdown::is_table_rule));
-        let is_regular = is_usual && regular * 4 > table.rows.len() * 3;
+        // A tab at the end of every line does not make a table.
+        let has_columns = table.rows.iter().any(|row| row.cells.len() > 1);
+        let is_regular = is_usual && has_columns && regular * 4 > table.rows.len() * 3;
         let share = if is_usual && !is_regular { regular * 100 / table.rows.len().max(1) } else { 0 };
         (Dialect { delimiter, has_header, is_regular }, share)
     });

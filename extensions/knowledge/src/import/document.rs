@@ -47,11 +47,19 @@ struct Section {
     body: String,
 }
 
+struct EmptyHeading {
+    line: usize,
+    level: usize,
+    title: String,
+}
+
 struct Reader<'a> {
     /// The name of a passage before the first heading.
     file_stem: &'a str,
     /// The enclosing headings that are not questions, with their levels.
     headings: Vec<(usize, String)>,
+    /// The enclosing headings that have nothing below them yet, outermost first.
+    empty_headings: Vec<EmptyHeading>,
     section: Section,
     out: &'a mut Collector,
 }
@@ -64,7 +72,7 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     let lacks_title = out.options.is_fetched && !parts.iter().any(|(_, part)| matches!(part, Part::Heading(1, _)));
     let heading = Some(text::one_line(&out.page_title)).filter(|title| lacks_title && !title.is_empty());
     let mut reader =
-        Reader { file_stem, headings: Vec::new(), section: Section { heading, ..Section::default() }, out };
+        Reader { file_stem, headings: Vec::new(), empty_headings: Vec::new(), section: Section { heading, ..Section::default() }, out };
     let mut follows_question = false;
     let list_questions = list_questions(&parts);
     for (at, (line, part)) in parts.into_iter().enumerate() {
@@ -86,6 +94,7 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
             Part::Line(text) => reader.line(line, &text, follows_question)?,
             Part::Table(table) if table.has_questions() => {
                 reader.start(Section { line, ..Section::default() })?;
+                reader.empty_headings.clear();
                 table.read(true, reader.out)?;
             }
             part => append(&mut reader.section.body, &part),
@@ -93,7 +102,9 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
         follows_question =
             !reader.section.questions.is_empty() && questions != (reader.section.line, reader.section.questions.len());
     }
-    reader.start(Section::default())
+    reader.start(Section::default())?;
+    reader.close_headings(0);
+    Ok(())
 }
 
 /// Returns the indexes of the bullets that ask a question and have an answer below, unlike those in a table of
@@ -182,9 +193,42 @@ impl Reader<'_> {
         } else {
             self.start(Section { line, heading: Some(title.into()), ..Section::default() })?;
         }
-        self.headings.retain(|(outer, _)| *outer < level);
-        self.headings.extend((!reads_as_question).then(|| (level, text::shorten(title, crate::NAME_BYTES_MAX))));
+        self.close_headings(level);
+        if !reads_as_question {
+            self.open_heading(line, level, title);
+        }
         Ok(())
+    }
+
+    fn open_heading(&mut self, line: usize, level: usize, title: &str) {
+        self.headings.push((level, text::shorten(title, crate::NAME_BYTES_MAX)));
+        // A website has many headings above forms and lists of links, which are skipped on purpose.
+        if self.out.options.is_fetched || title.is_empty() {
+            return;
+        }
+        if title.len() > crate::NAME_BYTES_MAX && !self.is_phrasing(title) {
+            let place = self.place(line);
+            self.out.warn(&place, format_args!("shortened the heading {}", text::quote(title)));
+        }
+        self.empty_headings.push(EmptyHeading { line, level, title: title.into() });
+    }
+
+    /// Ends the headings of this level and deeper ones, and names those that no entry has.
+    fn close_headings(&mut self, level: usize) {
+        self.headings.retain(|(outer, _)| *outer < level);
+        let open = self.empty_headings.partition_point(|heading| heading.level < level);
+        for EmptyHeading { line, title, .. } in self.empty_headings.split_off(open) {
+            let place = self.place(line);
+            self.out.warn(&place, format_args!("skipped the heading {}, which has nothing below it", text::quote(&title)));
+        }
+    }
+
+    fn is_phrasing(&self, heading: &str) -> bool {
+        self.out.options.headings && heading.len() <= crate::QUESTION_BYTES_MAX
+    }
+
+    fn place(&self, line: usize) -> String {
+        format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1))
     }
 
     fn line(&mut self, line: usize, markdown: &str, follows_question: bool) -> Result {
@@ -219,6 +263,7 @@ impl Reader<'_> {
             && !question.contains(". ");
         if is_unanswered && questions.last().is_some_and(String::is_empty) {
             questions.push(question.into());
+            append(body, &Part::Line(marked_answer(tail).unwrap_or_default()));
         } else if reads_as_question && *level == 0 {
             self.question(line, 0, question, false)?;
         } else {
@@ -239,6 +284,10 @@ impl Reader<'_> {
     /// Completes the current section and starts the next.
     fn start(&mut self, next: Section) -> Result {
         let Section { line, mut questions, heading, body, .. } = std::mem::replace(&mut self.section, next);
+        if questions.is_empty() && body.trim().is_empty() {
+            return Ok(());
+        }
+        self.empty_headings.clear();
         // A short line above questions, such as "What is covered, and for how long", only announces them.
         let is_subtitle = self.out.options.is_fetched
             && self.headings.last().is_some_and(|(level, _)| self.section.level > *level)
@@ -254,7 +303,7 @@ impl Reader<'_> {
             .iter()
             .map(|it| text::key(it))
             .any(|key| structured_questions.contains(&key) || is_decorated(&key));
-        if is_known || questions.is_empty() && body.trim().is_empty() {
+        if is_known {
             return Ok(());
         }
         let title = match &self.headings[..] {
@@ -264,13 +313,12 @@ impl Reader<'_> {
             [(_, only)] => only.clone(),
             [.., (_, outer), (_, inner)] => format!("{}: {inner}", text::shorten(outer, crate::NAME_BYTES_MAX / 2)),
         };
-        let is_phrasing = |heading: &String| self.out.options.headings && heading.len() <= crate::QUESTION_BYTES_MAX;
         let mut headings: Vec<String> = self.headings.iter().map(|(_, heading)| heading.clone()).collect();
-        if let Some(phrasing) = heading.filter(is_phrasing) {
+        if let Some(phrasing) = heading.filter(|heading| self.is_phrasing(heading)) {
             questions.extend((!is_subtitle).then_some(phrasing));
             headings.pop();
         }
-        let place = format!("{} {}", self.out.unit.unwrap_or("line"), line.max(1));
+        let place = self.place(line);
         let entry = Entry { questions, answer: body, ..Entry::default() };
         self.out.add(Draft { place, title, entry, headings, ..Draft::default() })
     }

@@ -1,5 +1,6 @@
 //! Splits Markdown or plain text into the parts of a document, and reduces its formatting to that of articles.
 //! Blocks are found line by line, because many FAQs are plain text that only resembles Markdown.
+//! Invariant: white space at the end of a line changes nothing.
 
 mod comments;
 mod lists;
@@ -7,7 +8,7 @@ mod lists;
 use super::document::{Part, Parts, marked_question};
 use super::inline::{self, Definitions};
 use super::table::{Row, Table};
-use super::text::{one_line, regex};
+use super::text::{one_line, quote, regex};
 use super::{Collector, Result, check_length, html};
 use crate::markdown::is_fence;
 use regex::Regex;
@@ -29,7 +30,7 @@ pub fn has_markup(text: &str) -> bool {
 
 /// Whether the line separates the header of a table from its rows.
 pub fn is_table_rule(line: &str) -> bool {
-    line.contains('|') && line.contains('-') && line.chars().all(|c| matches!(c, '|' | '-' | ':' | ' '))
+    line.contains('|') && line.contains('-') && line.chars().all(|c| "|-:".contains(c) || c.is_whitespace())
 }
 
 pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
@@ -39,20 +40,25 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         check_length(line, format_args!("line {}", index + 1))?;
     }
     out.keeps_headings = true;
-    let text = &*comments::remove(text, out);
+    let text: String = text.lines().flat_map(|line| [line.trim_end(), "\n"]).collect();
+    let text = &*comments::remove(&text, out);
     let definitions = Definitions::of(text);
     let simplify = |line: &str, out: &mut Collector| inline::simplify(line, &definitions, out);
     let mut parts = Parts::new();
-    let lines = (1..).zip(text.lines()).skip(front_matter_lines(text));
+    let lines = (1..).zip(text.lines()).skip(skip_front_matter(text, out));
     let mut lines = lines.filter(|(_, line)| *line != comments::REMOVED).peekable();
     while let Some((number, line)) = lines.next() {
         let trimmed = line.trim();
         out.count(usize::from(!trimmed.is_empty()), 0, 0)?;
-        let is_rule = |line: &str, mark: char| line.len() >= 3 && line.trim().chars().all(|c| c == mark);
         let mut push = |part| parts.push((number, part));
         if is_any_fence(line) {
             push(Part::Code("```".into()));
-            for (_, line) in lines.by_ref().take_while(|(_, line)| !is_any_fence(line)) {
+            warn_of_fence_text(number, line, out);
+            for (number, line) in lines.by_ref() {
+                if is_any_fence(line) {
+                    warn_of_fence_text(number, line, out);
+                    break;
+                }
                 out.count(1, 0, 0)?;
                 push(Part::Code(line.into()));
             }
@@ -74,7 +80,7 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
         } else if let Some(found) = SUMMARY.captures(trimmed) {
             push(Part::Question(html::to_markdown(&found[1], out)?));
             push(Part::Line(simplify(&found[2], out)?));
-        } else if trimmed == "</details>" || trimmed.starts_with("<details") && trimmed.ends_with('>') {
+        } else if is_details_boundary(trimmed) {
             push(Part::End);
         } else if let Some((level, title, used)) = html_heading(trimmed, lines.clone().map(|(_, next)| next)) {
             lines.by_ref().take(used).for_each(drop);
@@ -123,6 +129,17 @@ fn html_heading<'a>(first: &str, rest: impl Iterator<Item = &'a str>) -> Option<
     None
 }
 
+fn is_rule(line: &str, mark: char) -> bool {
+    let line = line.trim();
+    line.len() >= 3 && line.chars().all(|c| c == mark)
+}
+
+/// Whether the line opens or closes a `details` element, and has no text.
+fn is_details_boundary(line: &str) -> bool {
+    static TAGS: LazyLock<Regex> = LazyLock::new(|| regex(r"^(?:</details>|<details[^<>]*>(?:\s*<[^<>]*>)*)$"));
+    TAGS.is_match(line)
+}
+
 /// Whether the line has only tags that lay out the page or serve as anchors.
 fn is_layout(line: &str) -> bool {
     static TAGS: LazyLock<Regex> =
@@ -141,6 +158,24 @@ fn is_any_fence(line: &str) -> bool {
     is_fence(line) || line.starts_with("~~~") && !line.trim_start_matches('~').contains('~') && line.len() < 20
 }
 
+/// Only the name of a language may follow a fence without a warning.
+fn warn_of_fence_text(number: usize, fence: &str, out: &mut Collector) {
+    let text = fence.trim_start().trim_start_matches(['`', '~']).trim_start();
+    if !text.chars().all(|c| c.is_ascii_graphic()) {
+        out.warn(&format!("line {number}"), format_args!("skipped {}, which follows a code fence", quote(text)));
+    }
+}
+
+/// Returns the number of lines of the front matter. Text between two rules can look the same, so it gets a warning.
+fn skip_front_matter(text: &str, out: &mut Collector) -> usize {
+    let count = front_matter_lines(text);
+    if count > 0 {
+        let fields = text.lines().take(count - 1).skip(1).collect::<Vec<_>>().join(" ");
+        out.warn(&format!("lines 1 to {count}"), format_args!("skipped the front matter {}", quote(&fields)));
+    }
+    count
+}
+
 fn front_matter_lines(text: &str) -> usize {
     let mut lines = text.lines().take(FRONT_MATTER_LINES_MAX);
     let is_field = |line: &str| line.split_once(':').is_some_and(|(key, _)| key.len() > 1 && !key.contains(' '));
@@ -156,7 +191,7 @@ fn heading(line: &str) -> Option<(usize, &str)> {
     let level = line.len() - title.len();
     // Chinese authors often omit the space. In English, "#1" and "#hashtag" are not headings.
     let is_separated = title.starts_with(|c: char| c.is_whitespace() || !c.is_ascii() || level > 1);
-    let title = title.rsplit_once(" {#").map_or(title, |(title, _)| title);
+    let title = title.rsplit_once(" {#").filter(|(_, anchor)| anchor.ends_with('}')).map_or(title, |(title, _)| title);
     let title = title.trim_end_matches('#').strip_suffix(' ').unwrap_or(title).trim();
     ((1..=6).contains(&level) && is_separated && !title.is_empty()).then_some((level, title))
 }

@@ -26,8 +26,55 @@ fn markdown_headings_become_questions_and_passages() {
     let entries =
         ["Shop: Delivery [] We ship daily.", order, "How to pay [How to pay] - Card", "Gift cards [Gift cards] No."];
     for file in [MARKDOWN.to_owned(), MARKDOWN.replace('\n', "\r\n")] {
-        check("faq.md", file, &entries, &["line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"]);
+        let warnings = ["front matter \"title: FAQ\"", "line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"];
+        check("faq.md", file, &entries, &warnings);
     }
+}
+
+#[test]
+fn trailing_white_space_changes_nothing() {
+    let policy = "## Can I return it?\n\nYes.\n\nSale items are excluded.\n\n## How?\n\n1. Pack it.\n\n2. Send it.\n";
+    let entries = [
+        "Can I return it? [Can I return it?] Yes.\n\nSale items are excluded.",
+        "How? [How?] 1. Pack it.\n\n2. Send it.",
+    ];
+    check("faq.md", policy, &entries, &[]);
+    let table = "| Question | Answer |\n|-|-|\n| Open? | Yes |\n";
+    for file in [policy, MARKDOWN, table, "Open?\nYes\n\nCost?\nFive\n", "# Why?\n\na\n-\n\nb\n==\n"] {
+        for name in ["faq.md", "faq.txt"] {
+            let expected = import(name, file.as_bytes()).unwrap();
+            for space in [" ", "   ", "\t", "\u{a0}\u{a0}", "\u{3000}", &" ".repeat(20)] {
+                let every_line = file.replace('\n', &format!("{space}\n"));
+                let empty_lines = file.replace("\n\n", &format!("\n{space}\n"));
+                for padded in [every_line, empty_lines] {
+                    assert_eq!(import(name, padded.as_bytes()).as_ref(), Ok(&expected), "{name}: {padded:?}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn dropped_text_is_named_in_a_warning() {
+    let long = "Sale items are excluded. ".repeat(10);
+    for (end, warnings) in [
+        ("\nSale items are excluded.\n---", &["line 5: skipped the heading \"Sale items are excluded.\""][..]),
+        ("## Orders\n### Late\n# End", &["heading \"Orders\"", "heading \"Late\"", "heading \"End\""]),
+        ("## How?\n## When?", &["\"How?\" has no answer (also \"When?\")"]),
+        (&format!("## {long}"), &["shortened the heading \"Sale items", "skipped the heading"]),
+    ] {
+        check("faq.md", format!("# FAQ\n## Why?\na\n{end}"), &["Why? [Why?] a"], warnings);
+    }
+    check("faq.html", "<html><h2>Orders</h2><h2>Why?</h2>a", &["Why? [Why?] a"], &["heading \"Orders\""]);
+    check("faq.md", "# Why?\n```sh\na\n``` and then b", &["Why? [Why?] ```\na\n```"], &["skipped \"and then b\""]);
+}
+
+#[test]
+fn text_beside_markup_is_kept() {
+    check("faq.md", "# Is {#1 free?\na", &["Is {#1 free? [Is {#1 free?] a"], &[]);
+    check("faq.md", "Question:\nOpen? A: Yes\ndaily", &["Open? [Open?] Yes\ndaily"], &[]);
+    let imported = import("faq.md", b"# Why?\na\n<details>No refunds</details>").unwrap();
+    assert!(imported.entries[0].1.answer.contains("No refunds"), "{imported:?}");
 }
 
 #[test]
