@@ -313,7 +313,16 @@ pub struct LlmSettings {
 impl Default for LlmSettings {
     fn default() -> LlmSettings {
         let (url, model, extra) = (String::new(), String::new(), Map::new());
-        LlmSettings { on: true, format: llm::Format::default(), url, model, daily_tokens: 0, assist: false, mask: true, extra }
+        LlmSettings {
+            on: true,
+            format: llm::Format::default(),
+            url,
+            model,
+            daily_tokens: 0,
+            assist: false,
+            mask: true,
+            extra,
+        }
     }
 }
 

@@ -12,7 +12,9 @@ async fn import_works_over_http_and_command_line() -> anyhow::Result<()> {
     let table = "\u{feff}Title;Question;Answer\r\nGift wrap;Do you wrap gifts?;Yes, for free.\r\nhours;When are you open?;Always.\r\n";
     for (is_dry_run, total) in [(true, 3), (false, 4)] {
         let result = json_of(
-            &shop.upload(&format!("/v1/knowledge?file=faq.csv&mode=replace&dry_run={is_dry_run}"), table.as_bytes()).await?,
+            &shop
+                .upload(&format!("/v1/knowledge?file=faq.csv&mode=replace&dry_run={is_dry_run}"), table.as_bytes())
+                .await?,
         )?;
         ensure!(result["entries"] == 2 && result["added"] == 1 && result["changed"] == 1, "{result}");
         ensure!(shop.get("/v1/knowledge").await?["total"] == total);

@@ -71,8 +71,13 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     // Many templates put an article's heading in a header, which is skipped.
     let lacks_title = out.options.is_fetched && !parts.iter().any(|(_, part)| matches!(part, Part::Heading(1, _)));
     let heading = Some(text::one_line(&out.page_title)).filter(|title| lacks_title && !title.is_empty());
-    let mut reader =
-        Reader { file_stem, headings: Vec::new(), empty_headings: Vec::new(), section: Section { heading, ..Section::default() }, out };
+    let mut reader = Reader {
+        file_stem,
+        headings: Vec::new(),
+        empty_headings: Vec::new(),
+        section: Section { heading, ..Section::default() },
+        out,
+    };
     let mut follows_question = false;
     let list_questions = list_questions(&parts);
     for (at, (line, part)) in parts.into_iter().enumerate() {
@@ -219,7 +224,8 @@ impl Reader<'_> {
         let open = self.empty_headings.partition_point(|heading| heading.level < level);
         for EmptyHeading { line, title, .. } in self.empty_headings.split_off(open) {
             let place = self.place(line);
-            self.out.warn(&place, format_args!("skipped the heading {}, which has nothing below it", text::quote(&title)));
+            self.out
+                .warn(&place, format_args!("skipped the heading {}, which has nothing below it", text::quote(&title)));
         }
     }
 

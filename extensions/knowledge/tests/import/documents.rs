@@ -26,7 +26,8 @@ fn markdown_headings_become_questions_and_passages() {
     let entries =
         ["Shop: Delivery [] We ship daily.", order, "How to pay [How to pay] - Card", "Gift cards [Gift cards] No."];
     for file in [MARKDOWN.to_owned(), MARKDOWN.replace('\n', "\r\n")] {
-        let warnings = ["front matter \"title: FAQ\"", "line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"];
+        let warnings =
+            ["front matter \"title: FAQ\"", "line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"];
         check("faq.md", file, &entries, &warnings);
     }
 }
