@@ -161,8 +161,7 @@ pub async fn agents(
         cluster.add_agent(&name, PASSWORD).await?;
         let nodes = cluster.clients_from(number);
         let login = http::login(&nodes[0], SITE, &name, PASSWORD).await?;
-        let (agent, capacity) = (login.agent.to_string(), capacity.to_string());
-        cluster.command(&["admin", "seats", "set", SITE, &agent, "--capacity", &capacity], "").await?;
+        cluster.set_capacity(&login.agent.to_string(), capacity as usize).await?;
         let (client, mut items) = ChatClient::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
         client.seat(SeatState::Busy).await?;
         let (closer, assigned) = (client.clone(), assigned.clone());

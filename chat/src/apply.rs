@@ -426,7 +426,11 @@ impl Shard {
         self.retire_legacy_email_keys(rows, version)?;
         self.begin_merge_scan(rows, version)?;
         self.erase_earlier_delivery_reasons(rows, version)?;
+        let had_desk_defaults = self.work.has(Feature::DeskDefaults);
         self.work.version = self.work.version.max(version);
+        if !had_desk_defaults && self.work.has(Feature::DeskDefaults) {
+            self.upgrade_desks(rows)?;
+        }
         self.work.journal.note(Note::Version, &[u64::from(self.work.version)]);
         Ok(Reply::Done)
     }

@@ -130,6 +130,8 @@ pub const DEVICES_PER_SESSION_MAX: u32 = 65_536;
 
 /// Open conversations per agent. The desk assigns no more than this.
 pub const OPEN_MAX_PER_AGENT: u32 = 10_000;
+/// Concurrent chats of an agent whose capacity nobody has set.
+pub const CAPACITY_DEFAULT: u32 = 6;
 /// Agents per desk. A full desk removes the least recently used agent who is offline and has no conversations or rules.
 pub const AGENTS_PER_SITE_MAX: usize = 10_000;
 /// Assignments per command. The desk sends itself a mail to continue with the rest.

@@ -362,14 +362,14 @@ impl ChatClient {
 
     /// Assigns a waiting conversation from the queue to our agent.
     /// # Errors
-    /// `Refused` when somebody else has it or our agent has no free capacity, or `Stopped`.
+    /// `Refused` when somebody else has it, or `Stopped`.
     pub async fn take(&self, session: SessionId, conversation: u64) -> Result<(), ClientError> {
         self.request(Verb::Take(Take { session, conversation })).await.map(drop)
     }
 
     /// Transfers a conversation of our agent to another agent, to a team, or back to the queue.
     /// # Errors
-    /// `Refused` when it is not ours, or the other agent is not available or has no free capacity; or `Stopped`.
+    /// `Refused` when it is not ours, or the other agent is not available; or `Stopped`.
     pub async fn transfer(&self, session: SessionId, to: TransferTo) -> Result<(), ClientError> {
         self.request(Verb::Transfer(Transfer { session, to, seen: None })).await.map(drop)
     }

@@ -268,6 +268,8 @@ features! {
 
     /// An LLM's settings can turn masking off.
     LlmMask = 7,
+    /// Agents always keep their tickets, and an agent without a capacity gets the default one.
+    DeskDefaults = 7,
 }
 
 /// The versions that a build supports, both ends included.

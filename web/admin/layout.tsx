@@ -3,7 +3,6 @@ import { down } from '../ui/action-icons.ts'
 import { logout, menu, theme } from '../ui/console-icons.ts'
 import { Icon } from '../ui/icon.tsx'
 import { close, desk } from '../ui/icons.ts'
-import { lazy } from '../ui/lazy.tsx'
 import { MenuItem, MenuRoot } from '../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
@@ -17,9 +16,6 @@ import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
 import { useWords } from './words.ts'
 
-const OfferBanner = lazy(() => import('./offers/offer-banner.tsx').then(file => file.OfferBanner))
-/** The admins' start page, and the pages that have the offered settings. */
-const SECTIONS_WITH_OFFERS = ['appearance', 'channels', 'routing']
 /** A role with more pages than this gets collapsed groups, so that every group is visible without scrolling. */
 const EXPANDED_SECTIONS_MAX = 12
 /** The widths at which admin.css turns the navigation into a menu. */
@@ -70,7 +66,6 @@ export function Layout() {
       </div>
       <main class="pane" ref={main} aria-label={t(section.name)}>
         <Onboarding section={sectionId} />
-        {SECTIONS_WITH_OFFERS.includes(sectionId) && <OfferBanner />}
         <HelpContext.Provider value={section.help}>
           <section.View key={section.id} failed={<LoadFailure />} />
         </HelpContext.Provider>

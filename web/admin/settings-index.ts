@@ -35,7 +35,7 @@ export const settingsBySection: Readonly<Record<string, readonly Setting[]>> = {
   routing: [
     'routing.title',
     'routing_test.title',
-    'routing.ownership',
+    'routing.ticket_capacity',
     'hours.title',
     ['hours.time_zone', 'hours.title'],
     ['hours.holidays', 'hours.title'],

@@ -1,6 +1,5 @@
 // Stores the account that is signed in on this device, and sends the sign-in requests.
 import { ApiError, requestAnyNode } from '../protocol/api.ts'
-import { CAPACITY_DEFAULT } from './people.ts'
 
 export interface Account {
   site: string
@@ -66,21 +65,12 @@ export async function createFirstSite(
     body: JSON.stringify(setup),
   })
   const account = await saveLogin(nodes, (await response.json()).token)
-  const defaults = {
-    rules: { ticket_ownership: true },
-    [`seats/${account.agent}`]: { capacity: CAPACITY_DEFAULT },
-    'me/profile': { name: displayName },
-  }
-  // The setup link is used up, so a refusal must not fail the setup. The admin pages have these settings.
-  await Promise.allSettled(
-    Object.entries(defaults).map(([path, body]) =>
-      requestAnyNode(nodes, path, {
-        method: 'PUT',
-        headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${account.token}` },
-        body: JSON.stringify(body),
-      }),
-    ),
-  )
+  // The setup link is used up, so a refusal must not fail the setup. The owner can set their name later.
+  await requestAnyNode(nodes, 'me/profile', {
+    method: 'PUT',
+    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${account.token}` },
+    body: JSON.stringify({ name: displayName }),
+  }).catch(() => {})
   return account
 }
 

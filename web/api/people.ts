@@ -38,7 +38,5 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
   })
 }
 
-/** The default capacity of a seat, which pages treat as no limit. */
+/** The highest capacity of a seat, which pages treat as no limit. */
 export const CAPACITY_MAX = 10_000
-/** The capacity that the pages give a new teammate. */
-export const CAPACITY_DEFAULT = 6

@@ -6,7 +6,7 @@ import { Desk } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
 import type { Ticket } from './desk/tickets.ts'
 import { Screen } from './screen.ts'
-import { FakeSite } from './testing/fake-site.ts'
+import { FakeSite, ticketRules } from './testing/fake-site.ts'
 import { useShortcuts } from './use-shortcuts.ts'
 
 vi.mock('preact/hooks', async original => ({ ...(await original()), useLayoutEffect: (run: () => void) => run() }))
@@ -201,9 +201,9 @@ test.each([
   ['email', 'open', false, false, false],
 ] as const)(
   "an agent takes over a teammate's %s that is %s, with ownership %s and the visitor gone %s: %s",
-  async (channel, state, ticket_ownership, visitor_left, can) => {
+  async (channel, state, hasOwnership, visitor_left, can) => {
     const { desk } = screen
-    const rules = { ticket_ownership }
+    const rules = ticketRules(hasOwnership)
     site.add('s1', {}, { channel, state, agent: state === 'open' ? 'a2' : null, last_agent: 'a2' })
     await show('s1')
     const me = { ...desk.state.me, role: 'agent' } as const
@@ -250,7 +250,7 @@ test.each([
   [300, 'open'],
   [1000, 'closed'],
 ])('a chat that is resolved %i ms after a message is %s', async (delay, state) => {
-  site.desk = { ...site.desk, rules: { ticket_ownership: false } } as DeskView
+  site.desk = { ...site.desk, rules: ticketRules(false) } as DeskView
   await showFirstOfThree()
   void screen.desk.refresh()
   const hide = screen.desk.conversation('s1').subscribe(() => {})
@@ -268,7 +268,7 @@ test.each([
   ['Resolve', () => screen.resolve()],
   ['Send and resolve', () => screen.resolveAfterReply('s1')],
 ])('%s keeps a ticket open and shows the email that has just arrived', async (_, act) => {
-  site.desk = { ...site.desk, rules: { ticket_ownership: false } } as DeskView
+  site.desk = { ...site.desk, rules: ticketRules(false) } as DeskView
   site.add('s1', {}, { channel: 'email' })
   await showFirstOfThree()
   void screen.desk.refresh()

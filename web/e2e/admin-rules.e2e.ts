@@ -1,4 +1,4 @@
-// Tests the rule form's pickers and warnings, and the settings that an existing site is offered.
+// Tests the rule form's pickers and warnings.
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -18,22 +18,6 @@ afterAll(() => site.stop())
 
 const click = (name: string) => admin.getByRole('button', { name, exact: true }).last().click()
 const field = (name: string) => admin.getByRole('dialog').getByLabel(name, { exact: true }).last()
-
-test('an existing site turns on the settings that it chooses, and is not asked again', async () => {
-  await admin.getByText('4 recommended settings').waitFor()
-  await click('Review settings')
-  await admin.getByRole('switch', { name: 'Quote the answered email' }).click()
-  await saveDialog(admin)
-  await admin.getByRole('region', { name: 'Recommended settings' }).waitFor({ state: 'detached' })
-  expect(await site.api('GET', 'rules')).toMatchObject({ ticket_ownership: true })
-  expect(await site.api('GET', 'mail')).toMatchObject({ on: true, mailbox: 'care', base_url: site.base })
-  const { accounts } = await site.api<{ accounts: { fields: object }[] }>('GET', 'channel-accounts')
-  expect(accounts).toMatchObject([
-    { display_name: 'Customer care', secrets: ['password'], fields: { acknowledgment: 'on' } },
-  ])
-  expect(accounts[0]?.fields).not.toHaveProperty('quoting')
-  expect(await admin.evaluate(() => localStorage.getItem('everdesk.declined-settings.demo'))).toBe('quoting')
-})
 
 test('a supervisor picks words, a mailbox, channels, hours, a variable and a teammate', async () => {
   await site.cluster.agent('sorrel', 'supervisor')

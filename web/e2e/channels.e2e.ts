@@ -264,17 +264,3 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await agent.getByText('it opens instead').waitFor({ state: 'detached' })
   await agent.close()
 })
-
-test("a mailbox's form offers to keep half of each seat for live chats", async () => {
-  await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  await site.api('PUT', 'channel-accounts/help', { platform: 'email', fields: { address: 'info@shop.example' } })
-  const admin = await site.logIn('/desk/admin/#channels')
-  await admin.getByRole('button', { name: 'Edit help' }).click()
-  const offer = admin.getByRole('button', { name: 'Limit email to half' })
-  await offer.waitFor()
-  await expectAccessible(admin, 'mailbox')
-  await offer.click()
-  const seats = async () => (await site.api<{ seats: object[] }>('GET', 'desk')).seats
-  await expect.poll(seats).toMatchObject([{ channels: [{ channel: 'email', capacity: 10 }] }])
-  await admin.close()
-})

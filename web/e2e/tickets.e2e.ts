@@ -30,10 +30,9 @@ async function receive(id: string, from: string, ...more: string[]): Promise<str
 
 test('an agent at capacity answers a queued email, and then only the person in Cc', async () => {
   const admin = await site.logIn('/desk/admin/#routing')
-  await admin.getByRole('switch', { name: 'Agents keep their tickets' }).click()
   await admin.getByLabel('Unanswered tickets per agent').fill('1')
   await admin.keyboard.press('Enter')
-  await poll(() => site.api('GET', 'rules')).toMatchObject({ ticket_ownership: true, ticket_limits: { capacity: 1 } })
+  await poll(() => site.api('GET', 'rules')).toMatchObject({ ticket_limits: { capacity: 1 } })
   await site.api('PUT', 'channel-accounts/help', {
     platform: 'email',
     fields: { address: MAILBOX, threading: 'threads' },
@@ -79,7 +78,6 @@ test('the ticket screen keeps room for the thread, and sends to the recipients o
     platform: 'email',
     fields: { address: MAILBOX, threading: 'threads' },
   })
-  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
   const session = await receive('screen', 'ada@home.example', `Cc: ${FITTER}`)
   const agent = await site.logIn(`/desk/console/#all/${session}`)
   const main = agent.getByRole('main')
@@ -197,7 +195,6 @@ test("Resolve asks about a merged ticket's second customer", async () => {
 })
 
 test('a reply that Change customer has stopped is edited and sent to the new customer', async () => {
-  await site.api('PUT', 'rules', { ...(await site.api<object>('GET', 'rules')), ticket_ownership: true })
   const session = await receive('typo', 'ivy@hmoe.example')
   await poll(() => site.api('GET', `conversations/${session}`)).toMatchObject({
     state: expect.stringMatching(/open|waiting/),

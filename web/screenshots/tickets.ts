@@ -42,7 +42,6 @@ export async function workOnTicket(studio: Studio, smtp: SmtpServer): Promise<vo
 
 /** Returns an API key that can deliver emails. */
 async function connectMailbox(api: SiteApi): Promise<string> {
-  await api.write('PUT', 'rules', { ...(await api.get<object>('rules')), ticket_ownership: true })
   await api.write('PUT', 'channel-accounts/help', {
     platform: 'email',
     fields: { address: MAILBOX, threading: 'threads' },

@@ -23,6 +23,8 @@ use crate::wait;
 
 /// The password of every agent.
 pub const PASSWORD: &str = "a password of the tests";
+/// One agent has room for all visitors.
+const CAPACITY: usize = 1_000;
 /// The maximum number of unacknowledged sends per visitor.
 const IN_FLIGHT_MAX: usize = 4;
 /// After the workload stops, all sends must be acked within this time.
@@ -145,6 +147,7 @@ impl Workload {
     async fn add_agent(&mut self, cluster: &Cluster, shape: &Shape, number: usize, name: &str) -> anyhow::Result<()> {
         let nodes = shape.addresses(cluster, number);
         let login = http::login(&nodes[0], SITE, name, PASSWORD).await.context("login")?;
+        cluster.set_capacity(&login.agent.to_string(), CAPACITY).await?;
         let me = Party::Agent(login.agent);
         let config = Config { send_twice: shape.send_twice, via: shape.via, ..Config::new(nodes, login.token, me) };
         let (answers, reply_receiver) = mpsc::channel(4096);

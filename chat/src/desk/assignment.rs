@@ -54,7 +54,7 @@ impl Shard {
         rows: &'a dyn Rows,
         site: SiteId,
     ) -> Result<DeskContext<'a>, ApplyError> {
-        let desk = self.desks.hold(site, self.work.tick, || Desk::load(rows, site).map(Some))?;
+        let desk = self.desks.hold(site, self.work.tick, || Desk::load(rows, site, self.work.version).map(Some))?;
         let desk = desk.expect("a desk without a row is an empty desk");
         let Shard { queue, requests, timers, work, .. } = self;
         Ok(DeskContext { site, desk, queue, requests, timers, work, rows })

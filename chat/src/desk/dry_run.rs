@@ -71,6 +71,6 @@ impl Desk {
             free.clear();
             self.can_take(&free, need)
         };
-        could_take(&Seat::new()) || self.seats.values().any(could_take)
+        could_take(&Seat::new(self.seat_default.clone())) || self.seats.values().any(could_take)
     }
 }

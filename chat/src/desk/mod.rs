@@ -6,6 +6,8 @@
 mod address;
 /// Moves conversations through the desk.
 mod assignment;
+/// Applies the defaults of the shard's format version.
+mod defaults;
 /// Predicts who would get a conversation.
 mod dry_run;
 pub(crate) mod email_facts;
@@ -60,6 +62,8 @@ pub(crate) struct Desk {
     pub teams: BTreeMap<TeamId, TeamRules>,
     pub rules: SiteRules,
     pub ownership: OwnershipRules,
+    /// The rules of a new seat. They depend on the format version, and are not stored.
+    seat_default: SeatRules,
     tickets: BTreeMap<SessionId, OwnedTicket>,
     /// Lanes with waiting conversations.
     pub lanes: BTreeMap<u32, Lane>,
@@ -125,13 +129,13 @@ pub(crate) struct Lane {
 }
 
 impl Seat {
-    fn new() -> Seat {
+    fn new(rules: SeatRules) -> Seat {
         Seat {
             state: SeatState::Offline,
             open: 0,
             channels: BTreeMap::new(),
             last_turn: 0,
-            rules: SEAT_DEFAULT,
+            rules,
             offers: BTreeSet::new(),
             offline_since_ms: 0,
             attendance: Attendance::default(),
@@ -209,7 +213,7 @@ impl Desk {
 
     /// Changes a seat, creating it if necessary, and updates `idle`.
     fn change_seat<R>(&mut self, agent: AgentId, change: impl FnOnce(&mut Seat) -> R) -> R {
-        let mut seat = self.seats.remove(&agent).unwrap_or_else(Seat::new);
+        let mut seat = self.seats.remove(&agent).unwrap_or_else(|| Seat::new(self.seat_default.clone()));
         self.set_idle(agent, &seat, false);
         seat.tickets.capacity = self.ticket_capacity();
         let attendance = seat.attendance;
@@ -259,7 +263,7 @@ impl Desk {
         if self.seats.len() < AGENTS_PER_SITE_MAX {
             return true;
         }
-        let is_free = |seat: &Seat| seat.state == SeatState::Offline && seat.open == 0 && seat.rules == SEAT_DEFAULT;
+        let is_free = |seat: &Seat| seat.state == SeatState::Offline && seat.open == 0 && seat.rules == self.seat_default;
         let free = self.seats.iter().filter(|(_, seat)| is_free(seat));
         let Some((agent, _)) = free.min_by_key(|(agent, seat)| (seat.last_turn, **agent)) else { return false };
         let agent = *agent;

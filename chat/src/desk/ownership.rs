@@ -3,9 +3,9 @@
 //! Invariant: an owner's absence counts only while the site is open and a teammate who could take over is online.
 
 use super::assignment::DeskContext;
-use super::{Desk, Part, Seat};
+use super::{Desk, Part, Seat, defaults};
 use crate::apply::Shard;
-use crate::limits::OPEN_MAX_PER_AGENT;
+use crate::limits::{CAPACITY_DEFAULT, OPEN_MAX_PER_AGENT};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::{RequestRow, RequestStateRow, RequirementsRow, Rows, TimerRow};
 use crate::state::timers::TimerKey;
@@ -27,8 +27,6 @@ const FOLLOW_UP_MS: u64 = 600_000;
 const REQUEUES_PER_CHECK_MAX: usize = 200;
 /// A session ID that no real session has, for the timer of the checks.
 const CHECK: SessionId = SessionId(u128::MAX - 1);
-/// The weight of a seat without a limit. It equals the capacity that the pages give a new teammate.
-const UNLIMITED_WEIGHT: u32 = 6;
 const DAY_MS: u64 = 86_400_000;
 
 /// Added in version 6.
@@ -127,7 +125,7 @@ impl Seat {
     /// would get all of them. It still is without ticket ownership, as in format versions before 6.
     pub(super) fn weight(&self) -> u32 {
         match self.rules.capacity {
-            OPEN_MAX_PER_AGENT if self.tickets.capacity.is_some() => UNLIMITED_WEIGHT,
+            OPEN_MAX_PER_AGENT if self.tickets.capacity.is_some() => CAPACITY_DEFAULT,
             capacity => capacity.max(1),
         }
     }
@@ -260,9 +258,9 @@ impl Shard {
                 return Ok(Reply::Rejected(Rejection::RulesInvalid("the ticket capacity")));
             }
             OwnershipChange::Rules(rules) => {
-                desk.ownership = rules;
+                desk.ownership = defaults::ownership_rules(rules, ctx.work.version);
                 desk.touch(Part::Ownership);
-                if !rules.is_on {
+                if !desk.ownership.is_on {
                     desk.forget_tickets();
                 }
                 desk.rebuild_idle();

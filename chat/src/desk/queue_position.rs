@@ -115,7 +115,7 @@ impl Shard {
     ) -> Result<T, ApplyError> {
         match self.desks.peek(&site) {
             Some(desk) => read(desk),
-            None => read(&Desk::load(rows, site)?),
+            None => read(&Desk::load(rows, site, self.work.version)?),
         }
     }
 

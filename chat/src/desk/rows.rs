@@ -2,7 +2,7 @@
 //! Invariant: a checkpoint writes what has changed since the last one, and nothing else.
 
 use super::ownership::OwnershipRow;
-use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat};
+use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat, defaults};
 use crate::desk::queue::{Gap, Waiting};
 use crate::desk::queue_position::{DrainRate, TicketCounts};
 use crate::limits::{LANES_PER_SITE_MAX, REQUEUE_MS, TEAMS_PER_SITE_MAX};
@@ -15,13 +15,14 @@ use proto::model::ownership::OwnershipRules;
 use std::collections::BTreeMap;
 
 impl Desk {
-    pub(crate) fn load(rows: &dyn Rows, site: SiteId) -> Result<Desk, ApplyError> {
+    pub(crate) fn load(rows: &dyn Rows, site: SiteId, version: u16) -> Result<Desk, ApplyError> {
         let row = rows.get(&keys::desk(site))?.map_or(Ok(Desk::empty_row()), |bytes| Desk::row(&bytes))?;
         let mut desk = Desk {
             seats: BTreeMap::new(),
             teams: BTreeMap::new(),
             rules: row.rules,
             ownership: OwnershipRules::default(),
+            seat_default: defaults::seat_rules(version),
             tickets: BTreeMap::new(),
             lanes: BTreeMap::new(),
             lane_of: BTreeMap::new(),
@@ -70,6 +71,7 @@ impl Desk {
             }
         })?;
         desk.load_ownership(rows, site)?;
+        desk.ownership = defaults::ownership_rules(desk.ownership, version);
         desk.rebuild_idle();
         Ok(desk)
     }
@@ -175,7 +177,7 @@ impl Seat {
     fn from_row(row: SeatRow) -> Seat {
         let SeatRow { state, open, channels, last_turn, rules, offers, offline_since_ms } = row;
         let (channels, offers) = (channels.into_iter().collect(), offers.into_iter().collect());
-        Seat { state, open, channels, last_turn, rules, offers, offline_since_ms, ..Seat::new() }
+        Seat { state, open, channels, last_turn, offers, offline_since_ms, ..Seat::new(rules) }
     }
 
     fn row(&self) -> SeatRow {

@@ -14,7 +14,7 @@ use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::model::desk::{Day, Hours, Predicate, SeatRules, SiteRules, TeamRules, TimeRange};
 
-/// The default rules of a seat.
+/// A seat without limits, teams or skills. It is the default before format version 7.
 pub(crate) const SEAT_DEFAULT: SeatRules =
     SeatRules { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
 

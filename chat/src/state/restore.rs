@@ -277,9 +277,9 @@ impl Reconciliation {
         out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>,
         summary: &mut Reconciled,
     ) -> Result<(), ApplyError> {
-        let mut desk = Desk::load(rows, site)?;
-        desk.clear();
         let version = version_of(rows)?;
+        let mut desk = Desk::load(rows, site, version)?;
+        desk.clear();
         let mut queue = Vec::new();
         for active in self.conversations.get(&site).into_iter().flatten() {
             let known = self.requests.get(&(site, active.session, active.number)).cloned();

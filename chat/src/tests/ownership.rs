@@ -142,6 +142,63 @@ fn seat_without_a_limit_shares_the_work_with_an_ordinary_one() {
     assert_eq!((1..=4).filter(|id| world.row_of(*id).agent == Some(AgentId(BOB))).count(), 2);
 }
 
+fn chat(world: &mut World, id: u128) {
+    world.play(false, [(2, open(id)), (2, say(id, VISITOR, 1, "hello"))]);
+}
+
+fn assigned(world: &World, ids: std::ops::RangeInclusive<u128>) -> usize {
+    ids.filter(|id| world.row_of(*id).agent.is_some()).count()
+}
+
+#[test]
+fn new_desk_gives_an_agent_six_chats_and_five_tickets() {
+    let mut world = World::single_shard();
+    // An unused desk is cached before the upgrade.
+    let before = [Command::SetShardVersion { version: 6 }, Command::SetOpenState { site: SITE, closed: None }];
+    world.play(false, before.map(|command| (1, command)));
+    let off = Command::Ownership { site: SITE, change: OwnershipChange::Rules(OwnershipRules::default()) };
+    let setup = [Command::SetShardVersion { version: 7 }, login(ANN), presence(ANN, true)];
+    world.play(false, setup.map(|command| (1, command)));
+    (1..=8).for_each(|id| ask(&mut world, 2, id));
+    world.play(false, [(2, off)]);
+    (11..=18).for_each(|id| chat(&mut world, id));
+    assert_eq!((assigned(&world, 1..=8), assigned(&world, 11..=18)), (5, 6));
+}
+
+#[test]
+fn upgrade_frees_chat_slots_and_limits_only_unlimited_seats() {
+    const BOB: u64 = 5;
+    let [cached, stored] = [false, true].map(|is_stored| {
+        let mut world = World::single_shard();
+        let seat = Command::PutSeat { site: SITE, agent: AgentId(ANN), rules: SeatRules { capacity: 3, ..SEAT_DEFAULT } };
+        let setup = [Command::SetShardVersion { version: 6 }, seat, login(BOB), presence(BOB, true)];
+        world.play(false, setup.map(|command| (1, command)));
+        world.play(false, [presence(BOB, false), login(ANN), presence(ANN, true)].map(|command| (1, command)));
+        (1..=3).for_each(|id| ask(&mut world, 1, id));
+        world.play(false, [(1, say(1, agent(ANN), 1, "answer"))]);
+        chat(&mut world, 9);
+        let capacities = |world: &World| -> Vec<u32> {
+            world.shard.desk(&world.rows, SITE).unwrap().seats.iter().map(|seat| seat.rules.capacity).collect()
+        };
+        assert_eq!((assigned(&world, 9..=9), capacities(&world)), (0, vec![3, 10_000]));
+        if is_stored {
+            world.checkpoint_and_evict();
+        }
+        world.play(false, [(3, Command::SetShardVersion { version: 7 })]);
+        assert_eq!((assigned(&world, 9..=9), capacities(&world)), (1, vec![3, 6]));
+        // Two of Ann's three tickets wait for her, so she has room for three more.
+        (11..=15).for_each(|id| ask(&mut world, 3, id));
+        assert_eq!(assigned(&world, 11..=15), 3);
+
+        let unlimited = Command::PutSeat { site: SITE, agent: AgentId(BOB), rules: SEAT_DEFAULT };
+        world.play(false, [(4, unlimited), (4, Command::SetShardVersion { version: 7 })]);
+        world.checkpoint_and_evict();
+        assert_eq!(capacities(&world), [3, 10_000]);
+        world.rows.map
+    });
+    assert_eq!(cached.get(keys::HEADER), stored.get(keys::HEADER), "the replicas have the same state hash");
+}
+
 #[test]
 fn late_load_of_an_earlier_assignment_is_ignored() {
     let mut world = site(0);

@@ -119,7 +119,7 @@ impl Shard {
             return reply.send(ShardReply::Refused(Refused::UnknownSession));
         }
         let Some(epoch) = self.serving() else { return reply.send(self.not_leader()) };
-        let needed = command.version();
+        let needed = self.version_for(command);
         if needed > VERSION_FIRST
             && needed > self.version()
             && let Some(refusal) = self.raise_version(epoch, needed)
@@ -138,6 +138,15 @@ impl Shard {
         let (tx, rx) = tokio::sync::oneshot::channel();
         self.propose(command, ReplyTo::Oneshot(tx));
         async move { rx.await.unwrap_or(ShardReply::Unknown) }
+    }
+
+    /// The version that the shard needs before this command. The upgrade to `DeskDefaults` changes the capacity of
+    /// existing seats, so it must not follow a command that sets one in an upgraded cluster.
+    fn version_for(&self, command: &Command) -> u16 {
+        match command {
+            Command::PutSeat { .. } => command.version().max((self.cluster_version)()),
+            _ => command.version(),
+        }
     }
 
     /// Proposes an upgrade of the shard to the cluster's version, ahead of a command that needs it. The reconciler does

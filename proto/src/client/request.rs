@@ -264,7 +264,7 @@ pub struct Transfer {
 /// The target of a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransferTo {
-    /// To this agent, who must be online and have free capacity.
+    /// To this agent, who must be online unless the conversation is a ticket.
     Agent(AgentId),
     /// To any agent of the team who has free capacity.
     Team(TeamId),

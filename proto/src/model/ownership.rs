@@ -7,7 +7,7 @@ use bincode::{Decode, Encode};
 /// How a site's desk treats tickets. A timeout of 0 is off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct OwnershipRules {
-    /// If false, a ticket uses a chat slot, and the other fields do not apply.
+    /// If false, a ticket uses a chat slot, and the other fields do not apply. It is always true from version 7.
     pub is_on: bool,
     /// The desk assigns no ticket to an agent for whom this many are waiting.
     pub capacity: u32,

@@ -8,7 +8,6 @@ import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './channels.css'
 import { CredentialField } from './credential-field.tsx'
-import { EmailCapacity } from './email-capacity.tsx'
 import { LeftOut } from './left-out.tsx'
 import { MailboxSteps, type MailboxStepsProps } from './mailbox-steps.tsx'
 import { PlatformTiles } from './platform-tiles.tsx'
@@ -106,7 +105,6 @@ export function AccountSheet({ account, platform, onClose }: AccountSheetProps) 
         missedReplies={missedReplies}
         onTrust={trusted_authserv => save({ ...draft, fields: { ...draft.fields, trusted_authserv } })}
       />
-      {saved?.platform === 'email' && <EmailCapacity />}
       {draft.platform === 'wechat' && (
         <WechatMenu menu={draft.menu} onChange={menu => change({ menu })} saved={isChanged ? null : saved} />
       )}

@@ -1,7 +1,6 @@
 // The available importers, and the API requests that import each row.
 import type { SiteResponse } from '../../api/schemas.ts'
 import { canSetEmail, saveEmail } from '../people/emails.ts'
-import { seatBody, seatOf } from '../people/people-data.ts'
 import { type CannedRow, readCanned } from './canned-import.ts'
 import type { Importer } from './import-sheet.tsx'
 import { type PersonRow, readPeople } from './people-import.ts'
@@ -18,8 +17,6 @@ export const cannedImporter: Importer<CannedRow> = {
   },
 }
 
-const DEFAULT_CAPACITY = 6
-
 export const peopleImporter: Importer<PersonRow> = {
   title: 'csv.people',
   description: 'csv.people_hint',
@@ -32,8 +29,8 @@ export const peopleImporter: Importer<PersonRow> = {
     if (displayName) await site.write('PUT', `agents/${agent}/profile`, { name: displayName }, noReload)
     if (email && canSetEmail(site, role)) await saveEmail(site, agent, email, [])
     if (role !== 'viewer') {
-      const seat = { ...seatOf(null, agent), teams, skills, capacity: capacity ?? DEFAULT_CAPACITY }
-      await site.write('PUT', `seats/${agent}`, seatBody(seat), noReload)
+      const seat = { teams, skills, ...(capacity !== null && { capacity }) }
+      await site.write('PUT', `seats/${agent}`, seat, noReload)
     }
     return (await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`, undefined, noReload)).link
   },

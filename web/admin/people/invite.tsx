@@ -1,12 +1,11 @@
 import { useState } from 'preact/hooks'
-import { CAPACITY_DEFAULT } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { canSetEmail, emailLink, saveEmail, useEmails } from './emails.ts'
-import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
+import { type Desk, parseList } from './people-data.ts'
 import { type SeatDraft, SeatFields } from './seat-fields.tsx'
 
 interface Props {
@@ -14,7 +13,6 @@ interface Props {
   onLink: (link: string, name: string) => void
   onSent: (address: string) => void
 }
-const DEFAULT_SEAT: SeatDraft = { role: 'agent', capacity: String(CAPACITY_DEFAULT), teams: [], skills: '' }
 
 /** Adds a teammate, who then chooses a password through a link. */
 export function Invite({ onClose, onLink, onSent }: Props) {
@@ -23,7 +21,14 @@ export function Invite({ onClose, onLink, onSent }: Props) {
   const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
   const [displayName, setDisplayName] = useState('')
-  const [draft, setDraft] = useState(DEFAULT_SEAT)
+  const [changes, setChanges] = useState<Partial<SeatDraft>>({})
+  const draft: SeatDraft = {
+    role: 'agent',
+    capacity: String(desk?.default_capacity ?? ''),
+    teams: [],
+    skills: '',
+    ...changes,
+  }
   const [email, setEmail] = useState('')
   const [wantsEmail, setWantsEmail] = useState(true)
   const { canSend } = useEmails()
@@ -41,8 +46,8 @@ export function Invite({ onClose, onLink, onSent }: Props) {
     if (displayName.trim()) await site.write('PUT', `agents/${agent}/profile`, { name: displayName.trim() })
     if (draft.role !== 'viewer') {
       const { teams, capacity, skills } = draft
-      const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: parseList(skills) }
-      await site.write('PUT', `seats/${agent}`, seatBody(seat), { changes: ['desk'] })
+      const seat = { teams, skills: parseList(skills), ...(capacity !== '' && { capacity: Number(capacity) }) }
+      await site.write('PUT', `seats/${agent}`, seat, { changes: ['desk'] })
     }
     if (hasEmail) await saveEmail(site, agent, email)
     if (isEmailed) return onSent(await emailLink(site, agent, t.language))
@@ -87,7 +92,7 @@ export function Invite({ onClose, onLink, onSent }: Props) {
       {hasEmail && canSend && (
         <Switch label={t('teammate.invite_by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />
       )}
-      <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
+      <SeatFields draft={draft} desk={desk} change={part => setChanges({ ...changes, ...part })} />
     </Sheet>
   )
 }

@@ -1,6 +1,6 @@
 // API types and helpers for teammates, their seats and their teams.
 
-import { CAPACITY_MAX, peopleFrom } from '../../api/people.ts'
+import { peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
@@ -10,15 +10,16 @@ export type TeamSettings = SiteResponse<'TeamView'>
 
 export type SeatSettings = SiteResponse<'SeatView', 'agent' | 'capacity' | 'teams' | 'skills' | 'channels'>
 
-export type Desk = SiteResponse<'DeskView', 'teams' | 'seats' | 'queued'>
+export type Desk = SiteResponse<'DeskView', 'teams' | 'seats' | 'queued' | 'default_capacity'>
 
 export const ROLES: readonly Role[] = ['viewer', 'agent', 'supervisor', 'admin', 'owner']
 export const rankOf = (role: Role) => ROLES.indexOf(role)
 
+/** The capacity is known only once the desk has loaded. */
 export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
   desk?.seats.find(seat => seat.agent === agent) ?? {
     agent,
-    capacity: CAPACITY_MAX,
+    capacity: desk?.default_capacity ?? 0,
     teams: [],
     skills: [],
     channels: [],

@@ -51,7 +51,7 @@ export function People() {
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
   const capacityOf = ({ agent, role }: AgentView) => {
     const { capacity } = seatOf(desk, agent)
-    return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? t('teammate.no_limit') : capacity
+    return role === 'viewer' || !desk ? '–' : capacity === CAPACITY_MAX ? t('teammate.no_limit') : capacity
   }
   return (
     <>

@@ -3,7 +3,7 @@ import type { SiteSchema } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
-import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { Sentence } from '../components/sentence.tsx'
@@ -101,7 +101,7 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
       <div class="switch-row">
         <span>
           <Sentence
-            textKey={rules.ticket_ownership ? 'routing.requeue_chats' : 'routing.requeue'}
+            textKey={rules.ticket_limits ? 'routing.requeue_chats' : 'routing.requeue'}
             values={{
               time: (
                 <SelectField
@@ -121,15 +121,7 @@ function Editor({ rules, teams, etag }: { rules: Rules; teams: Desk['teams']; et
           />
         </span>
       </div>
-      {typeof rules.ticket_ownership === 'boolean' && (
-        <Switch
-          label={t('routing.ownership')}
-          hint={t('routing.ownership_hint')}
-          isOn={rules.ticket_ownership}
-          onSwitch={ticket_ownership => change({ ticket_ownership })}
-        />
-      )}
-      {rules.ticket_ownership && rules.ticket_limits && (
+      {rules.ticket_limits && (
         <TicketLimitsForm limits={rules.ticket_limits} save={ticket_limits => write({ ticket_limits })} />
       )}
       <BusinessHoursSection hours={rules.hours ?? null} save={hours => write({ hours })} />

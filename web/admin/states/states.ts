@@ -32,18 +32,6 @@ export const states: Record<string, State> = {
     },
     act: () => press('action.edit_named', { name: 'help' }),
   },
-  offers: {
-    section: 'channels',
-    prepare(api) {
-      const fields = { address: 'help@pinemoss.example', smtp_server: 'smtp.pinemoss.example' }
-      api.resources['channel-accounts'] = { accounts: [savedAccount('help', { platform: 'email', fields })] }
-      api.resources.mail = { ...api.resources.mail, can_send: false }
-    },
-    async act() {
-      while (!document.querySelector('.offer-banner')) await pause(20)
-      document.querySelector<HTMLElement>('.offer-banner .primary')?.click()
-    },
-  },
   encryption: { section: 'encryption' },
   plugins: { section: 'plugins' },
   plugin: { section: 'plugins', act: () => press('action.edit_named', { name: 'refunds' }) },

@@ -60,6 +60,7 @@ export const initialData = () => ({
   },
   desk: {
     site: 'site1',
+    default_capacity: 6,
     teams: [
       { team: 't1', name: 'Returns and repairs', accept_s: 30, helps: false, shares: true },
       { team: 't2', name: 'Advice', accept_s: 0, helps: false, shares: true },
@@ -92,7 +93,6 @@ export const initialData = () => ({
     ],
     sticky_s: 86_400,
     requeue_s: 180,
-    ticket_ownership: false,
     ticket_limits: { capacity: 5, email_requeue_s: 14_400, messaging_requeue_s: 1800, absence_days: 4 },
     hours: {
       zone: 'Asia/Shanghai',

@@ -236,6 +236,7 @@ export interface components {
         DeskView: {
             aside: number;
             closed_until_ms?: number | null;
+            default_capacity?: number;
             queued: number;
             rules: components["schemas"]["Rules"];
             seats: components["schemas"]["SeatView"][];
@@ -645,7 +646,6 @@ export interface components {
             routes?: components["schemas"]["RouteView"][];
             sticky_s?: number;
             ticket_limits?: components["schemas"]["TicketLimits"] | null;
-            ticket_ownership?: boolean | null;
         };
         RulesBody: {
             hours?: components["schemas"]["HoursView"] | null;
@@ -653,7 +653,6 @@ export interface components {
             routes?: components["schemas"]["RouteView"][] | null;
             sticky_s?: number | null;
             ticket_limits?: components["schemas"]["TicketLimits"] | null;
-            ticket_ownership?: boolean | null;
         };
         Seat: {
             capacity: number;

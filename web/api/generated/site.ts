@@ -842,6 +842,7 @@ export interface components {
         readonly DeskView: {
             readonly aside: number;
             readonly closed_until_ms?: number | null;
+            readonly default_capacity?: number;
             readonly queued: number;
             readonly rules: components["schemas"]["Rules"];
             readonly seats: readonly components["schemas"]["SeatView"][];
@@ -2044,7 +2045,6 @@ export interface components {
             readonly routes?: readonly components["schemas"]["RouteView"][];
             readonly sticky_s?: number;
             readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
-            readonly ticket_ownership?: boolean | null;
         };
         readonly RulesBody: {
             readonly hours?: components["schemas"]["HoursView"] | null;
@@ -2052,7 +2052,6 @@ export interface components {
             readonly routes?: readonly components["schemas"]["RouteView"][] | null;
             readonly sticky_s?: number | null;
             readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
-            readonly ticket_ownership?: boolean | null;
         };
         readonly SavedEntry: components["schemas"]["NamedEntry"] & {
             readonly similar: readonly components["schemas"]["SimilarPhrasing"][];

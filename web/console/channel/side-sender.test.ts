@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import type { ConversationView, DeskView } from '../../api/types.ts'
 import { memoryStore } from '../../protocol/store.ts'
 import { Desk } from '../desk/desk.ts'
-import { FakeSite } from '../testing/fake-site.ts'
+import { FakeSite, ticketRules } from '../testing/fake-site.ts'
 import { SideSender } from './side-sender.ts'
 
 let site: FakeSite
@@ -16,9 +16,9 @@ afterEach(() => {
 })
 
 /** Opens a queued ticket, and returns a function that forwards it, or writes in a side conversation. */
-async function openTicket(ticket_ownership = true) {
+async function openTicket(hasOwnership = true) {
   site = new FakeSite()
-  site.desk = { ...site.desk, rules: { ticket_ownership } } as DeskView
+  site.desk = { ...site.desk, rules: ticketRules(hasOwnership) } as DeskView
   const email = {
     channel: 'email',
     link: { account: 'care', address: 'dee@example.org', queued: [], text_unit: 'chars' },

@@ -8,7 +8,7 @@ import { Lists } from '../desk/lists.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { Screen } from '../screen.ts'
-import { FakeSite } from '../testing/fake-site.ts'
+import { FakeSite, ticketRules } from '../testing/fake-site.ts'
 import { useComposerState as composerOf } from './use-composer-state.ts'
 
 let site: FakeSite
@@ -75,8 +75,8 @@ test('an agents-only suggestion is added to the note, and keeps the reply', () =
 const recipients = { to: ['fitter@trade.example'], cc: [], bcc: [] }
 const bodiesOf = (route: string) => site.requests.filter(({ path }) => path.endsWith(route)).map(({ body }) => body)
 
-async function draftInQueue(channel: 'email' | 'whatsapp' | 'web' = 'email', ticket_ownership = true) {
-  site.desk = { ...site.desk, rules: { ticket_ownership } } as DeskView
+async function draftInQueue(channel: 'email' | 'whatsapp' | 'web' = 'email', hasOwnership = true) {
+  site.desk = { ...site.desk, rules: ticketRules(hasOwnership) } as DeskView
   site.add('s1', {}, { channel, link: { account: 'help', queued: [] } as unknown as ChannelLink })
   site.visitor('s1', 'Hello')
   screen.select('s1')

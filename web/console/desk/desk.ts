@@ -549,9 +549,7 @@ export class Desk extends Observable<DeskState> {
       await conversation.refresh()
       if (conversation.state.items.some(({ kind, seq }) => kind === 'message' && (seq ?? 0) > seen)) return
     }
-    // Until an upgrade is finalized, the rules lack this setting, and nodes refuse `read`.
-    const checksRead = typeof this.#state.site?.rules?.ticket_ownership === 'boolean'
-    await this.#change(session, 'close', { seen: conversation.head ?? 0, ...(checksRead && { read }) })
+    await this.#change(session, 'close', { seen: conversation.head ?? 0, read })
   }
 
   async transfer(session: string, to: Recipient): Promise<void> {

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest'
 import type { DeskView, SeatView } from '../../api/types.ts'
+import { ticketRules } from '../testing/fake-site.ts'
 import { canReceive, ownLoad, seatLoad } from './ownership.ts'
 
-const on = { rules: { ticket_ownership: true } } as DeskView
+const on = { rules: ticketRules() } as DeskView
 const full: SeatView = { agent: 'a2', state: 'online', reachable: true, open: 6, offered: 0, capacity: 6, teams: [] }
 
 it('counts only chats toward capacity with ticket ownership', () => {

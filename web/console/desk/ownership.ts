@@ -1,11 +1,12 @@
-// The rules that the site's `ticket_ownership` setting changes. The server enforces the same rules.
+// The rules by which agents keep their tickets. The server enforces the same rules.
 import type { ConversationView, DeskView, SeatView } from '../../api/types.ts'
 
 type Row = { channel: string } | null | undefined
 
 export const isTicket = (row: Row) => !!row && row.channel !== 'web' && row.channel !== 'app'
 export const isEmailTicket = (view: ConversationView | null) => view?.channel === 'email' && Boolean(view.link)
-export const hasOwnership = (site: DeskView | null) => site?.rules?.ticket_ownership === true
+/** Until an upgrade to format version 7 is finalized, a site may still treat tickets like chats. */
+export const hasOwnership = (site: DeskView | null) => Boolean(site?.rules?.ticket_limits)
 
 /** Any agent can answer, resolve, snooze or transfer such a ticket, which first assigns it to them. */
 export const isClaimable = (site: DeskView | null, row: { channel: string; state: string } | null) =>

@@ -2,7 +2,7 @@
 import type { DeskView } from '../../api/types.ts'
 import type { Ticket } from '../desk/tickets.ts'
 import type { Screen } from '../screen.ts'
-import { type FakeSite, minutes } from '../testing/fake-site.ts'
+import { type FakeSite, minutes, ticketRules } from '../testing/fake-site.ts'
 import type { State } from './states.ts'
 
 const person = (name: string, address: string) => ({ name, address })
@@ -43,7 +43,7 @@ function addTicket(site: FakeSite, session: string, customer: Person, subject: s
 }
 
 function tickets(site: FakeSite) {
-  site.desk = { ...site.desk, rules: { ticket_ownership: true } } as DeskView
+  site.desk = { ...site.desk, rules: ticketRules() } as DeskView
   site.people = [...site.people, { agent: 'a2', name: 'Alder', role: 'agent', suspended: false }]
   const alder = {
     agent: 'a2',

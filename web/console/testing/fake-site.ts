@@ -36,6 +36,14 @@ const SYSTEM = { kind: 'system' } as const
 const MINUTE = 60_000
 const INBOX_EVERY_MS = 500
 
+/** The rules of a site whose agents keep their tickets, or of one that still treats them like chats. */
+export const ticketRules = (hasOwnership = true) =>
+  ({
+    ticket_limits: hasOwnership
+      ? { capacity: 5, email_requeue_s: 14_400, messaging_requeue_s: 1800, absence_days: 4 }
+      : undefined,
+  }) as NonNullable<DeskView['rules']>
+
 export class FakeSite {
   readonly sessions = new Map<string, FakeSession>()
   readonly assist = new FakeAssist()

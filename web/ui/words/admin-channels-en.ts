@@ -5,9 +5,6 @@ export const adminChannelsEn = {
   'channel_account.platform': 'Platform',
   'channel_account.name': 'Name',
   'channel_account.name_hint': 'Teammates see it next to each conversation.',
-  'channel_account.limit_email': "Limit email to half of each teammate's capacity",
-  'channel_account.limit_email_hint':
-    'Emails can fill every slot of some teammates, so live visitors would have to wait.',
   'channel_account.enabled': 'Receive and send messages',
   'channel_account.off': 'Off',
   'channel_account.failing': 'Error',

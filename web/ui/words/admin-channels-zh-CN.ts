@@ -5,8 +5,6 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'channel_account.platform': '平台',
   'channel_account.name': '名称',
   'channel_account.name_hint': '成员会在对话旁看到此名称。',
-  'channel_account.limit_email': '将邮件限制为每位成员接待上限的一半',
-  'channel_account.limit_email_hint': '邮件可能占满部分成员的接待名额，在线访客将不得不等待。',
   'channel_account.enabled': '接收和发送消息',
   'channel_account.off': '已停用',
   'channel_account.failing': '出错',

@@ -263,7 +263,7 @@ export const adminEn = {
   'teammate.own_role_warning': 'You may not be able to change it back yourself.',
   'teammate.concurrent': 'Concurrent conversations',
   'teammate.channel_limits': 'Limits by channel',
-  'teammate.capacity': 'Maximum concurrent conversations',
+  'teammate.capacity': 'Maximum concurrent chats',
   'teammate.no_limit': 'No limit',
   'teammate.skills': 'Skills',
   'teammate.skills_hint': 'Used by routing rules. Separate skills with commas, such as billing, chinese.',
@@ -325,11 +325,9 @@ export const adminEn = {
   'routing.sticky_time': 'Keep the same agent for visitors who return within',
   'routing.requeue': 'Reassign the conversations of disconnected agents. Timeout: {time}',
   'routing.requeue_chats': 'Reassign the live chats of disconnected agents. Timeout: {time}',
-  'routing.ownership': 'Agents keep their tickets',
-  'routing.ownership_hint':
-    'Email and messaging conversations use no chat capacity, and stay assigned while their agent is offline.',
   'routing.ticket_capacity': 'Unanswered tickets per agent',
-  'routing.ticket_capacity_hint': 'This limits only automatic assignment.',
+  'routing.ticket_capacity_hint':
+    'Email and messaging conversations use no chat capacity, and stay with their agent. This limits only automatic assignment.',
   'routing.email_requeue_s': 'Requeue unanswered emails after',
   'routing.messaging_requeue_s': 'Requeue unanswered messaging tickets after',
   'routing.ticket_requeue_hint':

@@ -108,16 +108,4 @@ export const adminMailboxEn = {
   'backlog.paused': 'The import waits until you turn the channel on.',
   'backlog.done': 'Import finished',
   'backlog.imported': { one: '{n} thread was imported.', other: '{n} threads were imported.' },
-  'offer.title': 'Recommended settings',
-  'offer.count': {
-    one: 'A recommended setting for email and messaging is still off.',
-    other: '{n} recommended settings for email and messaging are still off.',
-  },
-  'offer.review': 'Review settings',
-  'offer.decline': 'No thanks',
-  'offer.description': 'New sites and mailboxes start with these settings. You can turn each one off again later.',
-  'offer.for_mailboxes': '{hint} Applies to {names}.',
-  'offer.missed_replies': 'Email missed chat replies',
-  'offer.missed_replies_hint':
-    'This turns on email notifications. Visitors who leave their address get the replies that they have not read.',
 } satisfies Record<string, Word>

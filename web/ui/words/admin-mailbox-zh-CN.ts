@@ -97,12 +97,4 @@ export const adminMailboxZhCN: Record<keyof typeof adminMailboxEn, Word> = {
   'backlog.paused': '启用渠道后才会继续导入。',
   'backlog.done': '导入完成',
   'backlog.imported': '已导入 {n} 个线程。',
-  'offer.title': '推荐设置',
-  'offer.count': '邮件和消息渠道还有 {n} 项推荐设置尚未开启。',
-  'offer.review': '查看设置',
-  'offer.decline': '不用了',
-  'offer.description': '新建的站点和邮箱默认开启这些设置。开启后可以随时关闭。',
-  'offer.for_mailboxes': '{hint}适用于：{names}。',
-  'offer.missed_replies': '通过邮件发送未读的聊天回复',
-  'offer.missed_replies_hint': '这会开启邮件通知。留下邮箱的访客会通过邮件收到未读的回复。',
 }

@@ -414,6 +414,13 @@ impl Cluster {
         self.command(&["agent", "add", "--site", SITE, "--name", name, "--password-stdin"], password).await.map(drop)
     }
 
+    /// Sets how many chats an agent of the site `demo` gets at the same time. `agent` is an ID or a username.
+    /// # Errors
+    /// The command fails.
+    pub async fn set_capacity(&self, agent: &str, capacity: usize) -> anyhow::Result<()> {
+        self.command(&["admin", "seats", "set", SITE, agent, "--capacity", &capacity.to_string()], "").await.map(drop)
+    }
+
     pub fn node(&self, number: u64) -> &Node {
         &self.nodes[number as usize - 1]
     }

@@ -47,7 +47,7 @@ pub trait ClusterAccess: Send + Sync + 'static {
 
     /// Creates a team whose agents get offers and must accept them within `accept_within`.
     fn set_team(&self, node: NodeId, accept_within: Duration) -> impl Future<Output = Answer<()>> + Send;
-    /// Adds an agent to that team.
+    /// Sets an agent's capacity, and adds them to that team, which need not exist.
     fn set_seat(&self, node: NodeId, agent: AgentId, capacity: u32) -> impl Future<Output = Answer<()>> + Send;
 
     /// Returns the number of the node that reported this name to a client.

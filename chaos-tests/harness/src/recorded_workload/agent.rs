@@ -19,6 +19,8 @@ use crate::history::{Actor, AgentId};
 const IN_FLIGHT_MAX: usize = 8;
 /// An agent's capacity in runs that use offers.
 const CAPACITY: u32 = 12;
+/// In other runs, an agent has room for every visitor.
+const CAPACITY_WITHOUT_OFFERS: u32 = 1_000;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
 pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>, number: usize) -> anyhow::Result<()> {
@@ -124,9 +126,8 @@ async fn create_and_log_in<W: ClusterAccess>(shared: &SharedState<W>, number: us
             is_created = matches!(shared.access.add_agent(node, &agent).await, Answer::Ok(()) | Answer::Refused(_));
         }
         if is_created && let Answer::Ok(logged_in) = shared.access.log_in(node, &agent).await {
-            let has_seat = shared.config.accept_within.is_none()
-                || matches!(shared.access.set_seat(node, logged_in.agent, CAPACITY).await, Answer::Ok(()));
-            if has_seat {
+            let capacity = if shared.config.accept_within.is_some() { CAPACITY } else { CAPACITY_WITHOUT_OFFERS };
+            if matches!(shared.access.set_seat(node, logged_in.agent, capacity).await, Answer::Ok(())) {
                 return Some(logged_in);
             }
         }

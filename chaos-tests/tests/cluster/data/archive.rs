@@ -36,6 +36,7 @@ impl Desk {
         let cluster = Cluster::start_with(nodes, &["--retention-day-s", &day, "--archive", location]).await?;
         let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
         let (_, ann_token) = add_account(&cluster, SITE, "ann", "agent").await?;
+        cluster.set_capacity("ann", 2 * CLOSED_CHATS).await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 1 % nodes).await?;
         let mut desk = Desk { cluster, owner, ann, ann_token, chats: Vec::new() };
         for nth in 0..=CLOSED_CHATS {

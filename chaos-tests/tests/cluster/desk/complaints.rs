@@ -94,8 +94,9 @@ async fn waiting_visitors_see_their_position_and_are_served_in_order() -> anyhow
     let last =
         |received: &harness::person::Received| received.places.last().filter(|place| place.position == 1).map(drop);
     visitors[3].1.wait("the last visitor is first in the queue", last).await?;
-    let late = ann.client.take(visitors[3].0, 1).await;
-    ensure!(matches!(&late, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{late:?}");
+    // The capacity limits only automatic assignment.
+    ann.client.take(visitors[3].0, 1).await?;
+    visitors[3].1.wait("the last visitor is assigned", |received| received.assignee(visitors[3].0)).await?;
     Ok(())
 }
 
@@ -204,7 +205,7 @@ async fn chat_is_transferred_and_requeued_when_its_agent_crashes() -> anyhow::Re
     wait_for_assignee(agents[0].0).await?;
     agents[0].1.wait("ann receives the assignment", |received| received.assignee(session)).await?;
 
-    // Transfer to a colleague. The target must be online and have capacity.
+    // Transfer to a colleague. The target must be online.
     let unknown = agents[0].1.client.transfer(session, TransferTo::Agent(AgentId(999))).await;
     ensure!(matches!(&unknown, Err(ClientError::Refused(error)) if error.code == ErrorCode::Closed), "{unknown:?}");
     agents[0].1.client.transfer(session, TransferTo::Agent(agents[1].0)).await?;

@@ -1,11 +1,11 @@
 //! Tests a desk with more visitors than capacity, while conversations keep ending and leaders are killed.
-//! Invariant: no agent exceeds their capacity, no visitor has two agents, and no visitor waits while an agent has
-//! capacity.
+//! Invariant: the desk gives no agent more than their capacity, no visitor has two agents, and no visitor waits while
+//! an agent has capacity.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::race::{has_won, kill_leaders, race_count};
+use super::race::{kill_leaders, race_count};
 use super::*;
 use proto::client::{EventKind, HistoryFrom, TransferTo};
 use proto::ids::SessionId;
@@ -147,19 +147,6 @@ async fn run_visitor(
     Ok(())
 }
 
-/// Keeps taking the first conversation in the queue, even with a full seat. Returns how many the agent got.
-async fn keep_taking(agent: &Person, is_over: &AtomicBool) -> anyhow::Result<u64> {
-    let mut taken = 0;
-    while !is_over.load(Ordering::Relaxed) {
-        let queue = agent.client.queue(Some(1)).await?;
-        if let Some(first) = queue.waiting.first() {
-            taken += u64::from(has_won(agent.client.take(first.session, first.conversation).await)?);
-        }
-        wait::pause(Duration::from_millis(100)).await;
-    }
-    Ok(taken)
-}
-
 /// Returns the number of open conversations of each seat, and the length of the queue.
 fn desk_counts(view: &Value) -> Option<(Vec<u64>, u64)> {
     let open = view["seats"].as_array()?.iter().map(|seat| seat["open"].as_u64()).collect::<Option<_>>()?;
@@ -192,27 +179,13 @@ async fn wait_until_settled(cluster: &Cluster, active: usize) -> anyhow::Result<
     Ok(())
 }
 
-/// Checks that no agent can take another conversation while every seat is full and visitors are queued.
-async fn check_full_seats_cannot_take(agents: &Agents) -> anyhow::Result<()> {
-    for (agent, person) in agents {
-        let queue = person.client.queue(Some(1)).await?;
-        let first = queue.waiting.first().context("the queue is empty")?;
-        let taken = refused(person.client.take(first.session, first.conversation).await);
-        ensure!(taken? == ErrorCode::Closed, "{agent} took a conversation although the seat was full");
-    }
-    Ok(())
-}
-
 /// Sends a message from every visitor, and checks that they are served one after another.
-async fn serve_all(cluster: &Cluster, agents: &Agents, visitors: &[(SessionId, Person)]) -> anyhow::Result<()> {
+async fn serve_all(cluster: &Cluster, visitors: &[(SessionId, Person)]) -> anyhow::Result<()> {
     for (session, visitor) in visitors {
         visitor.client.send(*session, "once more").await?;
     }
     for active in (1..=visitors.len()).rev() {
         wait_until_settled(cluster, active).await?;
-        if active > agents.len() * CAPACITY as usize {
-            check_full_seats_cannot_take(agents).await?;
-        }
         let assigned_visitor = wait::until("a visitor is assigned", WAIT_MAX, async || {
             visitors.iter().find(|(session, visitor)| visitor.received.lock().assignee(*session).is_some())
         });
@@ -247,12 +220,11 @@ async fn agents_stay_within_capacity_and_the_queue_drains_during_failovers() -> 
         is_over.store(true, Ordering::Relaxed);
         outcome
     };
-    let taking = futures_util::future::try_join_all(agents.iter().map(|(_, agent)| keep_taking(agent, &is_over)));
-    let ((_, kills), taken, ()) = tokio::try_join!(work, taking, watch_capacity(&cluster, &is_over))?;
+    let ((_, kills), ()) = tokio::try_join!(work, watch_capacity(&cluster, &is_over))?;
 
     let cluster = cluster.into_inner();
     wait_until_idle(&cluster).await?;
-    serve_all(&cluster, &agents, &visitors).await?;
+    serve_all(&cluster, &visitors).await?;
     let mut all = Vec::new();
     for (session, visitor) in &visitors {
         all.extend(assignments_of(visitor, *session).await?);
@@ -266,6 +238,6 @@ async fn agents_stay_within_capacity_and_the_queue_drains_during_failovers() -> 
     // Each seat was full at some time, and none was above its capacity.
     let full: BTreeMap<AgentId, i64> = agents.iter().map(|(agent, _)| (*agent, i64::from(CAPACITY))).collect();
     ensure!(peaks == full, "peak conversations per agent: {peaks:?}");
-    println!("{max} conversations, {} assignments, {taken:?} of them taken, {kills} leaders killed", all.len());
+    println!("{max} conversations, {} assignments, {kills} leaders killed", all.len());
     agents.iter().try_for_each(|(_, agent)| agent.check())
 }

@@ -11,10 +11,17 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
     let (bob, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
     let as_bob =
         async |method: &str, path: &str, body: Value| call_ok(&mail.cluster, &token, method, path, Some(body)).await;
-    mail.call_ok("PUT", "/v1/rules", Some(json!({ "ticket_ownership": true }))).await?;
+    let switch = Some(json!({ "ticket_ownership": false }));
+    let refused = call_any(&mail.cluster, &mail.owner, "PUT", "/v1/rules", switch).await?;
+    ensure!(refused.status == 400 && refused.text().contains("always keep their tickets"), "{}", refused.text());
     // Nobody has this skill, so every ticket stays in the queue.
     let rules = mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] }))).await?;
-    ensure!(rules["ticket_ownership"] == true && rules["ticket_limits"]["capacity"] == 5, "{rules}");
+    ensure!(rules.get("ticket_ownership").is_none() && rules["ticket_limits"]["capacity"] == 5, "{rules}");
+    let seat = mail.call_ok("PUT", "/v1/seats/bob", Some(json!({ "skills": ["doors"] }))).await?;
+    let desk = mail.call_ok("GET", "/v1/desk", None).await?;
+    let seats = desk["seats"].as_array().context("no seats")?;
+    ensure!(seat["capacity"] == 6 && desk["default_capacity"] == 6, "{seat} {desk}");
+    ensure!(seats.iter().all(|seat| seat["capacity"] == 6), "{desk}");
     let receive = async |headers: &str, text: &str| {
         json_of(
             &deliver(&mail, &bearer, &format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\n{text}\r\n")).await?,

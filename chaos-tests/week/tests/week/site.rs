@@ -15,7 +15,7 @@ use proto::model::agent::AgentChange;
 use proto::model::customer::CustomerChange;
 use proto::model::desk::{SeatRules, SeatState};
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
-use proto::model::ownership::{OwnershipChange, OwnershipRules};
+use proto::model::ownership::OwnershipChange;
 use proto::model::sla::{SlaSchedule, SlaTargets};
 use proto::model::thread::{EmailAddress, EmailHeaders, EmailPart, EmailSend};
 use proto::model::ticket::{Priority, TicketChange};
@@ -75,15 +75,9 @@ impl Site {
         site
     }
 
-    /// Finalizes the upgrade, and turns on ticket ownership.
+    /// Finalizes the upgrade, which turns on ticket ownership.
     pub fn upgrade(&self) {
         self.shards.apply(Command::SetShardVersion { version: VERSION_MAX });
-        self.set_ownership(true);
-    }
-
-    pub fn set_ownership(&self, is_on: bool) {
-        let change = OwnershipChange::Rules(OwnershipRules { is_on, ..OwnershipRules::default() });
-        self.shards.apply(Command::Ownership { site: SITE, change });
     }
 
     /// A text that occurs nowhere else.

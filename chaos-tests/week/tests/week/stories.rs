@@ -78,8 +78,6 @@ fn backlog_fills_five_tickets_and_leaves_chat_slots_free() {
         site.answer(session);
         assert_eq!(site.owner_after(0, site.chat(1, "Hello?")), Some(ANN));
         assert_eq!(site.list(Some(ANN)).len(), 7);
-        site.set_ownership(false);
-        assert_eq!(site.owner_after(0, site.chat(2, "Hello?")), None);
         assert_eq!(site.owner_after(0, site.forward(session, ANN, NOA)), Some(ANN));
     });
 }

@@ -70,7 +70,7 @@ pub fn routes() -> Vec<Route<Access>> {
 /// so that supervisors can still work on it.
 async fn is_owned_as_ticket(app: &App, site: SiteId, agent: AgentId, view: &SessionView) -> bool {
     view.is_ticket()
-        && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.ticket_ownership == Some(true))
+        && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.has_ownership())
 }
 
 /// With ticket ownership, assigns a queued ticket to the calling agent. Returns false if that does not apply.
@@ -368,7 +368,8 @@ pub struct TransferBody {
     /// A private note for the receiving agent. It is added before the transfer.
     #[schema(max_length = 16384)]
     pub note: Option<String>,
-    /// Assign the conversation even if the agent is at capacity. Requires the supervisor role.
+    /// Assign the conversation even if the agent is at capacity. Requires the supervisor role. From format version 7,
+    /// every transfer does.
     #[serde(default)]
     pub force: bool,
 }

@@ -141,6 +141,7 @@ pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
 pub(crate) async fn read_desk(app: &App, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     let mut desk = ask(app, leader, &DeskRequest { site, only_seat }).await?;
+    desk.rules = desk.rules.for_api();
     // The shard keeps the seat of a removed agent.
     read_meta(app, |state| desk.seats.retain(|seat| !state.is_removed(seat.agent)))?;
     Ok(desk)

@@ -6,7 +6,7 @@ use super::desk::{AgentPath, TeamPath, desk_of, put_seat, put_team, resolve_agen
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path};
-use chat::limits::OPEN_MAX_PER_AGENT;
+use chat::limits::CAPACITY_DEFAULT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -59,7 +59,7 @@ impl TeamChange {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SeatChange {
-    /// The maximum number of concurrent conversations.
+    /// The maximum number of concurrent chats. Default: 6.
     #[schema(maximum = 10000, nullable = false)]
     capacity: Option<u32>,
     /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
@@ -106,6 +106,6 @@ async fn set_seat(
 ) -> Answer<Seat> {
     let agent = resolve_agent(&app, site, &path)?;
     let seat = seat_of(&app, site, agent).await?;
-    let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
+    let unset = || Seat { capacity: CAPACITY_DEFAULT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
     put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await
 }

@@ -76,12 +76,15 @@ pub struct RulesBody {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<HoursView>)]
     pub hours: Option<Option<HoursView>>,
-    /// Whether agents keep their tickets: conversations by email or on a messaging channel. Tickets then use no chat
-    /// slot, and stay with an agent who disconnects. Default: false. Requires format version 6.
-    #[serde(default)]
-    pub ticket_ownership: Option<bool>,
+    #[serde(default, rename = "ticket_ownership", deserialize_with = "refuse_switch")]
+    #[schema(ignore)]
+    _switch: (),
     #[serde(default)]
     pub ticket_limits: Option<TicketLimits>,
+}
+
+fn refuse_switch<'de, D: serde::Deserializer<'de>>(_: D) -> Result<(), D::Error> {
+    Err(serde::de::Error::custom("agents always keep their tickets: remove `ticket_ownership`, and use `ticket_limits`"))
 }
 
 /// Distinguishes null from an omitted field.
@@ -105,7 +108,7 @@ impl RulesBody {
             sticky_s: self.sticky_s.unwrap_or(current.sticky_s),
             requeue_s: self.requeue_s.unwrap_or(current.requeue_s),
             hours: self.hours.unwrap_or(current.hours),
-            ticket_ownership: self.ticket_ownership.or(current.ticket_ownership),
+            ticket_ownership: None,
             ticket_limits: self.ticket_limits.or(current.ticket_limits),
         }
     }
@@ -147,8 +150,8 @@ async fn set_rules(
         }
         let before = rules_hash(&current.clone().rules()?);
         let ownership_before = current.ownership();
-        if ownership_before.is_none() && (body.ticket_ownership.is_some() || body.ticket_limits.is_some()) {
-            app.cluster.require(Feature::Ownership).map_err(Problem::refused)?;
+        if ownership_before.is_none() && body.ticket_limits.is_some() {
+            app.cluster.require(Feature::DeskDefaults).map_err(Problem::refused)?;
             return Err(Problem::unavailable("the upgrade is being finalized: try again in a moment"));
         }
         let new = body.clone().apply_to(if is_site_caller {
@@ -176,7 +179,7 @@ async fn set_rules(
                 if let Some(changed) = ownership.filter(|_| ownership != ownership_before) {
                     set(&app, site, Command::Ownership { site, change: OwnershipChange::Rules(changed) }, None).await?;
                 }
-                return Ok(to_response(&Rules::of(rules).with_ownership(ownership)));
+                return Ok(to_response(&Rules::of(rules).with_ownership(ownership).for_api()));
             }
             ShardReply::Refused(Refused::Changed) => {}
             ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),

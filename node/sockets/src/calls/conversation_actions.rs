@@ -222,7 +222,7 @@ async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: Age
     }
     let request = DeskRequest { site: view.site, only_seat: Some(agent) };
     let desk = ask_leader(node, node.router.shard_of(Target::Desk(view.site)), &request).await?;
-    Some(desk.rules.ticket_ownership == Some(true) && desk.seats.iter().all(|seat| seat.out_of_office != Some(true)))
+    Some(desk.rules.has_ownership() && desk.seats.iter().all(|seat| seat.out_of_office != Some(true)))
 }
 
 /// Refuses agents who would not see the conversation because they are offline, and agents who are at capacity.

@@ -42,7 +42,7 @@ pub struct TeamView {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Seat {
-    /// The maximum number of concurrent conversations.
+    /// The maximum number of concurrent chats.
     #[schema(maximum = 10000)]
     pub capacity: u32,
     /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
@@ -137,7 +137,7 @@ pub struct SeatView {
     pub open: u32,
     /// How many of those are pending offers.
     pub offered: usize,
-    /// How many of those are tickets that use no chat slot. It is 0 without `ticket_ownership`.
+    /// How many of those are tickets that use no chat slot.
     #[serde(default)]
     pub tickets: u32,
     /// Null until an upgrade to format version 6 is finalized.
@@ -158,6 +158,9 @@ pub struct DeskView {
     pub site: SiteId,
     pub teams: Vec<TeamView>,
     pub seats: Vec<SeatView>,
+    /// The capacity of an agent for whom none is set.
+    #[serde(default = "default_capacity")]
+    pub default_capacity: u32,
     pub rules: Rules,
     /// The number of conversations waiting for an agent.
     pub queued: u64,
@@ -166,6 +169,10 @@ pub struct DeskView {
     /// When the site's business hours next begin, in milliseconds since 1970. 0 if unknown, null while the site is
     /// open.
     pub closed_until_ms: Option<u64>,
+}
+
+fn default_capacity() -> u32 {
+    chat::limits::CAPACITY_DEFAULT
 }
 
 impl Team {
@@ -212,6 +219,9 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
     let shard = local_shard(node, Target::Desk(site), "site")?;
     let view = read_as_leader(&shard, "site", |state, rows| state.desk_with_seat(rows, site, only_seat)).await?;
     let has_ownership = node.has(Feature::Ownership);
+    let mut ownership = view.ownership;
+    // The shard follows the cluster's version a moment later.
+    ownership.is_on |= node.has(Feature::DeskDefaults);
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,
         state: seat.state.into(),
@@ -226,7 +236,8 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
         site,
         teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
         seats: view.seats.into_iter().map(seat).collect(),
-        rules: Rules::of(view.rules).with_ownership(has_ownership.then_some(view.ownership)),
+        default_capacity: default_capacity(),
+        rules: Rules::of(view.rules).with_ownership(has_ownership.then_some(ownership)),
         queued: view.queue_len,
         aside: view.aside,
         closed_until_ms: view.closed,

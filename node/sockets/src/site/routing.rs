@@ -29,15 +29,17 @@ pub struct Rules {
     /// open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursView>,
-    /// Whether agents keep their tickets: conversations by email or on a messaging channel. Tickets then use no chat
-    /// slot, and stay with an agent who disconnects. Default: false. Requires format version 6.
+    /// Only between nodes: before format version 7, a site can have ticket ownership off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(ignore)]
     pub ticket_ownership: Option<bool>,
+    /// The limits for tickets. Until an upgrade to format version 7 is finalized, a site that treats tickets like chats
+    /// has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ticket_limits: Option<TicketLimits>,
 }
 
-/// The limits that apply with `ticket_ownership`. An absence counts only while a teammate is online.
+/// The limits for tickets: conversations by email or on a messaging channel. An absence counts only while a teammate is online.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TicketLimits {
@@ -130,10 +132,20 @@ impl Rules {
         Rules { ticket_ownership: ownership.map(|rules| rules.is_on), ticket_limits: ownership.map(limits), ..self }
     }
 
+    /// The rules as the API shows them: `ticket_limits` is present only if agents keep their tickets.
+    pub fn for_api(self) -> Rules {
+        Rules { ticket_ownership: None, ticket_limits: self.ticket_limits.filter(|_| self.has_ownership()), ..self }
+    }
+
+    /// Whether agents keep their tickets. They always do from format version 7.
+    pub fn has_ownership(&self) -> bool {
+        self.ticket_limits.is_some() && self.ticket_ownership != Some(false)
+    }
+
     pub fn ownership(&self) -> Option<OwnershipRules> {
         let TicketLimits { capacity, email_requeue_s, messaging_requeue_s, absence_days } = self.ticket_limits?;
         Some(OwnershipRules {
-            is_on: self.ticket_ownership?,
+            is_on: self.has_ownership(),
             capacity,
             email_requeue_s,
             messaging_requeue_s,
@@ -188,5 +200,24 @@ impl ConditionView {
             }
         };
         Ok(Condition { fact: self.fact, test })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn api_shows_an_older_leaders_switch_only_through_the_limits() {
+        for is_on in [false, true] {
+            let sent = Rules::unset().with_ownership(Some(OwnershipRules { is_on, ..OwnershipRules::default() }));
+            let sent = serde_json::to_value(sent).unwrap();
+            assert_eq!(sent["ticket_ownership"], is_on, "release 0.5.0 reads this field");
+            let shown = serde_json::from_value::<Rules>(sent).unwrap().for_api();
+            assert_eq!(shown.has_ownership(), is_on);
+            let shown = serde_json::to_value(shown).unwrap();
+            assert_eq!(shown.get("ticket_ownership"), None);
+            assert_eq!(shown.get("ticket_limits").is_some(), is_on);
+        }
     }
 }
