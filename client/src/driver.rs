@@ -331,8 +331,10 @@ impl Driver {
                 }
                 if let Verb::Close(close) = &mut verb {
                     // `seen` stays the same across retries. The request must not close a conversation that opens later,
-                    // except the one that our own pending message opens.
-                    let pending_messages = u64::from(self.outbox.has_any(close.session));
+                    // except the one that a visitor's own pending message opens. For an agent, the next event may be a
+                    // message that they have not seen.
+                    let is_visitor = matches!(self.config.me, Party::Visitor(_));
+                    let pending_messages = u64::from(is_visitor && self.outbox.has_any(close.session));
                     close.seen = close.seen.or_else(|| Some(self.cursors.head(close.session)? + pending_messages));
                 }
                 self.request(verb, reply);

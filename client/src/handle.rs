@@ -311,6 +311,7 @@ impl ChatClient {
     }
 
     /// Closes the conversation that is open after the last delivered event, or that a visitor's unacked message opens.
+    /// An agent's close is refused if the visitor has written after that event.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close(&self, session: SessionId) -> Result<(), ClientError> {
@@ -325,6 +326,7 @@ impl ChatClient {
     }
 
     /// Closes the conversation that was open after event `seen`. A conversation that began later stays open.
+    /// An agent's close is refused if the visitor has written after that event.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn close_seen(&self, session: SessionId, seen: u64) -> Result<(), ClientError> {

@@ -87,10 +87,14 @@ fn sample(corpus: &Path, count: usize) -> anyhow::Result<Vec<String>> {
 async fn converse(cluster: &Cluster, agent: &Person, texts: &[String]) -> anyhow::Result<Conversation> {
     let (visitor, person) = Person::visitor(cluster, 0).await?;
     let session = visitor.session;
+    let mut head = 0;
     for (text, author) in texts.iter().zip([&person, agent].into_iter().cycle()) {
-        author.client.send(session, text).await?;
+        head = author.client.send(session, text).await?.seq;
         agent.wait("the assignment", |received| received.assignee(session)).await?;
     }
+    // The last text may be the visitor's, and still be on its way to the agent.
+    let is_last = |event: &proto::client::Event<'_>| event.session == session && event.seq >= head;
+    agent.wait("the last text", |received| received.events.iter().any(is_last).then_some(())).await?;
     agent.client.close(session).await?;
     Ok(Conversation { visitor, history: person.client.history(session, HistoryFrom::Latest, Some(200)).await? })
 }

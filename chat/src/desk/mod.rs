@@ -263,7 +263,8 @@ impl Desk {
         if self.seats.len() < AGENTS_PER_SITE_MAX {
             return true;
         }
-        let is_free = |seat: &Seat| seat.state == SeatState::Offline && seat.open == 0 && seat.rules == self.seat_default;
+        let is_free =
+            |seat: &Seat| seat.state == SeatState::Offline && seat.open == 0 && seat.rules == self.seat_default;
         let free = self.seats.iter().filter(|(_, seat)| is_free(seat));
         let Some((agent, _)) = free.min_by_key(|(agent, seat)| (seat.last_turn, **agent)) else { return false };
         let agent = *agent;

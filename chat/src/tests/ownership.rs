@@ -170,7 +170,8 @@ fn upgrade_frees_chat_slots_and_limits_only_unlimited_seats() {
     const BOB: u64 = 5;
     let [cached, stored] = [false, true].map(|is_stored| {
         let mut world = World::single_shard();
-        let seat = Command::PutSeat { site: SITE, agent: AgentId(ANN), rules: SeatRules { capacity: 3, ..SEAT_DEFAULT } };
+        let seat =
+            Command::PutSeat { site: SITE, agent: AgentId(ANN), rules: SeatRules { capacity: 3, ..SEAT_DEFAULT } };
         let setup = [Command::SetShardVersion { version: 6 }, seat, login(BOB), presence(BOB, true)];
         world.play(false, setup.map(|command| (1, command)));
         world.play(false, [presence(BOB, false), login(ANN), presence(ANN, true)].map(|command| (1, command)));

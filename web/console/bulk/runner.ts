@@ -4,12 +4,12 @@
 import { isTemporary } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { ApiError, retryAfterMs } from '../../protocol/api.ts'
-import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
 import type { Desk, Recipient } from '../desk/desk.ts'
 import { rowFromView } from '../desk/inbox-row.ts'
 import { isClaimable } from '../desk/ownership.ts'
+import { readHead } from '../desk/read-head.ts'
 import { type Filters, matchesFilters } from '../desk/views.ts'
 import { canChange } from '../permissions.ts'
 import type { Screen } from '../screen.ts'
@@ -18,7 +18,6 @@ import type { Screen } from '../screen.ts'
 export const CONCURRENCY = 4
 /** The limit of `GET /v1/inbox/lines`. */
 const BATCH = 100
-const RECENT_EVENTS = 30
 const ATTEMPTS_MAX = 6
 const RETRY_MS = 400
 /** The agent's replies share the rate limit. A longer pause than the server asks for leaves room for them. */
@@ -140,13 +139,17 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
         ? 'changed'
         : this.#requestFor(action, line)
     if (typeof request === 'string') return this.#fail({ session, name: row.name, reason: request })
-    const [route, body] = request
+    let [route, body] = request
     const key = randomId(12)
     try {
       // A reply that is still being sent would be rejected after the change.
       if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
-      if (action.kind === 'resolve' && (await this.#hasNewMessage(session)))
-        return this.#fail({ session, name: row.name, reason: 'new_message' })
+      if (action.kind === 'resolve') {
+        const checkedAt = this.#checkedAt.get(session) ?? 0
+        const { read, hasNewMessage } = await this.#retry(() => readHead(this.#desk.api, session, checkedAt))
+        if (hasNewMessage) return this.#fail({ session, name: row.name, reason: 'new_message' })
+        body = { read }
+      }
       await this.#retry(() => this.#desk.api.write('POST', `conversations/${session}/${route}`, body, key))
       this.#update(({ succeeded }) => ({ succeeded: succeeded + 1 }))
     } catch (error) {
@@ -154,14 +157,6 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
       const detail = error instanceof ApiError && !error.isTemporary ? (await error.problem()).detail : undefined
       this.#fail({ session, name: row.name, reason: isTemporary(error) ? 'network' : 'refused', detail })
     }
-  }
-
-  /** Whether the customer has written since the row was checked. A row's own time also changes with a label. */
-  async #hasNewMessage(session: string): Promise<boolean> {
-    const path = `conversations/${session}/events?limit=${RECENT_EVENTS}`
-    const { events } = await this.#retry(() => this.#desk.api.get<{ events: SessionEvent[] }>(path))
-    const checkedAt = this.#checkedAt.get(session) ?? 0
-    return events.some(({ kind, from, ts }) => kind === 'message' && from?.kind === 'visitor' && ts > checkedAt)
   }
 
   #requestFor(action: BulkAction, line: LineView): [route: string, body: object] | Failure['reason'] {

@@ -294,6 +294,19 @@ test('a macro names the shown recipients, unless the node cannot send composed e
   expect(bodiesOf('macros/thanks')).toEqual([{ ...recipients, cc: ['kim@a.example'] }, {}])
 })
 
+test('a macro does not count a message that has only just appeared as seen', async () => {
+  await draftInQueue('whatsapp')
+  const conversation = screen.desk.conversation('s1')
+  const seen = conversation.head
+  conversation.subscribe(() => {})
+  conversation.push(site.visitor('s1', 'One more thing'))
+  const write = vi.spyOn(screen.desk.api, 'writeWithRetry')
+  void render().runMacro({ name: 'done', actions: [{ close: '' }] })
+  await settle()
+  expect(conversation.head).toBeGreaterThan(seen ?? 0)
+  expect(write.mock.calls[0]?.[1]).toMatch(new RegExp(`/macros/done\\?seen=${seen}$`))
+})
+
 test('a macro whose reply lacks a value becomes a draft instead of running', async () => {
   await draftInQueue()
   const run = async (say: string) => {

@@ -252,9 +252,10 @@ export function useComposerState(conversation: Conversation) {
       }
       const email = emailDefaults ? envelopeOf(emailDefaults, drafts.get(session).envelope) : undefined
       const hasText = texts.length > 0
+      const seen = conversation.noticedHead ?? 0
       // The node takes a queued ticket for a macro, but does not reopen a snoozed or resolved one.
       if (hasText && needsReopening(conversation.state.view) && !(await screen.claim(session))) return
-      const isDone = await desk.replies.runMacro(session, macro, email)
+      const isDone = await desk.replies.runMacro(session, macro, seen, email)
       setProblem(isDone ? null : 'composer.macro_failed')
       if (email && isDone && hasText && !drafts.get(session).reply) drafts.setEnvelope(session, undefined)
       await conversation.refresh()

@@ -69,10 +69,10 @@ export class Replies {
     this.cached = { ...this.cached, canned }
   }
 
-  /** Returns false if the macro stopped before its last step. */
-  runMacro(session: string, { name }: MacroView, email?: EmailEnvelope): Promise<boolean> {
+  /** Returns false if the macro stopped before its last step. It does not resolve over a message after `seen`. */
+  runMacro(session: string, { name }: MacroView, seen: number, email?: EmailEnvelope): Promise<boolean> {
     const body = email && { to: email.to, cc: email.cc, bcc: email.bcc }
-    const path = `conversations/${session}/${email ? 'emails/' : ''}macros/${encodeURIComponent(name)}`
+    const path = `conversations/${session}/${email ? 'emails/' : ''}macros/${encodeURIComponent(name)}?seen=${seen}`
     return this.#api.writeWithRetry('POST', path, body).then(
       () => true,
       () => false,

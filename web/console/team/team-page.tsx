@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import { readHead } from '../desk/read-head.ts'
 import { formatWait } from '../format-time.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
@@ -23,7 +24,7 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   const { desk } = useScreen()
   const { site, people } = useDesk()
   const [chosenTeam, setTeam] = useState(lastTeam)
-  const [resolving, setResolving] = useState<{ session: string; name: string } | null>(null)
+  const [resolving, setResolving] = useState<{ session: string; name: string; at: number } | null>(null)
   const [revision, reload] = useRevision()
   useEffect(() => desk.watchSeats(), [desk])
   const teams = site?.teams ?? []
@@ -35,10 +36,11 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
   const actions: RowActions = {
     open: onOpenConversation,
     assign: onAssign,
-    resolve: (session, name) => setResolving({ session, name }),
+    resolve: (session, name) => setResolving({ session, name, at: Date.now() + desk.api.skewMs }),
   }
-  const resolve = async (session: string) => {
-    await desk.api.write('POST', `conversations/${session}/close`, {})
+  const resolve = async (session: string, shownAt: number) => {
+    const { read } = await readHead(desk.api, session, shownAt)
+    await desk.api.write('POST', `conversations/${session}/close`, { read })
     reload()
     void desk.refresh()
   }
@@ -81,7 +83,7 @@ export function TeamPage({ onOpenConversation, onAssign }: Props) {
         <FormDialog
           title={t('team_overview.resolve_confirm', { name: resolving.name })}
           action={t('action.resolve')}
-          onSubmit={() => resolve(resolving.session)}
+          onSubmit={() => resolve(resolving.session, resolving.at)}
           onClose={() => setResolving(null)}
         >
           <p>{t('team_overview.resolve_hint')}</p>

@@ -230,10 +230,15 @@ impl Session<'_> {
     }
 
     /// Whether a close may be refused even though its agent holds the session.
-    /// This happens if the agent was assigned the session after the last event that it had seen.
+    /// This happens if the agent was assigned the session after the last event that it had seen, or if the visitor has
+    /// written since.
     pub fn close_may_be_stale(&self, op: &Op<'_>) -> bool {
-        let (End::Failed { line, .. }, Party::Agent(by)) = (op.end, &op.by) else { return false };
-        self.has_unseen_event(op, line, |kind| matches!(kind, EventKind::Assigned { agent } if agent == by))
+        let (End::Failed { line, code, .. }, Party::Agent(by)) = (op.end, &op.by) else { return false };
+        self.has_unseen_event(op, line, |kind| match kind {
+            EventKind::Assigned { agent } => agent == by,
+            EventKind::Message { from: Party::Visitor, .. } => code == "closed",
+            _ => false,
+        })
     }
 
     /// Whether a matching event may have happened between the last event that the closing client saw and the response.

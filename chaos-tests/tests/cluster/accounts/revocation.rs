@@ -321,7 +321,7 @@ async fn supervisor_cannot_act_on_conversations_of_another_site() -> anyhow::Res
         is_refused(assignee.client.transfer(session, TransferTo::Agent(*sid)).await),
         "the conversation was transferred to another site"
     );
-    visitor.client.send(session, "still there?").await?;
+    let seen = visitor.client.send(session, "still there?").await?.seq;
     ensure!(visitor.received.lock().assignee(session) == Some(ann), "the assignment changed");
     // Supervisors of the same site may close it.
     sue_console.client.close_seen(session, seen).await?;

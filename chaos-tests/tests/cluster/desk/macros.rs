@@ -3,7 +3,7 @@
 
 use crate::support::desk::Desk;
 use crate::support::*;
-use proto::client::{About, EventKind, HistoryFrom};
+use proto::client::{About, ErrorCode, EventKind, HistoryFrom};
 use proto::ids::{SessionId, TeamId};
 use proto::model::action::Act;
 use proto::model::desk::Channel;
@@ -181,6 +181,7 @@ impl Teams {
         ensure!(self.run(&self.desk.ann_token, "to-ann").await?.status == 403, "only the assigned agent may transfer");
         self.expect_run(&self.bob_token, "to-ann", 1).await?;
         self.wait_for_assignee(ann).await?;
+        self.check_unseen_message_stays_open().await?;
         self.expect_run(&self.desk.ann_token, "end", 3).await?;
         self.ends_with(&["message", "label", "closed"]).await?;
         let view = self.desk.show(self.session).await?;
@@ -188,6 +189,26 @@ impl Teams {
         let history = self.desk.call_ok(&self.desk.owner, "GET", &self.path("/events?after=0&limit=200"), None).await?;
         let last: Vec<_> = history["events"].as_array().context("no events")?.iter().rev().take(3).collect();
         ensure!(last[0]["reason"] == "solved" && last[2]["text"] == "Goodbye, Zoë", "{last:?}");
+        Ok(())
+    }
+
+    /// No interface closes over the visitor's message that followed `seen`.
+    async fn check_unseen_message_stays_open(&self) -> anyhow::Result<()> {
+        let Self { desk, session, .. } = self;
+        desk.ann
+            .wait("ann is assigned", |received| received.assignee(*session).filter(|id| *id == self.ids[0]))
+            .await?;
+        let seen = desk.show(*session).await?["head"].as_u64().context("no head")?;
+        self.visitor.client.send(*session, "One more thing").await?;
+        self.save_macro("resolve", json!([{ "note": "solved" }, { "close": "" }])).await?;
+        for token in [&desk.ann_token, &desk.owner] {
+            let closed = desk.call(token, "POST", &self.path("/close"), Some(json!({ "seen": seen }))).await?;
+            ensure!(closed.status == 409, "{}", closed.text());
+        }
+        let ran = self.run(&desk.ann_token, &format!("resolve?seen={seen}")).await?;
+        ensure!(ran.status == 409 && ran.text().contains("action 2 (close)"), "{}", ran.text());
+        ensure!(super::refused(desk.ann.client.close_seen(*session, seen).await)? == ErrorCode::Closed);
+        ensure!(desk.show(*session).await?["state"] == "open");
         Ok(())
     }
 

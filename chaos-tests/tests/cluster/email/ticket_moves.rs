@@ -41,8 +41,7 @@ async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_th
     let mail = MailSite::with_nodes(1).await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
     // Nobody has this skill, so every ticket stays in the queue.
-    mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] })))
-        .await?;
+    mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] }))).await?;
     let (_, amy) = add_account(&mail.cluster, SITE, "amy", "agent").await?;
     let (bob_id, bob) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
     let writer = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;

@@ -9,6 +9,7 @@ use node_helpdesk::names::agent_filter;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
+use node_sockets::calls::conversation_actions::Close;
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::session_list::{Sessions, SessionsRequest, find_sessions};
 use node_sockets::calls::sessions::{SessionState, SessionView, parse_session_id, read_session};
@@ -82,12 +83,8 @@ async fn get_session(app: Data<App>, session: Path<String>) -> Answer<SessionVie
 async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
     let view = read_session(&app, session).await?;
-    change(
-        &app,
-        session,
-        Command::CloseIfUnchanged { session, by: Party::System, seen: view.head, reason: String::new() },
-    )
-    .await
+    let close = Close { session, by: Party::System, seen: view.head, read: view.head, reason: String::new() };
+    change(&app, session, close.command(&app.cluster)).await
 }
 
 /// Applies a command to a session, and returns the updated session.

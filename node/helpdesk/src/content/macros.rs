@@ -7,7 +7,7 @@ use crate::conversations::emails::send::EmailRecipients;
 use crate::conversations::writes::{SessionWriter, WriteKind};
 use crate::names::Named;
 use crate::tenant::Tenant;
-use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text;
 use cluster::shard::now_ms;
@@ -22,7 +22,7 @@ use proto::log::command::AgentRole;
 use proto::model::action::Act;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 /// Maximum number of actions in a macro.
 const ACTIONS_MAX: usize = 16;
@@ -107,6 +107,15 @@ pub struct MacroPath {
 pub struct SessionMacroPath {
     session: String,
     name: String,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct RunQuery {
+    /// The `seq` of the latest event that you have seen. If the customer has written since, a `close` action leaves the
+    /// conversation open, and the response is 409. Default: the latest event before the macro.
+    #[param(nullable = false)]
+    seen: Option<u64>,
 }
 
 impl Action {
@@ -202,25 +211,28 @@ async fn run(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionMacroPath>,
+    query: Query<RunQuery>,
     request: HttpRequest,
 ) -> Answer<MacroResult> {
-    run_actions(&app, &caller, &path, &request, None).await
+    run_actions(&app, &caller, &path, query.seen, &request, None).await
 }
 
 pub async fn run_with_recipients(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<SessionMacroPath>,
+    query: Query<RunQuery>,
     request: HttpRequest,
     Json(recipients): Json<EmailRecipients>,
 ) -> Answer<MacroResult> {
-    run_actions(&app, &caller, &path, &request, Some(&recipients)).await
+    run_actions(&app, &caller, &path, query.seen, &request, Some(&recipients)).await
 }
 
 async fn run_actions(
     app: &Data<App>,
     caller: &Caller,
     path: &SessionMacroPath,
+    seen: Option<u64>,
     request: &HttpRequest,
     recipients: Option<&EmailRecipients>,
 ) -> Answer<MacroResult> {
@@ -229,11 +241,12 @@ async fn run_actions(
     let found = all.iter().find(|(name, _)| known == Some(name));
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
     let mut writer = SessionWriter::begin(app, caller, &path.session, request).await?;
+    let read = seen.unwrap_or(writer.view.head);
     if body.actions.iter().any(|action| action.is_last() || matches!(action, Action::Say(_))) {
         writer.take_if_queued(None).await?;
     }
     for (index, action) in body.actions.iter().enumerate() {
-        let done = run_action(app, caller, &mut writer, &format!("m{index}."), action, recipients).await;
+        let done = run_action(app, caller, &mut writer, &format!("m{index}."), action, recipients, read).await;
         done.map_err(|problem| Problem {
             detail: format!("action {} ({}): {}", index + 1, action.name(), problem.detail),
             ..problem
@@ -242,7 +255,8 @@ async fn run_actions(
     Ok(Json(MacroResult { done: body.actions.len() }))
 }
 
-/// Runs one action. `part` distinguishes it from the other actions with the same idempotency key.
+/// Runs one action. `part` distinguishes it from the other actions with the same idempotency key. `read` is the latest
+/// event that the caller has read.
 async fn run_action(
     app: &Data<App>,
     caller: &Caller,
@@ -250,6 +264,7 @@ async fn run_action(
     part: &str,
     action: &Action,
     recipients: Option<&EmailRecipients>,
+    read: u64,
 ) -> Result<(), Problem> {
     let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
@@ -281,8 +296,9 @@ async fn run_action(
             let team = id_of("team", to.team.as_deref())?;
             writer.transfer_to(agent, team, None).await
         }
-        // Close only the conversation that has the macro's own messages, so that a retry cannot close a later one.
-        Action::Close(reason) => writer.close(reason.clone(), writer.seen(), None).await,
+        // Close only the conversation that has the macro's own messages, so that a retry cannot close a later one,
+        // or close over a message that followed the first attempt.
+        Action::Close(reason) => writer.close(reason.clone(), writer.seen(), read.min(writer.seen())).await,
     }
 }
 

@@ -16,7 +16,7 @@ use node_services::http::extractors::Answer;
 use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
 use node_services::http::route::Route;
-use node_sockets::calls::conversation_actions::{self, Actor, Recipient};
+use node_sockets::calls::conversation_actions::{self, Actor, Close, Recipient};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::sessions::{
     Conversation, SessionPath, SessionState, SessionView, closed, parse_session_id, read_session, read_site_session,
@@ -69,8 +69,7 @@ pub fn routes() -> Vec<Route<Access>> {
 /// Whether ticket ownership applies, so that any agent can take the conversation. False while the desk is unavailable,
 /// so that supervisors can still work on it.
 async fn is_owned_as_ticket(app: &App, site: SiteId, agent: AgentId, view: &SessionView) -> bool {
-    view.is_ticket()
-        && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.has_ownership())
+    view.is_ticket() && read_desk(app, site, Some(agent)).await.is_ok_and(|desk| desk.rules.has_ownership())
 }
 
 /// With ticket ownership, assigns a queued ticket to the calling agent. Returns false if that does not apply.
@@ -176,14 +175,11 @@ impl<'a> SessionWriter<'a> {
     /// Closes the conversation that was open at event `seen`, never a later one. Succeeds even if none is open.
     /// # Errors
     /// The conversation belongs to someone else, or the customer has written after event `read`.
-    pub async fn close(&self, reason: String, seen: u64, read: Option<u64>) -> Result<(), Problem> {
+    pub async fn close(&self, reason: String, seen: u64, read: u64) -> Result<(), Problem> {
         let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
         let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, can_manage_all);
         let session = self.view.session;
-        let close = match read {
-            Some(read) => Command::CloseIfRead { session, by, seen, read, reason },
-            None => Command::CloseIfUnchanged { session, by, seen, reason },
-        };
+        let close = Close { session, by, seen, read, reason }.command(&self.app.cluster);
         call_session(self.app, session, ShardCall::Propose(close)).await.map(drop)
     }
 
@@ -330,11 +326,11 @@ pub struct CloseBody {
     #[serde(default)]
     #[schema(max_length = 256)]
     pub reason: String,
-    /// The sequence number (`seq`) of the latest event that you have seen. It prevents a retried request from closing a
-    /// later conversation. If omitted, the currently open conversation is closed.
+    /// The sequence number (`seq`) of the latest event that you have seen. If the customer or another participant has
+    /// written since, the conversation stays open, and the response is 409. A retry never closes a later conversation.
+    /// Default: the latest event when the request arrives.
     pub seen: Option<u64>,
-    /// The `seq` of the latest event that you have read. If the customer or another participant has written since, the
-    /// conversation stays open, and the response is 409.
+    /// The `seq` up to which you have read the messages, if that is before `seen`. Default: `seen`.
     pub read: Option<u64>,
 }
 
@@ -348,10 +344,8 @@ async fn close(
     body: Json<CloseBody>,
 ) -> Answer<Conversation> {
     let CloseBody { reason, seen, read } = body.into_inner();
-    if read.is_some() {
-        app.cluster.require(Feature::Turns).map_err(Problem::refused)?;
-    }
     let mut writer = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    let read = read.or(seen).unwrap_or(writer.view.head);
     let seen = writer.take_if_queued(seen).await?;
     writer.close(reason, seen, read).await?;
     Ok(Json(conversation_for(&caller, writer.end().await)))

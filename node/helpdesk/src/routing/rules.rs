@@ -84,7 +84,9 @@ pub struct RulesBody {
 }
 
 fn refuse_switch<'de, D: serde::Deserializer<'de>>(_: D) -> Result<(), D::Error> {
-    Err(serde::de::Error::custom("agents always keep their tickets: remove `ticket_ownership`, and use `ticket_limits`"))
+    Err(serde::de::Error::custom(
+        "agents always keep their tickets: remove `ticket_ownership`, and use `ticket_limits`",
+    ))
 }
 
 /// Distinguishes null from an omitted field.

@@ -99,7 +99,8 @@ impl Writer<'_> {
                     .await;
             }
             Action::Close(reason) => {
-                return self.propose(Command::CloseIfUnchanged { session, by: from, seen: self.seq, reason }).await;
+                let close = conversation_actions::Close { session, by: from, seen: self.seq, read: self.seq, reason };
+                return self.propose(close.command(&self.node)).await;
             }
             Action::Snooze(seconds) => {
                 let until_ms = cluster::shard::now_ms() + u64::from(seconds) * 1_000;

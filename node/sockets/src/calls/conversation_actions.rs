@@ -12,6 +12,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
+use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -158,8 +159,8 @@ async fn belongs_to_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Re
     Ok(is_member())
 }
 
-/// Closes the conversation that was open at event `seen`, never a later one. Agents can close their own conversations.
-/// With `can_manage_all`, other agents' conversations are closed on behalf of the site.
+/// Closes the conversation that was open at event `seen`, unless the customer has written since. Agents can close their
+/// own conversations. With `can_manage_all`, other agents' conversations are closed on behalf of the site.
 /// # Errors
 /// The shard refused the request, or no leader responded.
 pub async fn close(
@@ -174,7 +175,30 @@ pub async fn close(
         return Err(ShardReply::Refused(Refused::NotYours));
     }
     let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.can_manage_all);
-    propose_to_session(node, session, Command::CloseIfUnchanged { session, by, seen, reason }).await
+    propose_to_session(node, session, Close { session, by, seen, read: seen, reason }.command(node)).await
+}
+
+/// A close by anyone but the visitor. It never hides a message that its caller has not read.
+#[derive(Debug)]
+pub struct Close {
+    pub session: SessionId,
+    pub by: Party,
+    /// Only the conversation that was open at this event is closed, never a later one.
+    pub seen: u64,
+    /// The close is refused if the customer has written after this event.
+    pub read: u64,
+    pub reason: String,
+}
+
+impl Close {
+    pub fn command(self, node: &ClusterNode) -> Command {
+        let Close { session, by, seen, read, reason } = self;
+        if node.has(Feature::Turns) {
+            Command::CloseIfRead { session, by, seen, read, reason }
+        } else {
+            Command::CloseIfUnchanged { session, by, seen, reason }
+        }
+    }
 }
 
 /// Returns the party that is recorded as closing a conversation. With `can_manage_all`, other agents' conversations are

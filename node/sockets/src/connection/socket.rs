@@ -447,13 +447,15 @@ impl State {
         pumped
     }
 
-    /// The last seq of a session that the client can know: the last one written, plus one if its own send is in flight,
-    /// because that may open a conversation. Returns `u64::MAX` if nothing was written yet.
+    /// The last seq of a session that the client can know: the last one written, plus one if a visitor's send is in
+    /// flight, because that may open a conversation. For an agent, the next event may be a message that they have not
+    /// seen. Returns `u64::MAX` if nothing was written yet.
     pub fn known(&self, session: SessionId) -> u64 {
         let Ok(index) = self.index_of(session) else { return u64::MAX };
         let sub = &self.sessions[index];
+        let is_visitor = matches!(self.who, Some(Who::Visitor { .. }));
         let own = sub.last_held_ack().is_some() || self.sends.iter().any(|(_, sent)| sent.session == session);
-        sub.cursor.map_or(u64::MAX, |cursor| cursor + u64::from(own))
+        sub.cursor.map_or(u64::MAX, |cursor| cursor + u64::from(own && is_visitor))
     }
 
     /// The key of this socket's send that created the event, while its ack is pending.
