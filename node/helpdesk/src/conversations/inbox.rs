@@ -2,6 +2,7 @@
 //! searches its own conversations.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
+use super::time_range::time_range;
 use crate::conversations::search::ratings;
 use crate::names::{agent_filter, team_filter};
 use crate::tenant::Tenant;
@@ -12,7 +13,7 @@ use node_base::peer_request::PeerRequest;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
-use node_services::http::query::{QueryTime, range_ms};
+use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_all;
 use node_sockets::calls::sessions::SessionState;
@@ -82,8 +83,8 @@ pub struct InboxQuery {
     /// Return only conversations last active before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// The IANA time zone of dates. If it is given, the same date in `from` and `to` selects that whole day. Default:
-    /// UTC.
+    /// The IANA time zone of dates. The same date in `from` and `to` selects that whole day. Default: the zone of the
+    /// site's business hours, or else UTC.
     #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
     zone: Option<String>,
     /// Filter by visitor. Each word must appear in the visitor's name, email address, attributes or form fields.
@@ -121,7 +122,7 @@ pub struct InboxView {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let (from_ms, to_ms) = range_ms(query.from, query.to, query.zone.as_deref())?;
+    let (from_ms, to_ms) = time_range(&app, site, query.from, query.to, query.zone.clone()).await?;
     // A node of an earlier release would ignore the filter, and reject the order.
     if query.mailbox.is_some() || query.sort == Some(Sort::Due) {
         app.cluster.require(Feature::Mailboxes).map_err(Problem::bad_request)?;

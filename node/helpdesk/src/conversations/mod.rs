@@ -16,6 +16,7 @@ mod ticket_creation;
 mod ticket_list;
 mod ticket_moves;
 pub mod tickets;
+mod time_range;
 pub mod transcript;
 pub mod views;
 pub mod writes;

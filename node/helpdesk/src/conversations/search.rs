@@ -2,6 +2,7 @@
 //! Invariant: only messages of the credential's site are found. As long as the hits do not change, paging returns each
 //! hit once, newest first.
 
+use super::time_range::time_range;
 use crate::conversations::inbox::states;
 use crate::names::{agent_filter, team_filter};
 use crate::tenant::Tenant;
@@ -13,7 +14,7 @@ use node_search::ParsedQuery;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
-use node_services::http::query::{QueryTime, range_ms};
+use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
 use node_sockets::calls::sessions::SessionState;
 use node_sockets::calls::shards::{call_shard, refusal};
@@ -66,8 +67,8 @@ pub struct SearchQuery {
     /// Match only text written before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// The IANA time zone of dates. If it is given, the same date in `from` and `to` selects that whole day. Default:
-    /// UTC.
+    /// The IANA time zone of dates. The same date in `from` and `to` selects that whole day. Default: the zone of the
+    /// site's business hours, or else UTC.
     #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
     zone: Option<String>,
     /// Filter by the current or last assigned agent.
@@ -253,7 +254,7 @@ impl Filters {
 
 async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQuery>) -> Answer<SearchView> {
     let allow_partial = query.allow_partial.unwrap_or(false);
-    let (from, to) = range_ms(query.from, query.to, query.zone.as_deref())?;
+    let (from, to) = time_range(&app, site, query.from, query.to, query.zone.clone()).await?;
     let SearchQuery { q, by, agent, team, label, state, rating_min, rating_max, channel, after, limit, .. } =
         query.into_inner();
     let limit = limit.unwrap_or(LIMIT_DEFAULT);

@@ -3,12 +3,12 @@
 
 use super::inbox::{ask_leaders, is_partial, merge, states};
 use super::tickets::{Tickets, TicketsQuery, by_sessions};
+use super::time_range::time_range;
 use crate::customers::directory::{all_sessions, lookup};
 use chat::InboxPosition;
 use node_base::http::paging::id_of;
 use node_base::http::problem::Problem;
 use node_services::app::App;
-use node_services::http::query::range_ms;
 use node_sockets::calls::sessions::{SessionState, parse_session_id};
 use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, LinesRequest, PartialInboxPage, Place, Sort};
 use node_sockets::reads::tickets::TicketView;
@@ -18,7 +18,7 @@ use proto::ids::{SessionId, SiteId};
 const LIMIT_DEFAULT: usize = 50;
 
 pub(super) async fn page(app: &App, site: SiteId, query: &TicketsQuery) -> Result<Tickets, Problem> {
-    let (from_ms, to_ms) = range_ms(query.from, query.to, None)?;
+    let (from_ms, to_ms) = time_range(app, site, query.from, query.to, None).await?;
     let request = InboxRequest {
         states: states(query.state.as_deref())?,
         channel: query.channel,

@@ -49,20 +49,9 @@ pub fn parse_zone(name: &str) -> Result<TimeZone, Problem> {
     business_hours::zone(name).ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))
 }
 
-/// Converts a list's `from` and `to` to milliseconds since 1970. With a `zone`, dates mean the same as in reports.
-/// Without one, a date is midnight UTC, which released clients rely on.
-/// # Errors
-/// 400: the time zone is unknown.
-pub fn range_ms(
-    from: Option<QueryTime>,
-    to: Option<QueryTime>,
-    zone: Option<&str>,
-) -> Result<(Option<u64>, Option<u64>), Problem> {
-    let (zone, to) = match zone {
-        Some(name) => (parse_zone(name)?, to.map(|to| to.end_of_range(from))),
-        None => (TimeZone::UTC, to),
-    };
-    Ok((from.map(|from| from.ms(&zone)), to.map(|to| to.ms(&zone))))
+/// Converts a list's `from` and `to` to milliseconds since 1970. Dates mean the same as in reports.
+pub fn range_ms(from: Option<QueryTime>, to: Option<QueryTime>, zone: &TimeZone) -> (Option<u64>, Option<u64>) {
+    (from.map(|from| from.ms(zone)), to.map(|to| to.end_of_range(from).ms(zone)))
 }
 
 /// Times before 1970 count as 1970.
@@ -157,20 +146,18 @@ mod tests {
     }
 
     #[test]
-    fn dates_of_a_range_are_in_its_zone_or_else_in_utc() {
+    fn dates_of_a_range_are_in_its_zone() {
         let ms = |time: &str| Some(unix_ms(time.parse().unwrap()));
-        let kiritimati = Some("Pacific/Kiritimati");
-        for (to, zone, start, end) in [
-            ("2026-12-18", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T10:00:00Z"),
-            ("2026-12-17", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T10:00:00Z"),
-            ("2026-12-17T08:00:00Z", kiritimati, "2026-12-16T10:00:00Z", "2026-12-17T08:00:00Z"),
-            ("2026-12-18", None, "2026-12-17T00:00:00Z", "2026-12-18T00:00:00Z"),
-            ("2026-12-17", None, "2026-12-17T00:00:00Z", "2026-12-17T00:00:00Z"),
+        let kiritimati = parse_zone("Pacific/Kiritimati").unwrap();
+        for (to, end) in [
+            ("2026-12-18", "2026-12-17T10:00:00Z"),
+            ("2026-12-17", "2026-12-17T10:00:00Z"),
+            ("2026-12-17T08:00:00Z", "2026-12-17T08:00:00Z"),
         ] {
-            let range = range_ms("2026-12-17".parse().ok(), to.parse().ok(), zone).unwrap();
-            assert_eq!(range, (ms(start), ms(end)), "{to} {zone:?}");
+            let range = range_ms("2026-12-17".parse().ok(), to.parse().ok(), &kiritimati);
+            assert_eq!(range, (ms("2026-12-16T10:00:00Z"), ms(end)), "{to}");
         }
-        assert!(range_ms(None, None, Some("Mars/Olympus")).is_err());
+        assert!(parse_zone("Mars/Olympus").is_err());
     }
 
     #[test]
