@@ -171,10 +171,9 @@ function createFrame() {
   tickTimer = setInterval(tick, 1000)
 }
 
-/** Sends the panel its options and all queued messages. */
+/** Sends the panel its view and all queued messages. */
 function connectPanel(newPort: MessagePort) {
   port = newPort
-  postToPanel('start', options as BootOptions)
   syncView()
   lastPageKey = ''
   tick()

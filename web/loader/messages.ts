@@ -23,7 +23,6 @@ type ForLoader = 'boot' | 'open' | 'close' | 'toggle' | 'hide' | 'show' | 'page'
 type ForPanel = Exclude<keyof Commands, ForLoader>
 
 export type ToPanel =
-  | ['start', BootOptions]
   | ['view', view: View, isFullScreen: boolean, isRestored?: boolean]
   | ['visit', { url: string; title: string; referrer: string }]
   | ['scroll', percent: number]

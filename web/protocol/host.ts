@@ -54,27 +54,17 @@ export interface HostActions {
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
   if (parent === window) return (await import('./own-page.ts')).openOwnPage(startChat, siteFromUrl())
-  let early: EarlyStart | undefined
-  const port = await new Promise<MessagePort>(resolve => {
+  const [[, options, hasPendingLogout, storedVisitor], port] = await new Promise<[EarlyStart, MessagePort]>(resolve => {
+    let early: EarlyStart | undefined
     addEventListener('message', ({ data, source, ports: [port] }) => {
       if (source !== parent) return
-      if (data === HELLO && port) resolve(port)
+      if (data === HELLO && early && port) resolve([early, port])
       else if (Array.isArray(data) && data[0] === HELLO) early = data as EarlyStart
     })
   })
-  const hello = () => port.postMessage(['hello'] satisfies ToLoader)
-  if (early) {
-    const started = startChat(early[1], port, early[2], early[3])
-    hello()
-    return started
-  }
-  // Loaders of earlier releases send the options only after `hello`.
-  return new Promise(resolve => {
-    port.onmessage = ({ data }: MessageEvent<ToPanel>) => {
-      if (data[0] === 'start') resolve(startChat(data[1], port))
-    }
-    hello()
-  })
+  const started = startChat(options, port, hasPendingLogout, storedVisitor)
+  port.postMessage(['hello'] satisfies ToLoader)
+  return started
 }
 
 /**
@@ -129,9 +119,7 @@ function startChat(
 }
 
 type Commands = {
-  [M in Exclude<ToPanel, ['start', BootOptions]> as M[0]]: M extends [string, ...infer D]
-    ? (...details: D) => void
-    : never
+  [M in ToPanel as M[0]]: M extends [string, ...infer D] ? (...details: D) => void : never
 }
 
 class Host extends Observable<HostState> implements HostActions {
