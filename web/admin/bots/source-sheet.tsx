@@ -8,13 +8,14 @@ import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { isTaken, suggestName, withScheme } from './bot.ts'
 import { Preview, Warnings } from './import-preview.tsx'
-import { crawlSettings, overlaps } from './source.ts'
+import { changedSettings, overlaps } from './source.ts'
 import type { Source, SourcePreview } from './types.ts'
 import { VisibilityField } from './visibility-field.tsx'
 
 export const SOURCES_PATH = 'knowledge-sources'
 export const sourcePath = (name: string) => `${SOURCES_PATH}/${encodeURIComponent(name)}`
 
+/** What the form shows for the node's defaults. */
 const NEW_SOURCE = {
   name: '',
   url: '',
@@ -65,15 +66,18 @@ export function SourceSheet({ source, all, onClose }: Props) {
   const prefixes = draft.prefixes.split(/\s+/).filter(Boolean)
   const duplicate = all.find(each => each.name !== source?.name && overlaps(each, { url, prefixes, discover }))
   // A preview applies only to the settings with which it was read.
-  const scope = { url, prefixes, headings, ...crawlSettings(draft, source) }
+  const scope = { url, prefixes, ...changedSettings({ headings, discover, robots }, initial) }
   const key = JSON.stringify(scope)
   const preview = read?.key === key ? read.preview : null
   const loadPreview = async () => {
-    const path = `${sourcePath('preview')}?dry_run=true`
+    const path = `${sourcePath(source?.name ?? defaultName)}?dry_run=true`
     setRead({ key, preview: (await slowRequest<Source>(site, 'PUT', path, scope)).preview })
   }
-  // Older nodes reject `visibility`, and a PUT without it keeps the stored value.
-  const body = { ...scope, refresh_h: Number(draft.hours), on, ...(changesVisibility && { visibility }) }
+  const body = {
+    ...scope,
+    ...changedSettings({ on, visibility }, initial),
+    ...(draft.hours !== initial.hours && { refresh_h: Number(draft.hours) }),
+  }
   const found = preview && t(preview.more_pages ? 'sources.found_so_far' : 'sources.found', { n: preview.pages })
   const messages = preview ? [...preview.errors, ...preview.warnings] : []
   return (

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { crawlSettings, overlaps } from './source.ts'
+import { changedSettings, overlaps } from './source.ts'
 
 it.each([
   ['https://shop.example/sitemap.xml', [], true],
@@ -18,7 +18,7 @@ it('a source that discovers pages overlaps the sources below its address', () =>
   expect(overlaps({ ...website, discover: false }, terms)).toBe(false)
 })
 
-it('sends a crawl setting only if it is on or was on', () => {
-  expect(crawlSettings({ discover: true, robots: false }, null)).toEqual({ discover: true })
-  expect(crawlSettings({ discover: false, robots: false }, { robots: true })).toEqual({ robots: false })
+it('sends only the settings that were changed', () => {
+  const initial = { discover: true, robots: true, url: '' }
+  expect(changedSettings({ discover: true, robots: false }, initial)).toEqual({ robots: false })
 })

@@ -6,11 +6,6 @@ interface Scope {
   discover?: boolean
 }
 
-interface CrawlSettings {
-  discover?: boolean
-  robots?: boolean
-}
-
 const addressOf = ({ url }: Scope) => url.toLowerCase().replace(/^https?:\/\/(www\.)?|\/*(#.*)?$/g, '')
 const pathsOf = ({ prefixes }: Scope) => (prefixes.length > 0 ? prefixes.map(each => each.replace(/^\/+/, '')) : [''])
 
@@ -22,8 +17,8 @@ export const overlaps = (one: Scope, other: Scope) =>
   (addressOf(one) === addressOf(other) || covers(one, other) || covers(other, one)) &&
   pathsOf(one).some(a => pathsOf(other).some(b => a.startsWith(b) || b.startsWith(a)))
 
-/** Older nodes reject these fields, so a request has only those that are on, or that it turns off. */
-export const crawlSettings = ({ discover, robots }: CrawlSettings, stored: CrawlSettings | null): CrawlSettings => ({
-  ...((discover || stored?.discover) && { discover }),
-  ...((robots || stored?.robots) && { robots }),
-})
+/** The settings that the form has changed. The node keeps the others, or gives a new source its defaults. */
+export const changedSettings = (settings: object, initial: object) =>
+  Object.fromEntries(
+    Object.entries(settings).filter(([name, value]) => value !== (initial as Record<string, unknown>)[name]),
+  )

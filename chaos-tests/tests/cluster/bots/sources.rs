@@ -158,7 +158,7 @@ async fn home_page_leads_to_the_pages_that_robots_txt_allows() -> anyhow::Result
     site.set("/", 200, "<html><nav><a href=/help>Help</a><a href=/internal>Staff</a><a href=/cart>Cart</a></nav>");
     site.set("/help", 200, "<html><main><h2>Open?</h2>Daily</main><footer><a href=/faq>More</a></footer>");
     site.set_faq("/faq", ["Gifts", "Pets"], 3);
-    let settings = json!({ "url": site.url, "discover": true, "robots": true });
+    let settings = json!({ "url": site.url });
     let run = refresh(&shop, "", settings).await?;
     ensure!(run["pages"] == 3 && run["added"] == 3 && run["errors"] == json!([]), "{run}");
     ensure!(run["warnings"].to_string().contains("/internal: skipped, because robots.txt"), "{run}");
@@ -192,7 +192,7 @@ async fn scheduled_run_downloads_only_changed_pages() -> anyhow::Result<()> {
     site.set_faq("/moved", ["Sizes", "Tents"], 3);
     site.set_faq("/single", ["Vouchers", "Warranty"], 3);
     for (name, path) in [("shop", "/sitemap.xml"), ("single", "/single")] {
-        let settings = json!({ "url": format!("{}{path}", site.url), "refresh_h": 1 });
+        let settings = json!({ "url": format!("{}{path}", site.url), "refresh_h": 1, "discover": false, "robots": false });
         shop.put(&format!("/v1/knowledge-sources/{name}"), settings).await?;
     }
     let have_run_since = |list: &Value, since_ms: u64| {
@@ -266,7 +266,7 @@ async fn slow_sources_do_not_delay_another_site() -> anyhow::Result<()> {
     site.set("/slow", STALLED, "");
     site.set_faq("/faq", ["Gifts", "Pets"], 3);
     for number in 0..10 {
-        slow.put(&format!("{SOURCE}{number}"), json!({ "url": format!("{}/slow", site.url) })).await?;
+        slow.put(&format!("{SOURCE}{number}"), json!({ "url": format!("{}/slow", site.url), "robots": false })).await?;
     }
     wait::until("three pages stall", DEFAULT_TIMEOUT, async || (site.log.lock().len() >= 3).then_some(())).await?;
     let other = Shop::on(slow.cluster, "demo").await?;

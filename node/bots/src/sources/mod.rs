@@ -57,10 +57,11 @@ pub struct SourceSettings {
     #[serde(skip_serializing_if = "Visibility::is_default")]
     pub visibility: Visibility,
     /// Whether a page's address stands for all pages in its folder, which are found by the website's sitemap or links.
-    /// Omitted while it is false.
+    /// A new source starts with true. Omitted while it is false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub discover: bool,
-    /// Whether the pages that the website's `robots.txt` disallows are skipped. Omitted while it is false.
+    /// Whether the pages that the website's `robots.txt` disallows are skipped. A new source starts with true. Omitted
+    /// while it is false.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub robots: bool,
 }
@@ -120,6 +121,12 @@ impl Default for SourceSettings {
 }
 
 impl SourceSettings {
+    /// The settings of a source that is added at this format version. `default` fills in what stored ones omit.
+    pub fn initial(version: u16) -> SourceSettings {
+        let reads_websites = Feature::Websites.is_in(version);
+        SourceSettings { discover: reads_websites, robots: reads_websites, ..SourceSettings::default() }
+    }
+
     /// Trims the URL, and adds `https://` if it starts with a host name.
     pub fn complete_url(&mut self) {
         let url = self.url.trim();

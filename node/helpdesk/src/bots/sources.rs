@@ -152,7 +152,7 @@ async fn set(
 ) -> Answer<SourceView> {
     let (name, old, previous) = match find(&app, site, &path.name).await? {
         Some((name, source)) => (name, source.settings, source.request),
-        None => (path.name.clone(), SourceSettings::default(), 0),
+        None => (path.name.clone(), SourceSettings::initial(app.cluster.version()), 0),
     };
     let mut settings: SourceSettings = merged(&old, fields, &["name", "running", "run", "preview"])?;
     settings.complete_url();
