@@ -102,7 +102,6 @@ test('an agent writes an email to a new customer', async () => {
   await site.api('PUT', 'channel-accounts/support', { platform: 'email', fields: { address: 'help@shop.example' } })
   const agent = await site.logIn('/desk/console/#customers')
   await agent.getByRole('button', { name: 'New email' }).click()
-  await agent.getByText('it opens instead and keeps its subject').waitFor()
   await agent.getByLabel('To', { exact: true }).fill('Ada@Example.org')
   await agent.getByLabel('Subject').fill('Your refund')
   await agent.getByRole('button', { name: 'Write email' }).click()
@@ -141,7 +140,7 @@ test('an agent writes an email to a new customer', async () => {
   await agent.getByRole('button', { name: 'Edit email' }).click()
   await agent.getByRole('textbox', { name: 'Email', exact: true }).fill('ada2@example.org')
   await agent.keyboard.press('Enter')
-  await agent.getByText('Replies still go to ada@example.org').waitFor()
+  await agent.getByText('Replies to this ticket go to ada@example.org').waitFor()
   await agent.getByRole('link', { name: 'View customer' }).click()
   await agent.getByRole('main', { name: 'Customers' }).getByRole('button', { name: 'Email', exact: true }).click()
   expect(await agent.getByLabel('To', { exact: true }).inputValue()).toBe('ada2@example.org')
@@ -189,7 +188,7 @@ test('an agent fills in a template to write first on WhatsApp', async () => {
 
 test('two topics are two tickets with cards, and a filtered email is released', async () => {
   await site.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  const fields = { address: 'sales@shop.example', threading: 'threads' }
+  const fields = { address: 'sales@shop.example' }
   await site.api('PUT', 'channel-accounts/sales', { platform: 'email', fields })
   const { key } = await site.api<{ key: string }>('POST', 'keys', { name: 'mail', scopes: ['mail:receive'] })
   const receive = async (subject: string, header: string) => {
@@ -257,10 +256,5 @@ test('two topics are two tickets with cards, and a filtered email is released', 
   await agent.goto(`${site.base}console/#filtered-emails`)
   await agent.getByRole('article', { name: 'Invoice 4471' }).getByRole('button', { name: 'Not spam' }).click()
   await expect.poll(() => site.api('GET', `conversations/${invoice}`)).not.toMatchObject({ state: 'closed' })
-
-  await agent.goto(`${site.base}console/#customers`)
-  await agent.getByRole('button', { name: 'New email' }).click()
-  await agent.getByRole('dialog').getByRole('combobox').selectOption('sales')
-  await agent.getByText('it opens instead').waitFor({ state: 'detached' })
   await agent.close()
 })

@@ -24,7 +24,7 @@ async function receive(to: string): Promise<string> {
 
 test('a mailbox has its own lists and report, and shows that a teammate is replying', async () => {
   for (const [name, display_name] of Object.entries({ care: 'Customer care', billing: 'Billing' })) {
-    const fields = { address: `${name}@shop.example`, threading: 'threads' }
+    const fields = { address: `${name}@shop.example` }
     await site.api('PUT', `channel-accounts/${name}`, { platform: 'email', display_name, fields })
   }
   for (const name of ['rowan', 'alder']) await site.cluster.agent(name)

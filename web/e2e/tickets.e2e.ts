@@ -35,7 +35,7 @@ test('an agent at capacity answers a queued email, and then only the person in C
   await poll(() => site.api('GET', 'rules')).toMatchObject({ ticket_limits: { capacity: 1 } })
   await site.api('PUT', 'channel-accounts/help', {
     platform: 'email',
-    fields: { address: MAILBOX, threading: 'threads' },
+    fields: { address: MAILBOX },
   })
   await site.cluster.agent('alder')
   const { agents } = await site.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
@@ -76,7 +76,7 @@ test('an agent at capacity answers a queued email, and then only the person in C
 test('the ticket screen keeps room for the thread, and sends to the recipients of the chosen email', async () => {
   await site.api('PUT', 'channel-accounts/help', {
     platform: 'email',
-    fields: { address: MAILBOX, threading: 'threads' },
+    fields: { address: MAILBOX },
   })
   const session = await receive('screen', 'ada@home.example', `Cc: ${FITTER}`)
   const agent = await site.logIn(`/desk/console/#all/${session}`)
@@ -132,7 +132,7 @@ test('the ticket screen keeps room for the thread, and sends to the recipients o
 test('an agent gives a forwarded request to its customer, and merges it with their other email', async () => {
   await site.api('PUT', 'channel-accounts/help', {
     platform: 'email',
-    fields: { address: MAILBOX, threading: 'threads' },
+    fields: { address: MAILBOX },
   })
   const target = await receive('direct', 'finn@home.example')
   const ticket = async (session: string) =>
@@ -217,7 +217,7 @@ test('a reply that Change customer has stopped is edited and sent to the new cus
 test("a ticket shows its customer's updated order when the agent returns to the console", async () => {
   await site.api('PUT', 'channel-accounts/help', {
     platform: 'email',
-    fields: { address: MAILBOX, threading: 'threads' },
+    fields: { address: MAILBOX },
   })
   await site.api('PUT', 'attributes/visitor/last_order', { type: 'text' })
   const sync = (last_order: string) =>

@@ -44,7 +44,7 @@ export async function workOnTicket(studio: Studio, smtp: SmtpServer): Promise<vo
 async function connectMailbox(api: SiteApi): Promise<string> {
   await api.write('PUT', 'channel-accounts/help', {
     platform: 'email',
-    fields: { address: MAILBOX, threading: 'threads' },
+    fields: { address: MAILBOX },
   })
   const { key } = await api.write<{ key: string }>('POST', 'keys', { name: 'mail', scopes: ['mail:receive'] })
   return key

@@ -20,7 +20,7 @@ const SENDERS: usize = 8;
 /// A node refuses a setting or an email.
 pub async fn add_backlog(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
     let call = async |method, path, body: Value| request(&cluster.node(1).client, token, method, path, &body).await;
-    let fields = json!({ "address": MAILBOX, "threading": "threads" });
+    let fields = json!({ "address": MAILBOX });
     call("PUT", "/v1/channel-accounts/support", json!({ "platform": "email", "fields": fields })).await?;
     // The whole backlog is overdue when the measurement begins.
     call("PUT", "/v1/sla", json!({ "first_response_seconds": 5, "next_response_seconds": 300 })).await?;

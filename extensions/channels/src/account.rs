@@ -7,6 +7,9 @@ use proto::ids::SiteId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// A mailbox's field that only nodes of release 0.5.0 and earlier read.
+const THREADING: &str = "threading";
+
 /// The part of an account that is not secret, as the meta group stores it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -45,6 +48,32 @@ pub struct Settings {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sends_site_emails: bool,
     pub fields: BTreeMap<String, String>,
+}
+
+impl Settings {
+    /// The settings of an account that is added now.
+    pub fn new(platform: &dyn Platform, created_ms: u64) -> Settings {
+        let spec = platform.spec();
+        let initial = spec.fields.iter().filter_map(|field| Some((field.name.to_owned(), field.initial?.to_owned())));
+        Settings { platform: spec.name.into(), on: true, created_ms, fields: initial.collect(), ..Settings::default() }
+    }
+
+    /// The JSON to store.
+    pub fn encode(&self) -> String {
+        let mut stored = self.clone();
+        if self.platform == "email" {
+            // Without this, a node of release 0.5.0 puts all emails of a sender into one conversation.
+            stored.fields.insert(THREADING.into(), "threads".into());
+        }
+        serde_json::to_string(&stored).expect("settings are plain data")
+    }
+
+    /// `None`: the JSON is not valid.
+    pub fn decode(json: &str) -> Option<Settings> {
+        let mut settings: Settings = serde_json::from_str(json).ok()?;
+        settings.fields.remove(THREADING);
+        Some(settings)
+    }
 }
 
 #[derive(Clone)]
@@ -87,5 +116,25 @@ impl Account {
     pub fn url(&self, path: &str) -> String {
         let own = self.settings.base_url.trim_end_matches('/');
         format!("{}{path}", if own.is_empty() { self.platform.spec().base_url } else { own })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::email::Mailbox;
+
+    #[test]
+    fn stored_mailbox_loses_threading_and_gains_no_default() {
+        let stored = r#"{"platform":"email","on":true,"fields":{"address":"a@shop.example","threading":"sender"}}"#;
+        let settings = Settings::decode(stored).unwrap();
+        assert_eq!(settings.fields.keys().collect::<Vec<_>>(), ["address"]);
+        assert!(settings.encode().ends_with(r#""fields":{"address":"a@shop.example","threading":"threads"}}"#));
+    }
+
+    #[test]
+    fn new_mailbox_stores_its_defaults_for_older_nodes() {
+        let fields = r#""fields":{"acknowledgment":"on","folders":"on","quoting":"on","threading":"threads"}}"#;
+        assert!(Settings::new(&Mailbox, 1).encode().ends_with(fields));
     }
 }

@@ -167,19 +167,25 @@ pub struct Field {
     pub name: &'static str,
     pub is_secret: bool,
     pub is_required: bool,
+    /// The value that a new account stores. Existing accounts never get it.
+    pub initial: Option<&'static str>,
 }
 
 impl Field {
     pub const fn setting(name: &'static str) -> Field {
-        Field { name, is_secret: false, is_required: true }
+        Field { name, is_secret: false, is_required: true, initial: None }
     }
 
     pub const fn secret(name: &'static str) -> Field {
-        Field { name, is_secret: true, is_required: true }
+        Field { name, is_secret: true, is_required: true, initial: None }
     }
 
     pub const fn optional(self) -> Field {
         Field { is_required: false, ..self }
+    }
+
+    pub const fn initially(self, value: &'static str) -> Field {
+        Field { initial: Some(value), ..self.optional() }
     }
 }
 

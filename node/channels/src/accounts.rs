@@ -163,7 +163,7 @@ pub fn stored(app: &App, site: SiteId, name: &str) -> Option<Account> {
 /// # Errors
 /// 422: the stored secrets are no longer those of `old`.
 pub async fn swap(app: &App, old: &Account, new: &Account, with_settings: bool) -> Result<(), Problem> {
-    let settings = with_settings.then(|| serde_json::to_string(&new.settings).expect("settings are plain data"));
+    let settings = with_settings.then(|| new.settings.encode());
     let (key, old, secret) = (key_of(new.site, &new.name), encode_secrets(&old.secrets), encode_secrets(&new.secrets));
     let result = propose(app, MetaCommand::SwapConnector { key, old, new: secret, settings }).await;
     catch_up(app).await;
@@ -187,7 +187,7 @@ fn read(app: &App, key: &ConnectorKey) -> Option<(String, Vec<u8>)> {
 
 /// `None`: this build does not know the platform.
 fn parse(key: &ConnectorKey, settings: &str, secrets: &[u8]) -> Option<Account> {
-    let settings: Settings = serde_json::from_str(settings).ok()?;
+    let settings = Settings::decode(settings)?;
     let (platform, secrets) = (platforms::by_name(&settings.platform)?, serde_json::from_slice(secrets));
     Some(Account { site: key.site, name: key.name.clone(), platform, settings, secrets: secrets.unwrap_or_default() })
 }

@@ -18,7 +18,7 @@ pub use imap::fuzzing as imap_fuzzing;
 pub use check::{MailboxCheck, MailboxCheckState, test};
 pub(super) use in_flight::{is_sending, wait_for_earlier_leader};
 pub(super) use polling::poll;
-pub use polling::{MailboxFolders, backlog, found_folders};
+pub use polling::{MailboxFolders, backlog, found_folders, limit_first_poll};
 pub use tokens::authorize;
 pub(super) use tokens::retries_since_ms;
 

@@ -16,11 +16,6 @@ it('deletes the password when a mailbox changes to OAuth', () => {
   expect(changesServer(draft, saved)).toBe(true)
 })
 
-it('creates mailboxes with threads', () => {
-  expect(newDraft('email').fields).toMatchObject({ threading: 'threads', quoting: 'on', acknowledgment: 'on' })
-  expect(newDraft('email').fields.folders).toBe('on')
-})
-
 it('warns about an OAuth mailbox that is on and has no token', () => {
   const account = savedAccount('support', { platform: 'email', on: true, authorize_url: 'https://login.example' })
   expect(needsSignIn(account)).toBe(true)

@@ -88,6 +88,8 @@ function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
   const [provider, setProvider] = useState(() => providerOf(fields))
   const method = methodOf(fields)
   const password: Field = { name: 'password', isSecret: true, isOptional: !fields.imap_server }
+  // The node turns these on for a new mailbox.
+  const isOn = (name: string) => (saved ? fields[name] === 'on' : fields[name] !== 'off')
   const optionalHint = (field: Field) => {
     const name = [...SERVER_NAMES, 'password' as const].find(each => each === field.name)
     return name && t(`mailbox.optional.${name}`)
@@ -154,18 +156,12 @@ function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
         value={fields.signature ?? ''}
         onText={signature => change({ fields: { ...fields, signature } })}
       />
-      <Switch
-        label={t('mailbox.threads')}
-        hint={t('mailbox.threads_hint')}
-        isOn={fields.threading === 'threads'}
-        onSwitch={isOn => change({ fields: { ...fields, threading: isOn ? 'threads' : 'sender' } })}
-      />
       {fields.imap_server && (
         <Switch
           label={t('mailbox.folders')}
-          hint={t('mailbox.folders_hint')}
-          isOn={fields.folders === 'on'}
-          onSwitch={isOn => change({ fields: { ...fields, folders: isOn ? 'on' : 'off' } })}
+          hint={t(saved && !fields.folders ? 'mailbox.junk_only_hint' : 'mailbox.folders_hint')}
+          isOn={isOn('folders')}
+          onSwitch={on => change({ fields: { ...fields, folders: on ? 'on' : 'off' } })}
         />
       )}
       {(['sent', 'junk'] as const).map(
@@ -182,8 +178,8 @@ function MailboxFields({ draft, change, saved, missedReplies }: MailboxProps) {
           key={name}
           label={t(`mailbox.${name}`)}
           hint={t(`mailbox.${name}_hint`)}
-          isOn={fields[name] === 'on'}
-          onSwitch={isOn => change({ fields: { ...fields, [name]: isOn ? 'on' : 'off' } })}
+          isOn={isOn(name)}
+          onSwitch={on => change({ fields: { ...fields, [name]: on ? 'on' : 'off' } })}
         />
       ))}
       {missedReplies && (

@@ -21,6 +21,15 @@ it('sends the display name only if it differs from the name', () => {
   expect(Object.keys(bodyOf(named('shop'), 'shop', null))).not.toContain('display_name')
 })
 
+it('sends only the fields that the admin has set or changed', () => {
+  const fields = { address: 'help@shop.example', quoting: 'on' }
+  const draft = { ...named('shop'), fields: { ...named('shop').fields, ...fields } }
+  expect(bodyOf(named('shop'), 'shop', null).fields).toStrictEqual({})
+  expect(bodyOf(draft, 'shop', null).fields).toStrictEqual(fields)
+  const saved = { ...draft, name: 'shop', fields: { ...fields, quoting: 'off' } } as unknown as Account
+  expect(bodyOf(draft, 'shop', saved).fields).toStrictEqual({ quoting: 'on' })
+})
+
 it('names the mailboxes that neither verify senders nor allow an acknowledgment', () => {
   const fields = [{}, { acknowledgment: 'on' }, { trusted_authserv: 'mx.google.com' }]
   const accounts = fields.map((each, at) => ({ ...newDraft('email'), name: `m${at}`, fields: each }) as Account)

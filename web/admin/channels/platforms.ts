@@ -84,8 +84,6 @@ export function newDraft(platform: Platform): Draft {
   const fields = Object.fromEntries(
     FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
   )
-  if (platform === 'email')
-    Object.assign(fields, { threading: 'threads', folders: 'on', quoting: 'on', acknowledgment: 'on' })
   return {
     platform,
     on: true,
@@ -161,12 +159,13 @@ export function nameFor({ display_name, platform }: Draft, taken: readonly strin
   return name
 }
 
-/** The body that saves a draft. It has only the newer settings that changed, because earlier releases refuse them. */
+/** The body that saves a draft. It has only the fields and newer settings that changed: the node keeps the rest. */
 export function bodyOf(draft: Draft, name: string, saved: Account | null): Partial<Draft> {
-  const { display_name, welcome_text, menu, ...body } = draft
+  const { display_name, welcome_text, menu, fields, ...body } = draft
   const before = saved ?? { ...newDraft(draft.platform), display_name: name }
   return {
     ...body,
+    fields: Object.fromEntries(Object.entries(fields).filter(([key, value]) => value !== saved?.fields[key])),
     ...(display_name !== before.display_name && { display_name }),
     ...(welcome_text !== before.welcome_text && { welcome_text }),
     ...(JSON.stringify(menu) !== JSON.stringify(before.menu) && { menu }),

@@ -29,10 +29,9 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
   const t = useCustomerWords()
   const screen = useScreen()
   const [from, setFrom] = useState(mailboxes[0]?.name ?? '')
-  const new_thread = mailboxes.some(({ name, threads }) => threads && name === from)
   const start = async (data: FormData) => {
     const path = `mailboxes/${encodeURIComponent(from)}/sessions`
-    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject'), new_thread }
+    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject') }
     const { session } = await screen.desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
     await screen.desk.conversation(session).refresh()
     screen.select(session)
@@ -58,7 +57,6 @@ export function EmailDialog({ mailboxes, to, onClose }: { mailboxes: Mailboxes; 
           ))}
         </select>
       </label>
-      {!new_thread && <p class="hint">{t('email.hint')}</p>}
     </FormDialog>
   )
 }

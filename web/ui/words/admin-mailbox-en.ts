@@ -44,11 +44,10 @@ export const adminMailboxEn = {
   'mailbox.sender_name_hint': "Customers see this name on replies. If it is empty, they see the site's name.",
   'mailbox.signature': 'Signature',
   'mailbox.signature_hint': "Added below agents' replies. You can use {agent} and {site}.",
-  'mailbox.threads': 'One conversation per email thread',
-  'mailbox.threads_hint': 'If this is off, all emails from a sender share one conversation.',
   'mailbox.folders': 'Read Sent and Junk',
   'mailbox.folders_hint':
     'Answers from a mail program appear in their conversations, and junk under Filtered. Replies are copied to Sent.',
+  'mailbox.junk_only_hint': 'Junk is already read. Turn this on to also read Sent, and to copy replies there.',
   'mailbox.folder_missing': 'Folder not found',
   'mailbox.no_sent': 'Create a folder named Sent. Until then, sent emails are neither read nor copied.',
   'mailbox.no_junk': 'If your provider filters spam, name its folder Junk.',

@@ -24,7 +24,6 @@ export const customersEn = {
   'email.to': 'To',
   'email.subject': 'Subject',
   'email.from': 'From',
-  'email.hint': 'If this person has an open email conversation, it opens instead and keeps its subject.',
   'customers.add': 'Add customer',
   'customers.add_hint': 'If you have added or imported this customer before, their details are updated.',
 

@@ -23,7 +23,6 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'email.to': '收件人',
   'email.subject': '主题',
   'email.from': '发件人',
-  'email.hint': '如果对方已有进行中的邮件对话，将打开该对话并沿用原主题。',
   'customers.add': '新建客户',
   'customers.add_hint': '如果此前新建或导入过该客户，将更新其资料',
 

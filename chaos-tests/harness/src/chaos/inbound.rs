@@ -74,10 +74,8 @@ impl Inbound {
         let host = testbed.network.as_ref().map(|network| network.address(Endpoint::Harness).to_string());
         let platform = runtime.block_on(Receiver::start(host.as_deref().unwrap_or("127.0.0.1")))?;
         let mut last_error = String::new();
-        // Use the seed's second bit, because the lowest one selects how agents accept conversations.
-        let threading = if testbed.settings.seed & 2 == 0 { "threads" } else { "sender" };
         let key = testbed.until("the site has a channel and a mailbox", TIMEOUT, |_| {
-            let key = runtime.block_on(set_up(&admin, &machines, &platform.url(), threading));
+            let key = runtime.block_on(set_up(&admin, &machines, &platform.url()));
             key.inspect_err(|error| last_error = format!("{error:#}")).ok()
         });
         let nodes = machines.into_iter().map(|machine| machine.client).collect();
@@ -114,7 +112,7 @@ impl Inbound {
 }
 
 /// Creates the site, its channel and its mailbox, and returns an API key. It is safe to retry after a failure.
-async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str, threading: &str) -> anyhow::Result<String> {
+async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str) -> anyhow::Result<String> {
     let first = machines.first().context("there is no machine")?;
     admin.request_ok(&first.admin, "POST", "/admin/v1/sites", Some(&json!({ "name": SITE }))).await?;
     // The account exists already if an earlier attempt failed after this step.
@@ -126,7 +124,7 @@ async fn set_up(admin: &Admin, machines: &[Address], platform_url: &str, threadi
     let (owner, secret) = (Admin::new(login.token), format!("whsec_{}", Base64::encode_string(&SIGNING_KEY)));
     for (name, body) in [
         ("app", json!({ "platform": "api", "fields": { "url": platform_url, "secret": secret } })),
-        ("support", json!({ "platform": "email", "fields": { "address": MAILBOX, "threading": threading } })),
+        ("support", json!({ "platform": "email", "fields": { "address": MAILBOX } })),
     ] {
         owner.request_ok(&first.client, "PUT", &format!("/v1/channel-accounts/{name}"), Some(&body)).await?;
     }

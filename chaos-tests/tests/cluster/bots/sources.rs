@@ -192,7 +192,8 @@ async fn scheduled_run_downloads_only_changed_pages() -> anyhow::Result<()> {
     site.set_faq("/moved", ["Sizes", "Tents"], 3);
     site.set_faq("/single", ["Vouchers", "Warranty"], 3);
     for (name, path) in [("shop", "/sitemap.xml"), ("single", "/single")] {
-        let settings = json!({ "url": format!("{}{path}", site.url), "refresh_h": 1, "discover": false, "robots": false });
+        let settings =
+            json!({ "url": format!("{}{path}", site.url), "refresh_h": 1, "discover": false, "robots": false });
         shop.put(&format!("/v1/knowledge-sources/{name}"), settings).await?;
     }
     let have_run_since = |list: &Value, since_ms: u64| {

@@ -12,8 +12,10 @@ use harness::http::Connection;
 use harness::receiver::Receiver;
 use proto::client::http::VisitorCreated;
 use proto::client::{Act, Party};
+use std::cell::Cell;
 
 const MAILBOX: &str = "support@shop.example";
+const FOLLOW_UP: &str = "In-Reply-To: <0@example.org>\r\n";
 const CARD: &str = "4111 1111 1111 1111";
 const BOT_QUESTION: &str = "Which cards do you take?";
 /// The start of the bot's answer, with the blocked word.
@@ -95,7 +97,8 @@ struct Writer<'a> {
     way: Way,
     /// The user's id on a platform or in an email address.
     id: u32,
-    session: SessionId,
+    /// The newest conversation. Each new subject starts one.
+    session: Cell<SessionId>,
     web: Option<VisitorCreated>,
 }
 
@@ -125,11 +128,11 @@ impl<'a> Writer<'a> {
                 (visitor.session, Some(visitor.created))
             }
         };
-        Ok(Writer { inbox, way, id, session, web })
+        Ok(Writer { inbox, way, id, session: Cell::new(session), web })
     }
 
     fn path(&self, rest: &str) -> String {
-        format!("/v1/conversations/{}{rest}", self.session)
+        format!("/v1/conversations/{}{rest}", self.session.get())
     }
 
     /// The text that identifies the message with this number.
@@ -160,7 +163,13 @@ impl<'a> Writer<'a> {
                 mock.sign(&edit.to_string(), now_s()?)?.post(addr).await?
             }
             Way::Email => post_email(inbox, &email(id, number, "Hi", &text)).await?,
-            Way::Subject => post_email(inbox, &email(id, number, &text, "hello")).await?,
+            Way::Subject => {
+                let response = post_email(inbox, &email(id, number, &text, "hello").replace(FOLLOW_UP, "")).await?;
+                if json_of(&response).is_ok_and(|stored| stored["seq"].is_u64()) {
+                    self.session.set(session_of(&response)?);
+                }
+                response
+            }
         };
         match response.status {
             200..=299 => Ok(Stored),
@@ -182,11 +191,11 @@ impl<'a> Writer<'a> {
         let (before, person) = (temporary_errors(self.inbox).await, Person::start(Config { via, ..config }));
         let sent = async {
             match self.way {
-                Way::Edit => person.client.act(self.session, Act::Edit { seq: 1, text }).await,
+                Way::Edit => person.client.act(self.session.get(), Act::Edit { seq: 1, text }).await,
                 Way::Rating => {
-                    person.client.act(self.session, Act::Rate { conversation: 1, score: 5, comment: text }).await
+                    person.client.act(self.session.get(), Act::Rate { conversation: 1, score: 5, comment: text }).await
                 }
-                _ => person.client.send(self.session, text).await,
+                _ => person.client.send(self.session.get(), text).await,
             }
         };
         let deferred = wait::until("an answer to the frame", DEFAULT_TIMEOUT, async || {
@@ -215,16 +224,18 @@ impl<'a> Writer<'a> {
         if !matches!(expected, Stored | Masked) {
             ensure!(answer == expected || expected == Listed && answer != Later, "the sender got {answer:?}");
             ensure!(!is_stored(&shop.get(&self.path("/events")).await?), "the message was stored");
-            ensure!(is_listed(self.inbox, self.session).await? == (expected == Listed), "the list is wrong");
+            let is_email = matches!(self.way, Way::Email | Way::Subject);
+            let sender = if is_email { sender_of(self.inbox, self.session.get()).await? } else { self.session.get() };
+            ensure!(is_listed(self.inbox, sender).await? == (expected == Listed), "the list is wrong");
             if rule == Rule::Rate && matches!(self.way, Way::Channel | Way::Email) {
-                let other = Writer { id: self.id + 1000, web: None, ..*self };
+                let other = Writer { id: self.id + 1000, session: self.session.clone(), web: None, ..*self };
                 ensure!(Box::pin(other.send(1, rest)).await? == Stored, "another sender is limited too");
             }
             return Ok(number);
         }
         ensure!(answer == Stored, "the sender got {answer:?}");
         let events = shop.wait_for(&self.path("/events"), is_stored).await?;
-        let session = self.session.to_string();
+        let session = self.session.get().to_string();
         let delivered = wait::until("the webhook gets the message", DEFAULT_TIMEOUT, async || {
             let mut texts = webhook.deliveries().into_iter().map(|delivery| delivery.text);
             texts.find(|text| text.contains(&marker) && text.contains(&session))
@@ -248,9 +259,11 @@ fn rest_of_text(rule: Rule) -> &'static str {
     }
 }
 
+/// Later emails of a user continue the thread of their first one, whose number is 0.
 fn email(user: u32, number: u32, subject: &str, body: &str) -> String {
     let head = format!("From: u{user}@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <{number}@example.org>");
-    format!("{head}\r\nSubject: {subject}\r\n\r\n{body}\r\n")
+    let references = if number == 0 { "" } else { FOLLOW_UP };
+    format!("{references}{head}\r\nSubject: {subject}\r\n\r\n{body}\r\n")
 }
 
 async fn post_email(inbox: &Inbox, email: &str) -> anyhow::Result<Answer> {
@@ -270,6 +283,12 @@ async fn temporary_errors(inbox: &Inbox) -> f64 {
             inbox.shop.cluster.metric(1, &format!(r#"chat_errors_sent_total{{code="{code}"}}"#)).await.unwrap_or(0.0);
     }
     sum
+}
+
+/// The session of a thread's sender, under which their emails are listed.
+async fn sender_of(inbox: &Inbox, thread: SessionId) -> anyhow::Result<SessionId> {
+    let emails = inbox.shop.get(&format!("/v1/conversations/{thread}/emails")).await?;
+    Ok(emails["thread"]["parent"].as_str().context("no sender")?.parse()?)
 }
 
 async fn is_listed(inbox: &Inbox, session: SessionId) -> anyhow::Result<bool> {
@@ -361,7 +380,11 @@ async fn encrypt_site(inbox: &Inbox) -> anyhow::Result<SigningKey> {
 async fn every_admission_rule_applies_to_every_message_source() -> anyhow::Result<()> {
     let (inbox, webhook) = (start().await?, Receiver::start("127.0.0.1").await?);
     let shop = &inbox.shop;
-    shop.put("/v1/webhooks/crm", json!({ "url": webhook.url() })).await?;
+    shop.put(
+        "/v1/webhooks/crm",
+        json!({ "url": webhook.url(), "kinds": ["message", "note", "edited", "rated", "attribute"] }),
+    )
+    .await?;
     shop.put("/v1/sla", json!({ "first_response_seconds": 600 })).await?;
     let entry = json!({ "questions": [BOT_QUESTION], "answer": format!("{BOT_ANSWER} {CARD}") });
     shop.put("/v1/knowledge/Cards", entry).await?;
@@ -405,11 +428,13 @@ async fn files_wait_for_disk_space_and_stay_erased_when_redelivered() -> anyhow:
 
     Box::pin(free_disk(&inbox)).await?;
     user.has_written(&["image/png"]).await?;
-    let sender = session_of(&post_email(&inbox, &with_file).await?)?;
+    let thread = session_of(&post_email(&inbox, &with_file).await?)?;
+    let sender = sender_of(&inbox, thread).await?;
     let away = format!("Auto-Submitted: auto-replied\r\n{}", email(1, 2, "Away", "Back on Monday"));
     ensure!(json_of(&post_email(&inbox, &away).await?)?["ignored"].is_string() && is_listed(&inbox, sender).await?);
-    let events = shop.get(&format!("/v1/conversations/{sender}/events")).await?.to_string();
-    ensure!(events.contains("a.txt") && events.contains("Back on Monday"), "{events}");
+    let events = shop.get(&format!("/v1/conversations/{thread}/events")).await?.to_string();
+    let filtered = shop.get("/v1/filtered-emails").await?.to_string();
+    ensure!(events.contains("a.txt") && filtered.contains("Back on Monday"), "{events} {filtered}");
 
     for session in [sender, user.session()] {
         let view = shop.get(&format!("/v1/conversations/{session}")).await?;
@@ -419,7 +444,7 @@ async fn files_wait_for_disk_space_and_stay_erased_when_redelivered() -> anyhow:
     for again in [&with_file, &away] {
         ensure!(post_email(&inbox, again).await?.status == 200);
     }
-    for session in [sender, user.session()] {
+    for session in [sender, thread, user.session()] {
         let view = shop.get(&format!("/v1/conversations/{session}")).await?;
         ensure!(view["link"].is_null() && view["facts"] == json!([]) && !is_listed(&inbox, session).await?, "{view}");
     }
@@ -485,8 +510,7 @@ async fn each_message_that_was_not_stored_is_listed_once_with_a_reason() -> anyh
         items(&list["accounts"]).iter().flat_map(|account| items(&account["left_out"])).collect();
     let codes: Vec<&str> = entries.iter().filter_map(|entry| entry["code"].as_str()).collect();
     ensure!(codes == ["blocked", "blocked", "own_address"], "{list}");
-    let session = entries[2]["session"].as_str().context("no session")?;
-    let events = inbox.shop.get(&format!("/v1/conversations/{session}/events")).await?.to_string();
-    ensure!(events.contains("My mug is broken"), "{events}");
+    let filtered = inbox.shop.get("/v1/filtered-emails").await?.to_string();
+    ensure!(entries[2]["session"].is_string() && filtered.contains("My mug is broken"), "{filtered}");
     Ok(())
 }

@@ -44,10 +44,11 @@ impl Outside {
         [commands, imap, self.crm.connections(), objects, requests]
     }
 
-    /// Puts an email into the mailbox. `number` goes into its Message-ID.
+    /// Puts an email into the mailbox. `number` goes into its Message-ID. Ada's continues her first one.
     fn receive(&self, name: &str, number: u32, text: &str) -> anyhow::Result<()> {
         let header = format!("From: {name}@example.org\r\nTo: support@shop.example\r\nSubject: Order 7\r\n");
-        self.imap.receive(&[format!("{header}Message-ID: <{number}@example.org>\r\n\r\n{text}\r\n")])
+        let references = if name == "ada" { "In-Reply-To: <1@example.org>\r\n" } else { "" };
+        self.imap.receive(&[format!("{header}{references}Message-ID: <{number}@example.org>\r\n\r\n{text}\r\n")])
     }
 
     /// Waits for the email to Ada that has this text. The node delays it by 30 s to collect further messages.
@@ -130,7 +131,10 @@ async fn receive_and_erase(shop: &Shop, outside: &Outside) -> anyhow::Result<Str
     shop.put(MAILBOX, outside.mailbox()).await?;
     let found = wait_for_text(shop, "/v1/customers?q=evelyn", "evelyn@example.org").await?;
     let id = |field: &str| found["customers"][0][field].as_str().with_context(|| found.to_string());
-    let events = format!("/v1/conversations/{}/events", id("session")?);
+    let timeline = format!("/v1/customers/{}/timeline", id("session")?);
+    let timeline = shop.wait_for(&timeline, |timeline| timeline["sessions"][0].is_object()).await?;
+    let thread = timeline["sessions"][0]["session"].as_str().context("no thread")?;
+    let events = format!("/v1/conversations/{thread}/events");
     // The subject is stored last.
     wait_for_text(shop, &events, "Order 7").await?;
     shop.delete(&format!("/v1/visitors/{}", id("visitor")?)).await?;

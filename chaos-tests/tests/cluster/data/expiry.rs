@@ -37,7 +37,7 @@ async fn opted_in_site_loses_inactive_customers_and_keeps_connected_ones() -> an
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn customer_keeps_their_details_until_all_their_threads_are_idle() -> anyhow::Result<()> {
     let shop = Shop::on(Cluster::start_with(3, &["--retention-day-s", "1", "--shards", "3"]).await?, SITE).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads" });
+    let fields = json!({ "address": MAILBOX });
     let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
     let path = |kind: &str, of: &Value| format!("/v1/{kind}/{}", of["session"].as_str().unwrap_or_default());
     let mia = shop.post("/v1/customers", json!({ "email": "mia@home.example", "phone": "+12025550147" })).await?;

@@ -65,7 +65,7 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     let sessions = format!("/v1/mailboxes/{}/sessions", text(&shown["reach"][0], "mailbox")?);
     let mut senders = Vec::new();
     for to in ["dee@home.example", "dee@work.example"] {
-        let opened = shop.post(&sessions, json!({ "to": to, "subject": "Hello" })).await?;
+        let opened = shop.post(&sessions, json!({ "to": to, "subject": "Hello", "new_thread": false })).await?;
         senders.push(format!("/v1/customers/{}", text(&opened, "session")?));
     }
     shop.wait_for(&senders[0], |customer| customer["name"] == "Dee Park").await?;

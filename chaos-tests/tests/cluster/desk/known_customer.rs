@@ -33,7 +33,7 @@ async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()
     shop.put("/v1/canned/hi", json!({ "text": "Hi {{visitor.name}} ({{visitor.plan}})" })).await?;
     let mia = json!({ "name": "Mia", "email": MIA, "attributes": { "plan": "gold" } });
     let mia = shop.post("/v1/customers", mia).await?;
-    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example", "threading": "threads" });
+    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example" });
     let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
     let receive = async |id, dmarc| path_of(&json_of(&deliver(&shop.cluster, &bearer, &email(id, dmarc)).await?)?);
 
@@ -64,7 +64,7 @@ async fn imported_customer_is_known_in_every_conversation() -> anyhow::Result<()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn lists_show_and_find_tickets_under_the_name_of_their_customer() -> anyhow::Result<()> {
     let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
-    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example", "threading": "threads" });
+    let fields = json!({ "address": MAILBOX, "trusted_authserv": "mx.shop.example" });
     let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
     let receive = async |id, dmarc| path_of(&json_of(&deliver(&shop.cluster, &bearer, &email(id, dmarc)).await?)?);
     let names = async |who: &str| -> anyhow::Result<Value> {

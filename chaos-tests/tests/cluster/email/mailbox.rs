@@ -25,6 +25,11 @@ fn email(from: &str, id: u32, text: &str) -> String {
     )
 }
 
+/// A later email in the thread that begins with email `first`.
+fn follow_up(first: u32, email: &str) -> String {
+    format!("In-Reply-To: <{first}@example.org>\r\n{email}")
+}
+
 async fn session_of(mail: &MailSite, bearer: &str, email: &str) -> anyhow::Result<SessionId> {
     let response = deliver(mail, bearer, email).await?;
     ensure!(response.status == 200, "{}", response.text());
@@ -48,6 +53,11 @@ async fn first_email(server: &SmtpServer) -> anyhow::Result<Incoming> {
 async fn new_email_starts_a_conversation() -> anyhow::Result<()> {
     let mut mail = MailSite::start().await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let saved = mail.call_ok("PUT", ACCOUNT, Some(json!({ "fields": { "quoting": "off" } }))).await?;
+    let fields = json!({ "address": MAILBOX, "folders": "on", "quoting": "off", "acknowledgment": "on" });
+    ensure!(saved["fields"] == fields, "{saved}");
+    let old = mail.call(&mail.owner, "PUT", ACCOUNT, Some(json!({ "fields": { "threading": "sender" } }))).await?;
+    ensure!(old.status == 400 && old.text().contains("threading was removed"), "{}", old.text());
     let first = email("ada@example.org", 1, "Where is my parcel?");
     let session = session_of(&mail, &bearer, &first).await?;
     mail.ann.wait("ann is assigned", |received| received.assignee(session)).await?;
@@ -98,7 +108,7 @@ async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
     let too_early = mail.call(&mail.owner, "POST", &events, Some(json!({ "text": "Hello" }))).await?;
     ensure!(too_early.status == 422, "an agent must send `reopen` first: {}", too_early.text());
     mail.call_ok("POST", &events, Some(json!({ "reopen": { "conversation": 0 } }))).await?;
-    ensure!(open("Another subject").await? == session);
+    ensure!(open("Another subject").await? != session);
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
     call_ok(&mail.cluster, &key, "POST", &events, Some(json!({ "text": "We have refunded you." }))).await?;
 
@@ -106,7 +116,10 @@ async fn reply_to_an_outbound_email_joins_its_session() -> anyhow::Result<()> {
     let raw = String::from_utf8(delivery.text)?;
     ensure!(delivery.to == ["ada@example.org"] && raw.contains("Subject: Your refund Bcc: eve@example.org"), "{raw}");
     ensure!(raw.contains("We have refunded you.") && !raw.contains("In-Reply-To"), "{raw}");
-    ensure!(session_of(&mail, &bearer, &email("ada@example.org", 1, "Thank you")).await? == session);
+    let sent = MessageParser::default().parse(&raw).context("not a valid email")?;
+    let id = sent.message_id().context("no Message-ID")?;
+    let answer = format!("In-Reply-To: <{id}>\r\n{}", email("ada@example.org", 1, "Thank you"));
+    ensure!(session_of(&mail, &bearer, &answer).await? == session);
     Ok(())
 }
 
@@ -168,8 +181,9 @@ async fn deferred_imap_email_is_reported_and_blocks_no_other() -> anyhow::Result
     let fields = json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     imap.state().refused = Some(1);
-    imap.receive(&[email("ada@example.org", 1, "the first email"), email("ada@example.org", 2, "the second email")])?;
     let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
+    let emails = [email("ada@example.org", 1, "the first email"), email("ada@example.org", 2, "the second email")];
+    imap.receive(&emails.map(|email| follow_up(9, &email)))?;
     let is_done = async || {
         let accounts = mail.call_ok("GET", "/v1/channel-accounts", None).await.ok()?.to_string();
         let events = history(&mail.cluster, &mail.owner, session).await.ok()?;
@@ -217,27 +231,33 @@ async fn imap_emails_from_groups_and_forms_and_forwards_reach_their_customer() -
     let forward = "FYI\r\n\r\n---------- Forwarded message ---------\r\nFrom: <ada@example.org>\r\n\r\nby forward";
     // An unreadable email comes first, and must not block the others.
     let parts = email("bob@example.org", 4, &"--b\r\n\r\nx\r\n".repeat(300));
+    let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
     imap.receive(&[
         format!("Content-Type: multipart/mixed; boundary=b\r\n{parts}"),
-        format!("{group}{}", email("help@shop.example", 1, "by group")),
-        format!("{form}{}", email("forms@shop.example", 2, "by form")),
+        follow_up(9, &format!("{group}{}", email("help@shop.example", 1, "by group"))),
+        follow_up(9, &format!("{form}{}", email("forms@shop.example", 2, "by form"))),
         email(MAILBOX, 3, forward),
     ])?;
-    let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
+    let emails = mail.call_ok("GET", &format!("/v1/conversations/{session}/emails"), None).await?;
+    let customer = emails["thread"]["parent"].as_str().context("no customer")?;
     let is_done = async || {
-        let events = history(&mail.cluster, &mail.owner, session).await.ok()?;
-        ["by group", "by form", "by forward"].iter().all(|text| events.contains(text)).then_some(())
+        let accounts = mail.call_ok("GET", "/v1/channel-accounts", None).await.ok()?.to_string();
+        let filtered = mail.call_ok("GET", "/v1/filtered-emails", None).await.ok()?.to_string();
+        (accounts.contains(customer) && filtered.contains("by forward")).then_some(filtered)
     };
-    wait::until("the emails are in the customer's session", EMAIL_TIMEOUT, is_done).await?;
-    let filtered = mail.call_ok("GET", "/v1/filtered-emails", None).await?.to_string();
+    let filtered = wait::until("the forward is listed for the customer", EMAIL_TIMEOUT, is_done).await?;
     ensure!(filtered.contains("256 parts"), "{filtered}");
+    let events = history(&mail.cluster, &mail.owner, session).await?;
+    ensure!(events.contains("by group") && events.contains("by form"), "{events}");
     Ok(())
 }
 
-/// Puts an email into Dovecot's Maildir, which takes the time of arrival from the file.
+/// Puts an email into Dovecot's Maildir, which takes the time of arrival from the file. Emails after the second
+/// continue its thread.
 fn put(maildir: &Path, id: u32, text: &str, age: Duration) -> anyhow::Result<()> {
     let draft = maildir.join(format!("tmp/{id}"));
-    std::fs::write(&draft, email("ada@example.org", id, text))?;
+    let raw = email("ada@example.org", id, text);
+    std::fs::write(&draft, if id > 2 { follow_up(2, &raw) } else { raw })?;
     std::fs::File::options().write(true).open(&draft)?.set_modified(std::time::SystemTime::now() - age)?;
     Ok(std::fs::rename(draft, maildir.join(format!("new/{id}.test")))?)
 }

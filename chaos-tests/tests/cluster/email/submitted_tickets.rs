@@ -41,7 +41,7 @@ async fn numbers(mail: &MailSite, filter: &str) -> anyhow::Result<Vec<u64>> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn submitted_ticket_survives_a_failover_once_and_continues_by_email() -> anyhow::Result<()> {
     let mut mail = MailSite::start().await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "quoting": "off" })).await?;
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "form", &["conversations:write"]).await?;
     let bytes: Vec<u8> = (0..=255).cycle().take(1 << 20).collect();
     let mut body = ticket(json!({ "email": MIA, "name": "Mia" }));

@@ -17,7 +17,7 @@ fn text(value: &Value) -> anyhow::Result<&str> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let receive = async |email: String| -> anyhow::Result<Value> { json_of(&deliver(&mail, &bearer, &email).await?) };
     let html = "<p onclick=evil()><b>Hello</b></p><script>evil()</script><img src=https://evil.example/a>";
     let first = receive(email(1, "Cc: noa@example.org\r\nContent-Type: text/html\r\n", html)).await?;
@@ -60,7 +60,7 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
     ensure!(mail.call(&mail.owner, "DELETE", &format!("{released}/always-allow"), None).await?.status == 204);
     ensure!(receive(email(5, bulk, "News")).await?["ignored"].is_string());
 
-    let body = json!({ "to": "mia@example.org", "subject": "Your refund", "new_thread": true });
+    let body = json!({ "to": "mia@example.org", "subject": "Your refund" });
     let started = mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
     let started =
         mail.call_ok("GET", &format!("/v1/conversations/{}/emails", text(&started["session"])?), None).await?;
@@ -84,7 +84,7 @@ async fn thread_is_shown_searched_released_and_erased_with_its_sender() -> anyho
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn erased_person_who_never_wrote_is_removed_from_cc_in_other_threads() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let copied = email(1, "Cc: noa@example.org, eve@example.org\r\n", "Hello");
     let received = json_of(&deliver(&mail, &bearer, &copied).await?)?;
     let path = format!("/v1/conversations/{}/emails", text(&received["session"])?);
@@ -132,7 +132,7 @@ async fn erased_thread_takes_no_old_reply_after_a_restore(mut mail: MailSite, be
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unanswered_spam_and_erased_threads_get_no_rating_request() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     mail.call_ok("PUT", ACCOUNT, Some(json!({ "rating_text": "Happy?" }))).await?;
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "writer", &["conversations:write"]).await?;
     let open = async |id: u32| -> anyhow::Result<String> {

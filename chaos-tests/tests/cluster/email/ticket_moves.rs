@@ -7,7 +7,7 @@ use crate::email::inbound_mail::{MAILBOX, add_mailbox};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn supervisor_changes_the_customer_of_a_thread_and_merges_another_into_it() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let (_, token) = add_account(&mail.cluster, SITE, "bob", "supervisor").await?;
     let receive = async |headers: &str| {
         let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\nIt is broken\r\n");
@@ -39,7 +39,7 @@ async fn supervisor_changes_the_customer_of_a_thread_and_merges_another_into_it(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_their_subject() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     // Nobody has this skill, so every ticket stays in the queue.
     mail.call_ok("PUT", "/v1/rules", Some(json!({ "routes": [{ "skills": ["welding"] }] }))).await?;
     let (_, amy) = add_account(&mail.cluster, SITE, "amy", "agent").await?;
@@ -70,7 +70,7 @@ async fn colleague_takes_over_a_merged_ticket_and_answers_each_customer_under_th
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn erasing_a_merged_customer_erases_their_later_emails_in_the_target() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let receive = async |headers: &str, text: &str| {
         let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\n{text}\r\n");
         let stored = json_of(&deliver(&mail, &bearer, &raw).await?)?;

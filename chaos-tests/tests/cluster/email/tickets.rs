@@ -7,7 +7,7 @@ use crate::email::inbound_mail::{MAILBOX, add_mailbox};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
     let (bob, token) = add_account(&mail.cluster, SITE, "bob", "agent").await?;
     let as_bob =
         async |method: &str, path: &str, body: Value| call_ok(&mail.cluster, &token, method, path, Some(body)).await;
@@ -84,7 +84,7 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sender_test_proposes_the_server_that_then_verifies_emails() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "quoting": "on" });
+    let fields = json!({ "address": MAILBOX });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let account = "/v1/channel-accounts/support";
     let receive = async |subject: &str, result: &str| {

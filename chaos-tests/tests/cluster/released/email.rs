@@ -37,10 +37,12 @@ async fn third_release_email_conversation_continues_and_loses_no_file() -> anyho
 
     let before = receive(email(2, "\r\nIt has not arrived.")).await?;
     ensure!(finalize(&cluster).await?, "the version was already active");
-    let after = receive(email(3, "\r\nNow it has.")).await?;
+    let after = receive(email(3, "In-Reply-To: <2@example.org>\r\n\r\nNow it has.")).await?;
     for result in [before, after] {
         ensure!(result["session"] == first["session"] && result["dup"] == false, "{result}");
     }
+    let other = receive(email(4, "\r\nA new topic")).await?;
+    ensure!(other["session"].is_string() && other["session"] != first["session"], "{other}");
     Ok(())
 }
 

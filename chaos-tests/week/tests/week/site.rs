@@ -45,8 +45,7 @@ pub struct Site {
 impl Site {
     /// The site has format version 5, and its agents are offline.
     pub fn released(seed: u64) -> Site {
-        let fields =
-            [("address", MAILBOX), ("trusted_authserv", "mx"), ("threading", "threads"), ("acknowledgment", "on")];
+        let fields = [("address", MAILBOX), ("trusted_authserv", "mx"), ("acknowledgment", "on")];
         let mut site = Site {
             shards: Shards::new(seed),
             mailbox: Fixture::new("email", &fields).account,

@@ -7,7 +7,6 @@ use super::echo::staff_recipients;
 use super::erased_recipients::erased_address_id;
 use super::incoming::Incoming;
 use super::intake::sender_of;
-use super::mailbox::Mailbox;
 use super::placement::{
     email_pin, import_pin, mailbox_of, message_pin, open_thread, participant_id, pin_of, put_pin, read_pins, sent_pin,
     session_in, thread_visitor,
@@ -132,8 +131,8 @@ pub async fn open_own_thread(host: &impl Host, account: &Account, emails: &[OldE
     }
     let pin = sent_pin(account, &ours.id);
     let sender = visitor_of(account, &contact.address);
-    let parent = Mailbox::has_threads(account).then_some(sender.session);
-    let visitor = if parent.is_some() { thread_visitor(account, pin) } else { sender };
+    let parent = Some(sender.session);
+    let visitor = thread_visitor(account, pin);
     let mut hashes = vec![pin, email_pin(account, &contact.address, &answer.id)];
     hashes.extend(ours.references.iter().chain([&ours.id]).map(|id| message_pin(account, id)));
     let pinned = read_pins(host, account, hashes).await?;
@@ -148,9 +147,7 @@ pub async fn open_own_thread(host: &impl Host, account: &Account, emails: &[OldE
         let from = sender_of(contact.clone());
         unless_final(inbound::open(host, account, &from).await)?;
     }
-    if parent.is_some() {
-        unless_final(open_thread(host, account, (visitor, parent, pin), (contact, ours.subject.as_str())).await)?;
-    }
+    unless_final(open_thread(host, account, (visitor, parent, pin), (contact, ours.subject.as_str())).await)?;
     Ok(())
 }
 

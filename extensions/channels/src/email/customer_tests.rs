@@ -25,7 +25,7 @@ fn with_mia() -> Desk {
     for (seq, message) in host.read(|shard, rows| shard.outbox(rows, ShardId(1), 0, 100)).unwrap() {
         host.apply(Command::DeliverMail { from: ShardId(1), seq, message }).unwrap();
     }
-    Desk { host, account: mailbox("threads") }
+    Desk { host, account: mailbox() }
 }
 
 /// The attributes in the requests for an agent.

@@ -23,7 +23,7 @@ fn bounce_of(id: u32) -> Incoming {
 
 impl Desk {
     fn with_folders() -> Desk {
-        Desk { host: ShardHost::new(Feature::MailFolders.since()), account: mailbox("threads") }
+        Desk { host: ShardHost::new(Feature::MailFolders.since()), account: mailbox() }
     }
 
     fn echo(&self, email: Incoming) -> Option<Stored> {
@@ -152,6 +152,15 @@ fn participants_reply_in_junk_joins_its_thread() {
 }
 
 #[test]
+fn answer_in_junk_joins_the_session_of_its_sender() {
+    let desk = Desk::with_folders();
+    let (session, answering) = desk.start_without_thread(MIA);
+    let in_junk = |id: u32, headers: &str| Incoming { is_junk: true, ..email(MIA, id, headers, "Thanks") };
+    assert_eq!(desk.receive(in_junk(1, &answering)), session);
+    assert!(matches!(desk.try_accept(in_junk(2, "")).unwrap(), Arrival::Ignored(_)));
+}
+
+#[test]
 fn released_junk_is_not_doubled_by_a_move_to_the_inbox() {
     let desk = Desk::with_folders();
     desk.try_accept(junk(1)).unwrap();
@@ -239,13 +248,11 @@ fn import_offer(desk: &Desk) -> (SessionId, Vec<Party>) {
 
 #[test]
 fn imported_thread_that_we_began_starts_with_our_email() {
-    for threading in ["threads", "sender"] {
-        let desk = Desk { account: mailbox(threading), ..Desk::with_folders() };
-        for _ in 0..2 {
-            let (session, authors) = import_offer(&desk);
-            assert_eq!(authors, [Party::System, Party::Visitor], "{threading}");
-            assert!(desk.owes_answer(session));
-        }
+    let desk = Desk::with_folders();
+    for _ in 0..2 {
+        let (session, authors) = import_offer(&desk);
+        assert_eq!(authors, [Party::System, Party::Visitor]);
+        assert!(desk.owes_answer(session));
     }
 }
 

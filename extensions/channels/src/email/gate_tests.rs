@@ -47,7 +47,7 @@ fn rule(actions: Vec<RuleAction>) -> Rule {
 
 impl Desk {
     fn with_acknowledgment(setting: &str) -> Desk {
-        let mut account = mailbox("threads");
+        let mut account = mailbox();
         account.settings.fields.insert("acknowledgment".into(), setting.into());
         Desk { host: ShardHost::new(Feature::AutomaticGate.since()), account }
     }
@@ -167,7 +167,7 @@ fn spam_stops_an_email_that_already_has_its_permit() {
 
 #[test]
 fn away_text_does_not_reach_an_unverified_sender() {
-    let desk = Desk { account: mailbox("sender"), ..Desk::with_acknowledgment("") };
+    let desk = Desk::with_acknowledgment("");
     let session = desk.receive(email(MIA, 1, "", "Hello"));
     let away = Command::Send {
         session,

@@ -36,7 +36,7 @@ impl Desk {
 
     /// A desk that stored this email before it was upgraded.
     fn upgraded(body: &str) -> Desk {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
         assert!(desk.stores("", body));
         desk.host.set_version(Feature::Threads.since());
         desk
@@ -59,14 +59,12 @@ impl Desk {
 
 #[test]
 fn each_content_of_a_reused_message_id_is_stored_once() {
-    for threading in ["threads", "sender"] {
-        let desk = Desk { account: mailbox(threading), ..Desk::new() };
-        let all = [("", "One".to_owned()), ("", "Two".to_owned()), (MIXED, scan("1")), (MIXED, scan("2"))];
-        assert!(all.iter().all(|(headers, body)| desk.stores(headers, body)));
-        assert!(!all.iter().any(|(headers, body)| desk.stores(&format!("{RELAYED}{headers}"), &format!("{body}\n"))));
-        assert!(!desk.stores("Content-Transfer-Encoding: base64\r\n", "VHdv"));
-        assert_eq!(desk.filtered(), []);
-    }
+    let desk = Desk::new();
+    let all = [("", "One".to_owned()), ("", "Two".to_owned()), (MIXED, scan("1")), (MIXED, scan("2"))];
+    assert!(all.iter().all(|(headers, body)| desk.stores(headers, body)));
+    assert!(!all.iter().any(|(headers, body)| desk.stores(&format!("{RELAYED}{headers}"), &format!("{body}\n"))));
+    assert!(!desk.stores("Content-Transfer-Encoding: base64\r\n", "VHdv"));
+    assert_eq!(desk.filtered(), []);
 }
 
 #[test]
@@ -96,7 +94,7 @@ fn erased_emails_with_one_message_id_do_not_come_back() {
 fn possible_duplicate_becomes_one_note_before_finalization() {
     for hides_deliveries in [false, true] {
         for pair in similar_pairs() {
-            let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+            let desk = Desk { host: ShardHost::new(4), account: mailbox() };
             *desk.host.hides_deliveries.lock() = hides_deliveries;
             let [first, second] = pair;
             let session = desk.receive(first.clone());
@@ -115,7 +113,7 @@ fn possible_duplicate_keeps_its_files_once_wherever_its_first_delivery_dies() {
     let files = "--b\r\nContent-Type: application/pdf\r\n\r\n1\r\n".repeat(ATTACHMENTS_PER_MESSAGE_MAX + 1);
     let second = email(MIA, 1, MIXED, &format!("--b\r\n\r\nScan\r\n{files}--b--"));
     for commands in 0.. {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
         assert!(desk.stores("", "One"));
         *desk.host.commands_left.lock() = Some(commands);
         let is_complete = desk.try_accept(second.clone()).is_ok();
@@ -147,7 +145,7 @@ fn possible_duplicate_saves_files_in_a_note_if_its_original_is_dropped() {
 
 #[test]
 fn automatic_emails_with_one_message_id_each_get_a_note_before_finalization() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
     assert!(!["One", "Two", "One"].iter().any(|body| desk.stores(AWAY, body)));
     assert_eq!(desk.host.events(desk.sender(MIA)).iter().filter(|event| event.body.note().is_some()).count(), 2);
 }
@@ -155,7 +153,7 @@ fn automatic_emails_with_one_message_id_each_get_a_note_before_finalization() {
 #[test]
 fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
     for [first, mut second] in similar_pairs() {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox("sender") };
+        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
         let session = desk.receive(first.clone());
         desk.host.set_version(Feature::Threads.since());
         let counts = || (desk.texts(session).len(), desk.filtered().len());
@@ -165,8 +163,9 @@ fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
         assert_eq!(counts(), (1, 1), "{second:?}");
         let again = second.clone();
         second.release(None);
-        assert_eq!([second, again, first].map(|email| desk.receive(email)), [session; 3]);
-        assert_eq!(counts(), (2, 0));
+        let thread = desk.receive(second);
+        assert_eq!([again, first].map(|email| desk.receive(email)), [thread, session]);
+        assert_eq!((counts(), desk.texts(thread).len()), ((1, 0), 1));
     }
 }
 
@@ -175,7 +174,8 @@ fn later_date_marks_an_email_as_new_only_if_its_text_differs() {
     let desk = Desk::upgraded("One");
     assert!(desk.stores(LATER, "Two"));
     assert!(!desk.stores(LATER, "Two") && !desk.stores(LATER, "One"));
-    assert_eq!((desk.texts(desk.sender(MIA)).len(), desk.filtered().len()), (2, 0));
+    assert_eq!(desk.texts(desk.receive(email(MIA, 1, LATER, "Two"))), ["Two"]);
+    assert_eq!((desk.texts(desk.sender(MIA)).len(), desk.filtered().len()), (1, 0));
 }
 
 #[test]

@@ -15,13 +15,13 @@ fn scan(id: u32, bytes: &str) -> Incoming {
 }
 
 /// A desk with an imported thread of `count` emails that say "Text". The second has a file.
-fn imported(threading: &str, count: u32) -> (Desk, SessionId) {
-    import_thread(threading, count, true)
+fn imported(count: u32) -> (Desk, SessionId) {
+    import_thread(count, true)
 }
 
 /// Without `has_mailbox`, the session is no thread, and the pins belong to no mailbox.
-fn import_thread(threading: &str, count: u32, has_mailbox: bool) -> (Desk, SessionId) {
-    let desk = Desk { account: mailbox(threading), ..Desk::new() };
+fn import_thread(count: u32, has_mailbox: bool) -> (Desk, SessionId) {
+    let desk = Desk::new();
     let (host, account) = (&desk.host, &desk.account);
     let Visitor { site, session, id: visitor, .. } = visitor_of(account, "imported thread");
     let import = |messages: Vec<ImportMessage>, mailbox: Option<ImportMailbox>, end: Option<ImportEnd>| {
@@ -78,17 +78,15 @@ fn pin_rejected(desk: &Desk, thread: SessionId, id: u32) {
 fn imported_email_is_not_stored_again() {
     // The last email is on the second page of the history.
     let last = HISTORY_LIMIT_MAX as u32 / 2 + 1;
-    for threading in ["threads", "sender"] {
-        let (desk, thread) = imported(threading, last);
-        let before = desk.host.events(thread).len();
-        for (id, email) in [(1, email(MIA, 1, "", "Text")), (2, scan(2, "1")), (last, email(MIA, last, "", "Text"))] {
-            let known = Arrival::Message(thread, Stored { seq: u64::from(id) * 2 - 1, dup: true });
-            for _ in 0..2 {
-                assert_eq!(desk.try_accept(email.clone()).unwrap(), known);
-            }
+    let (desk, thread) = imported(last);
+    let before = desk.host.events(thread).len();
+    for (id, email) in [(1, email(MIA, 1, "", "Text")), (2, scan(2, "1")), (last, email(MIA, last, "", "Text"))] {
+        let known = Arrival::Message(thread, Stored { seq: u64::from(id) * 2 - 1, dup: true });
+        for _ in 0..2 {
+            assert_eq!(desk.try_accept(email.clone()).unwrap(), known);
         }
-        assert_eq!((desk.host.events(thread).len(), desk.filtered().len()), (before, 0));
     }
+    assert_eq!((desk.host.events(thread).len(), desk.filtered().len()), (before, 0));
 }
 
 #[test]
@@ -96,14 +94,14 @@ fn other_email_with_an_imported_message_id_is_filtered_or_stored_once() {
     let retitled = format!("From: {MIA}\r\nTo: {MAILBOX}\r\nSubject: Other\r\nMessage-ID: <1@example.org>\r\n\r\nText");
     let retitled = Incoming::read(retitled.into()).unwrap();
     for mut other in [email(MIA, 1, "", "Other"), retitled, scan(1, "1"), scan(2, "2"), email(MIA, 2, "", "Text")] {
-        let (desk, thread) = imported("threads", 2);
+        let (desk, thread) = imported(2);
         assert!(matches!(desk.try_accept(other.clone()).unwrap(), Arrival::Ignored(_)), "{other:?}");
         assert_eq!(desk.filtered().len(), 1);
         other.release(None);
         assert_eq!(desk.texts(desk.receive(other)).len(), 1);
         assert_eq!((desk.receive(email(MIA, 1, "", "Text")), desk.texts(thread).len()), (thread, 2));
     }
-    let (desk, _) = imported("threads", 2);
+    let (desk, _) = imported(2);
     for _ in 0..2 {
         assert_eq!(desk.texts(desk.receive(email(MIA, 1, LATER, "Other"))), ["Other"]);
     }
@@ -111,7 +109,7 @@ fn other_email_with_an_imported_message_id_is_filtered_or_stored_once() {
 
 #[test]
 fn reply_to_a_thread_imported_without_its_mailbox_starts_a_new_one() {
-    let (desk, thread) = import_thread("threads", 2, false);
+    let (desk, thread) = import_thread(2, false);
     assert_eq!(desk.receive(email(MIA, 1, "", "Text")), thread);
     assert_eq!(desk.texts(desk.receive(email(MIA, 3, &answering(1), "Any news?"))), ["Any news?"]);
     assert_eq!(desk.texts(thread), ["Text", "Text"]);
@@ -119,7 +117,7 @@ fn reply_to_a_thread_imported_without_its_mailbox_starts_a_new_one() {
 
 #[test]
 fn thread_imported_without_its_mailbox_is_not_taken_for_an_erased_one() {
-    let (desk, thread) = import_thread("threads", 2, false);
+    let (desk, thread) = import_thread(2, false);
     let mut other = email(MIA, 1, "", "Other");
     assert!(matches!(desk.try_accept(other.clone()).unwrap(), Arrival::Ignored(_)));
     assert_eq!(desk.filtered().len(), 1);
@@ -133,7 +131,7 @@ fn thread_imported_without_its_mailbox_is_not_taken_for_an_erased_one() {
 fn email_that_may_have_expired_after_its_import_is_filtered() {
     // The first email expires, or all four messages and headers do.
     for (has_mailbox, upto) in [(true, 2), (true, 4), (false, 2), (false, 4)] {
-        let (desk, thread) = import_thread("threads", 2, has_mailbox);
+        let (desk, thread) = import_thread(2, has_mailbox);
         pin_rejected(&desk, thread, 3);
         desk.host.apply(Command::Erase { session: thread, upto, forget: false }).unwrap();
         let (before, mut rejected) = (desk.host.events(thread).len(), email(MIA, 3, "", "Third"));
@@ -157,7 +155,7 @@ fn email_that_may_have_expired_after_its_import_is_filtered() {
 
 #[test]
 fn erased_import_refuses_its_own_email_but_not_a_later_one() {
-    let (desk, session) = imported("threads", 2);
+    let (desk, session) = imported(2);
     let change = Box::new(CustomerChange::Erase { sealed_ms: 500, reason: String::new() });
     desk.host.apply(Command::Customer { session, site: desk.account.site, change }).unwrap();
     for _ in 0..2 {

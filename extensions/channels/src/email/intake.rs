@@ -16,7 +16,6 @@ use super::filtered;
 use super::headers::subject_line;
 use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify};
 use super::incoming::Incoming;
-use super::mailbox::Mailbox;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, may_be_erased, open_thread, pin_of, relink};
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
@@ -153,8 +152,7 @@ impl<H: Host> Intake<'_, H> {
         let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
         let state = host.find_message(visitor.session, &cid).await?;
         let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
-        let mut placement = Placement::new(account, &contact.address, &email, own.clone());
-        placement.needs_thread = email.is_released && email.contact([account.get("address"), self.sent_from]).is_none();
+        let placement = Placement::new(account, &contact.address, &email, own.clone());
         if Box::pin(placement.was_erased(host, &contact.address)).await? {
             let reason = "the sender or the thread was erased after this email arrived";
             return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
@@ -218,14 +216,7 @@ impl<H: Host> Intake<'_, H> {
             _ if !doubt.is_empty() => {
                 return Box::pin(self.leave_out_unsure(&email, sender, own, content, doubt)).await.map(Err);
             }
-            (_, Some(why)) if (self.has_threads() || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
-            // Without threads, the conversation gets a placeholder, and the Filtered list has the original.
-            (_, Some(why)) if self.has_headers && !is_exempt => {
-                let left_out = LeftOut { session: Some(own.visitor.session), ..unreadable(&cid, why) };
-                let contact = email.contact(addresses).unwrap_or_default();
-                Box::pin(filtered::keep(host, account, (email.clone(), contact), &left_out)).await?;
-                return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt })));
-            }
+            (_, Some(why)) if (self.has_headers || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
             _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
         };
         let text = summary(&email, &content);
@@ -387,11 +378,7 @@ impl<H: Host> Intake<'_, H> {
         })
     }
 
-    fn has_threads(&self) -> bool {
-        self.has_headers && Mailbox::has_threads(self.account)
-    }
-
-    /// A mailbox with threads shows the email only in the Filtered list. Any other also adds a note.
+    /// The email appears in the Filtered list, or as a note while there is no such list.
     async fn leave_out(
         &self,
         from: &Sender,
@@ -399,7 +386,7 @@ impl<H: Host> Intake<'_, H> {
         left_out: LeftOut,
         text: Option<&str>,
     ) -> Result<LeftOut, Error> {
-        if self.has_threads() {
+        if self.has_headers {
             return remember_left_out(self.host, (self.account, from), state, left_out).await;
         }
         Box::pin(leave_out(self.host, (self.account, from), state, left_out, text)).await

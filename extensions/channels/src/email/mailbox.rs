@@ -20,12 +20,11 @@ static SPEC: Spec = Spec {
         Field::setting("client_id").optional(),
         Field::secret("client_secret").optional(),
         Field::setting("trusted_authserv").optional(),
-        Field::setting("threading").optional(),
-        Field::setting("folders").optional(),
+        Field::setting("folders").initially("on"),
         Field::setting("sender_name").optional(),
         Field::setting("signature").optional(),
-        Field::setting("acknowledgment").optional(),
-        Field::setting("quoting").optional(),
+        Field::setting("acknowledgment").initially("on"),
+        Field::setting("quoting").initially("on"),
     ],
     poll_interval: Some(Duration::from_secs(15)),
     ..Spec::DEFAULT
@@ -91,9 +90,9 @@ impl Mailbox {
         account.get("folders") == "on"
     }
 
-    /// Whether each thread gets its own conversation. Otherwise each sender has one.
-    pub fn has_threads(account: &Account) -> bool {
-        account.get("threading") == "threads"
+    /// Whether Junk is read. A mailbox without `folders` reads it, but not Sent.
+    pub fn reads_junk(account: &Account) -> bool {
+        account.get("folders") != "off"
     }
 }
 
@@ -106,10 +105,7 @@ impl Platform for Mailbox {
         if address(account.get("address")).is_none() {
             return Err("address must be a valid email address".into());
         }
-        if !["", "sender", "threads"].contains(&account.get("threading")) {
-            return Err("threading must be sender or threads".into());
-        }
-        for name in ["quoting", "folders"] {
+        for name in ["quoting", "folders", "acknowledgment"] {
             if !["", "on", "off"].contains(&account.get(name)) {
                 return Err(format!("{name} must be on or off"));
             }
@@ -118,9 +114,6 @@ impl Platform for Mailbox {
             if server.is_none() && !account.get(name).is_empty() {
                 return Err(format!("{name} must be a host, or a host and a port such as mail.example.com:587"));
             }
-        }
-        if !["", "off", "on"].contains(&account.get("acknowledgment")) {
-            return Err("acknowledgment must be on or off".into());
         }
         oauth::validate(account)?;
         let has_login = Provider::of(account).is_some() || !account.get("password").is_empty();

@@ -14,7 +14,7 @@ const USER: SessionId = SessionId(9);
 
 impl Desk {
     pub(super) fn with_moves() -> Desk {
-        Desk { host: ShardHost::new(Feature::TicketMoves.since()), account: mailbox("threads") }
+        Desk { host: ShardHost::new(Feature::TicketMoves.since()), account: mailbox() }
     }
 
     fn deliver_mail(&self) {
@@ -346,8 +346,8 @@ fn restore_undoes_a_change_of_customer_that_the_thread_never_got() {
 
 #[test]
 fn released_email_from_the_mailbox_is_answered_only_to_its_new_customer() {
-    for (threading, headers) in [("threads", ""), ("threads", "Precedence: bulk\r\n"), ("sender", "")] {
-        let desk = Desk { account: mailbox(threading), ..Desk::with_moves() };
+    for headers in ["", "Precedence: bulk\r\n"] {
+        let desk = Desk::with_moves();
         let mut order = email(MAILBOX, 1, &format!("{headers}Cc: {MIA}\r\n"), "Mia asks for an invoice");
         assert!(matches!(desk.try_accept(order.clone()).unwrap(), Arrival::Ignored(_)));
         order.release(Some(MAILBOX.to_owned()));

@@ -7,7 +7,6 @@ use super::context::sent_text;
 use super::delivery::message_cid;
 use super::identity::short_hash;
 use super::incoming::Incoming;
-use super::mailbox::Mailbox;
 use super::reply_body::content_of;
 use crate::admission::{unless_final, visitor_of};
 use crate::inbound::propose;
@@ -42,10 +41,14 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// Whether the email is new, and its author answers a thread in which they take part.
+    /// Whether the email is new, and its author answers a thread in which they take part, or their own session.
     pub fn continues_thread(&self) -> bool {
         let thread = self.state.email.as_ref().and_then(|email| email.thread.as_ref());
-        self.is_thread && self.state.earlier.is_none() && thread.is_some_and(|thread| thread.filtered.is_none())
+        let is_known = match self.is_thread {
+            true => thread.is_some_and(|thread| thread.filtered.is_none()),
+            false => self.state.is_linked && !self.state.is_erased,
+        };
+        is_known && self.state.earlier.is_none()
     }
 }
 
@@ -61,8 +64,6 @@ pub(super) struct Placement<'a> {
     raw: Bytes,
     /// When the mailbox received the email, in milliseconds since 1970. 0: unknown.
     received_ms: u64,
-    /// Whether the email gets a thread even in a mailbox without threads, because only a thread's customer can change.
-    pub needs_thread: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -70,16 +71,7 @@ impl<'a> Placement<'a> {
         let pins = [email_pin(account, author, &email.id), message_pin(account, &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
         let cid = message_cid(&email.id, 0);
-        Placement {
-            account,
-            sender,
-            cid,
-            pins,
-            references,
-            raw: email.raw.clone(),
-            received_ms: email.arrived_ms(),
-            needs_thread: false,
-        }
+        Placement { account, sender, cid, pins, references, raw: email.raw.clone(), received_ms: email.arrived_ms() }
     }
 
     /// Whether the email is from before a restore, and was erased with its sender or its thread.
@@ -115,12 +107,11 @@ impl<'a> Placement<'a> {
         if let Some(session) = pinned.next().flatten() {
             return self.pinned_place(host, session).await;
         }
-        let has_threads = Mailbox::has_threads(account);
         for (id, pin) in ids.into_iter().zip(pinned) {
             let session = match pin.or_else(|| session_in(id)) {
                 Some(session) => session,
                 // Emails from before version 5 have no pin.
-                None if has_threads && self.is_senders_email(host, id).await? => sender.visitor.session,
+                None if self.is_senders_email(host, id).await? => sender.visitor.session,
                 None => continue,
             };
             if session == sender.visitor.session && sender.state.is_linked {
@@ -137,9 +128,6 @@ impl<'a> Placement<'a> {
                 }
                 return Ok(place);
             }
-        }
-        if !has_threads && !self.needs_thread {
-            return Ok(sender.clone());
         }
         let visitor = thread_visitor(account, self.pins[0]);
         let state = host.find_message(visitor.session, &self.cid).await?;

@@ -177,12 +177,17 @@ fn overdue_composed_email_can_be_canceled_until_it_starts() {
 
 #[test]
 fn reply_keeps_its_subject_when_the_sender_starts_another_topic() {
-    let desk = Desk { account: mailbox("sender"), ..Desk::new() };
-    let session = desk.receive(email(MIA, 1, "", "Invoice"));
+    let desk = Desk::new();
+    let (session, answering) = desk.start_without_thread(MIA);
+    desk.receive(email(MIA, 1, &answering, "Invoice"));
     desk.write(session, "Before", None);
-    desk.receive(email(MIA, 2, "", "Lamp"));
+    desk.receive(email(MIA, 2, &answering, "Lamp"));
     desk.write(session, "After", None);
-    desk.write(session, "Quoting", Some(desk.headers(session)[0].of));
+    desk.write(
+        session,
+        "Quoting",
+        desk.headers(session).iter().find(|one| one.from == Party::Visitor).map(|one| one.of),
+    );
     for (text, id) in [("Before", 1), ("After", 2), ("Quoting", 1)] {
         let raw = desk.send_next(session);
         let parts = [text.to_owned(), format!("Subject: Re: Topic {id}"), format!("In-Reply-To: <{id}@example.org>")];
@@ -275,7 +280,7 @@ fn erased_recipient_of_a_forward_gets_no_email_until_they_return() {
 
 /// A mailbox at version 6 that quotes.
 fn quoting_desk() -> Desk {
-    let mut account = mailbox("threads");
+    let mut account = mailbox();
     account.settings.fields.insert("quoting".into(), "on".into());
     Desk { host: ShardHost::new(Feature::Audiences.since()), account }
 }
@@ -355,7 +360,7 @@ fn email_is_quoted_only_to_those_who_were_on_it_unless_the_author_chooses() {
     desk.send_next(thread);
     desk.write(thread, "To Mia and Noa", None);
     assert_eq!(is_quoted(&desk), [true; 2]);
-    let plain = Desk { account: mailbox("threads"), ..desk };
+    let plain = Desk { account: mailbox(), ..desk };
     assert_eq!(is_quoted(&plain), [false; 2]);
 }
 

@@ -44,8 +44,8 @@ struct Desk {
     account: Account,
 }
 
-fn mailbox(threading: &str) -> Account {
-    let fields = [("address", MAILBOX), ("trusted_authserv", "mx.shop.example"), ("threading", threading)];
+fn mailbox() -> Account {
+    let fields = [("address", MAILBOX), ("trusted_authserv", "mx.shop.example")];
     Fixture::new("email", &fields).account
 }
 
@@ -60,7 +60,7 @@ fn answering(id: u32) -> String {
 
 impl Desk {
     fn new() -> Desk {
-        Desk { host: ShardHost::new(Feature::Threads.since()), account: mailbox("threads") }
+        Desk { host: ShardHost::new(Feature::Threads.since()), account: mailbox() }
     }
 
     fn try_accept(&self, email: Incoming) -> Result<Arrival, Error> {
@@ -93,6 +93,15 @@ impl Desk {
 
     fn sender(&self, address: &str) -> SessionId {
         visitor_of(&self.account, address).session
+    }
+
+    /// Sends an email from the recipient's own session, as mailboxes without threads did. Returns that session, and the
+    /// header of an answer.
+    fn start_without_thread(&self, to: &str) -> (SessionId, String) {
+        let recipient = sender_of(Contact { address: to.to_owned(), name: String::new() });
+        ready(inbound::open(&self.host, &self.account, &recipient)).unwrap();
+        let session = self.sender(to);
+        (session, format!("In-Reply-To: <{}>\r\n", self.reply(session, "rest").2))
     }
 
     /// Sends a text from this device of the system. Returns the email, its recipients and its Message-ID.
@@ -169,15 +178,14 @@ fn forged_address_cc_or_reference_reveals_no_history() {
 fn email_is_stored_once_wherever_its_first_delivery_dies() {
     let body = "--b\r\nContent-Type: text/html\r\n\r\n<b>Hello</b>\r\n\
         --b\r\nContent-Disposition: attachment; filename=a.txt\r\n\r\n42\r\n--b--\r\n";
-    for (threading, extra) in [("threads", ""), ("sender", ""), ("threads", AWAY), ("sender", AWAY)] {
+    for extra in ["", AWAY] {
         let one = || email(MIA, 1, &format!("{extra}Content-Type: multipart/mixed; boundary=b\r\n"), body);
         for commands in 0..12 {
-            let mut desk = Desk { account: mailbox(threading), ..Desk::new() };
+            let desk = Desk::new();
             *desk.host.commands_left.lock() = Some(commands);
             assert!(desk.try_accept(one()).err().is_none_or(|error| error.is_temporary()));
             *desk.host.commands_left.lock() = None;
             let second = desk.try_accept(one()).unwrap();
-            desk.account = mailbox(if threading == "sender" { "threads" } else { "sender" });
             match (second, desk.try_accept(one()).unwrap()) {
                 (Arrival::Message(session, _), Arrival::Message(again, Stored { dup: true, .. }))
                     if again == session =>
@@ -187,7 +195,7 @@ fn email_is_stored_once_wherever_its_first_delivery_dies() {
                     assert!(headers.len() == 1 && headers[0].files.len() == 1, "{headers:?}");
                 }
                 (Arrival::Ignored(_), Arrival::Ignored(_)) => assert_eq!(desk.filtered().len(), 1),
-                other => panic!("{threading} {commands}: {other:?}"),
+                other => panic!("{commands}: {other:?}"),
             }
         }
     }
@@ -240,7 +248,7 @@ fn erasure_between_pin_and_message_refuses_the_email() {
 
 #[test]
 fn conversation_from_version_4_continues_and_a_late_intake_retries() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
     let old = desk.receive(email(MIA, 1, "", "Old"));
     let ours = format!("In-Reply-To: <{}>\r\n", desk.reply(old, "rest").2);
     desk.host.set_version(Feature::Threads.since());
@@ -256,7 +264,7 @@ fn conversation_from_version_4_continues_and_a_late_intake_retries() {
 
 #[test]
 fn trimmed_lines_are_a_file_that_a_recall_deletes_before_version_5() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox("threads") };
+    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
     let session = desk.receive(email(MIA, 1, "", "Hello"));
     desk.reply(session, "rest");
     let body = format!("Thanks!\n\nOn 3 Nov, Shop <{MAILBOX}> wrote:\n> Our answer");
@@ -373,9 +381,8 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
         (large, "36 MiB", false),
         (nobody, "no sender", true),
     ];
-    let mailboxes = ["threads", "sender"].into_iter().flat_map(|threading| cases.clone().map(|case| (threading, case)));
-    for (threading, (email, reason, has_original)) in mailboxes {
-        let desk = Desk { account: mailbox(threading), ..Desk::new() };
+    for (email, reason, has_original) in cases {
+        let desk = Desk::new();
         desk.try_accept(email).unwrap();
         let [FilteredLine { session, filtered, .. }] = &desk.filtered()[..] else { panic!("{reason}") };
         assert!(filtered.reason.contains(reason) && filtered.original.is_empty() != has_original, "{filtered:?}");
@@ -387,7 +394,7 @@ fn malformed_and_oversized_emails_are_filtered_with_the_reason() {
 
 #[test]
 fn delivery_after_a_restore_relinks_its_thread_and_filtered_emails_are_not_counted() {
-    let (desk, sender) = (Desk::new(), visitor_of(&mailbox("threads"), MIA).session);
+    let (desk, sender) = (Desk::new(), visitor_of(&mailbox(), MIA).session);
     let (site, query) = (desk.account.site, DirectoryQuery::Trees(vec![sender]));
     let count = || match desk.host.read(|shard, rows| shard.query_directory(rows, site, &query)).unwrap() {
         DirectoryAnswer::Trees(trees) => trees[0].members[0].threads,
@@ -479,12 +486,24 @@ fn answer_to_a_forward_stays_out_of_the_customers_thread() {
 }
 
 #[test]
-fn unreadable_email_keeps_its_placeholder_in_a_mailbox_without_threads() {
-    let desk = Desk { account: mailbox("sender"), ..Desk::new() };
+fn session_of_a_sender_gets_its_answers_but_no_new_topic() {
+    let desk = Desk::new();
+    let (session, ours) = desk.start_without_thread(MIA);
+    assert_eq!(desk.receive(email(MIA, 1, &ours, "Thanks")), session);
+    assert_eq!(desk.receive(email(MIA, 2, &answering(1), "One more thing")), session);
+    assert_ne!(desk.receive(email(MIA, 3, "", "New topic")), session);
+    let (raw, recipients, _) = desk.reply(session, "rest");
+    assert!(recipients == [MIA] && raw.contains("In-Reply-To: <2@example.org>"), "{raw}");
+}
+
+#[test]
+fn released_email_is_no_duplicate_of_its_placeholder() {
+    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
     let mut parts = email(MIA, 1, "Content-Type: multipart/mixed; boundary=b\r\n", &"--b\r\n\r\nx\r\n".repeat(300));
     let session = desk.receive(parts.clone());
-    assert!(desk.receive(parts.clone()) == session && desk.texts(session)[0].contains("could not be read"));
+    assert!(desk.texts(session)[0].contains("could not be read"));
+    desk.host.set_version(Feature::Threads.since());
     parts.release(None);
-    parts.separate_from_placeholder(&desk.filtered()[0].filtered.code);
-    assert_eq!((desk.receive(parts), desk.texts(session).len()), (session, 2));
+    parts.separate_from_placeholder(filtered::UNREADABLE);
+    assert!(matches!(desk.try_accept(parts).unwrap(), Arrival::Message(_, Stored { dup: false, .. })));
 }

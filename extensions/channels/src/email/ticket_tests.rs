@@ -7,8 +7,8 @@ use proto::model::thread::EmailAddress;
 
 const QUESTION: &str = "Where is my order?";
 
-fn desk(threading: &str) -> Desk {
-    Desk { host: ShardHost::new(Feature::Audiences.since()), account: mailbox(threading) }
+fn desk() -> Desk {
+    Desk { host: ShardHost::new(Feature::Audiences.since()), account: mailbox() }
 }
 
 fn submit(desk: &Desk, key: &str, text: &str) -> Result<SessionId, Error> {
@@ -23,25 +23,23 @@ fn submit(desk: &Desk, key: &str, text: &str) -> Result<SessionId, Error> {
 
 #[test]
 fn submitted_ticket_is_not_emailed_and_gets_the_answer_to_its_reply() {
-    for threading in ["threads", "sender"] {
-        let desk = desk(threading);
-        let session = submit(&desk, "a", QUESTION).unwrap();
-        assert_ne!(submit(&desk, "b", QUESTION).unwrap(), session);
-        let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap();
-        assert!(work.is_none_or(|work| work.messages.is_empty()));
+    let desk = desk();
+    let session = submit(&desk, "a", QUESTION).unwrap();
+    assert_ne!(submit(&desk, "b", QUESTION).unwrap(), session);
+    let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap();
+    assert!(work.is_none_or(|work| work.messages.is_empty()));
 
-        let (sent, recipients, id) = desk.reply(session, "rest");
-        assert_eq!(recipients, [MIA]);
-        assert!(sent.contains("Subject: Order 7\r\n") && !sent.contains(QUESTION), "{sent}");
-        assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Thanks")), session);
-        assert_eq!(desk.texts(session), [QUESTION, "Thanks"]);
-    }
+    let (sent, recipients, id) = desk.reply(session, "rest");
+    assert_eq!(recipients, [MIA]);
+    assert!(sent.contains("Subject: Order 7\r\n") && !sent.contains(QUESTION), "{sent}");
+    assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Thanks")), session);
+    assert_eq!(desk.texts(session), [QUESTION, "Thanks"]);
 }
 
 #[test]
 fn submitted_ticket_is_stored_once_after_a_failure_at_any_step() {
     for commands in 0.. {
-        let desk = desk("threads");
+        let desk = desk();
         *desk.host.commands_left.lock() = Some(commands);
         let first = submit(&desk, "a", QUESTION);
         *desk.host.commands_left.lock() = None;
@@ -60,7 +58,7 @@ fn submitted_ticket_is_stored_once_after_a_failure_at_any_step() {
 
 #[test]
 fn submitted_ticket_refuses_a_reused_key_and_stays_erased() {
-    let desk = desk("threads");
+    let desk = desk();
     let session = submit(&desk, "a", QUESTION).unwrap();
     assert_eq!(submit(&desk, "a", "Something else").unwrap_err().status, 422);
     desk.host.apply(Command::Close { session, by: Party::System }).unwrap();
@@ -72,7 +70,7 @@ fn submitted_ticket_refuses_a_reused_key_and_stays_erased() {
 
 #[test]
 fn submitted_ticket_of_a_blocked_sender_is_refused_without_using_its_key() {
-    let desk = desk("threads");
+    let desk = desk();
     submit(&desk, "a", QUESTION).unwrap();
     let block = |until_ms| desk.host.apply(Command::Block { session: desk.sender(MIA), until_ms }).unwrap();
     block(Some(u64::MAX >> 1));

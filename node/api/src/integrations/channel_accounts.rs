@@ -40,6 +40,7 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 
 const TEXT_BYTES_MAX: usize = 1_024;
+const THREADING_TEXT: &str = "threading was removed: omit it, because each email thread is always its own conversation";
 const OTHER_WEBHOOK_TEXT: &str = "the bot has another webhook: enter the saved bot token again to replace it";
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
@@ -261,6 +262,9 @@ async fn set(
     path: Path<NamePath>,
     Json(body): Json<ChannelAccountBody>,
 ) -> Answer<ChannelAccount> {
+    if body.fields.contains_key("threading") {
+        return Err(Problem::bad_request(THREADING_TEXT));
+    }
     let old = find(&app, site, checked_name(&path.name)?).await;
     let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
     let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
@@ -277,11 +281,14 @@ async fn set(
     } else if old.as_ref().is_some_and(|old| old.get("address") != account.get("address")) {
         account.settings.backlog = None;
     }
+    if let Some(old) = &old {
+        email::limit_first_poll(&app, old, &mut account).await?;
+    }
     // The provider may replace the refresh token at any time.
     if let Some(old) = old.as_ref().filter(|_| account.secrets.contains_key(REFRESH_TOKEN)) {
         accounts::swap(&app, old, &account, true).await?;
     } else {
-        let settings = serde_json::to_string(&account.settings).expect("settings are plain data");
+        let settings = account.settings.encode();
         let (key, secret) = (key_of(site, &account.name), Some(super::encode_secrets(&account.secrets)));
         change_connector(&app, MetaCommand::PutConnector { key, settings, secret }).await?;
     }
@@ -365,8 +372,7 @@ fn new_account(site: SiteId, name: &str, body: &ChannelAccountBody) -> Result<Ac
     let platform = body.platform.and_then(|platform| platforms::by_name(platform.channel().name()));
     let names = platforms::ALL.map(|platform| platform.spec().name).join(", ");
     let platform = platform.ok_or_else(|| Problem::refused(format!("platform must be one of {names}")))?;
-    let settings =
-        Settings { platform: platform.spec().name.into(), on: true, created_ms: now_ms(), ..Settings::default() };
+    let settings = Settings::new(platform, now_ms());
     Ok(Account { site, name: name.to_owned(), platform, settings, secrets: BTreeMap::new() })
 }
 

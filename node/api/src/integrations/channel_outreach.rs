@@ -74,7 +74,7 @@ pub struct MailboxView {
     /// The name of the channel account.
     name: String,
     address: String,
-    /// Whether each thread gets its own conversation.
+    /// Whether each thread gets its own conversation, which needs format version 5.
     threads: bool,
     /// Why the mailbox does not work now. Null if that cannot be read at the moment.
     outages: Option<MailboxOutages>,
@@ -85,12 +85,12 @@ pub struct MailboxView {
 pub struct NewEmailBody {
     #[schema(max_length = 254, example = "ada@example.org")]
     to: String,
-    /// Without `new_thread`, it is ignored if the recipient has an open conversation with this mailbox.
+    /// If `new_thread` is false, it is ignored if the recipient has an open conversation with this mailbox.
     #[schema(max_length = 1024)]
     subject: String,
-    /// Whether the email starts a thread with a session of its own. Default: false, which uses the recipient's session.
-    #[serde(default)]
-    new_thread: bool,
+    /// Whether the email starts a thread with a session of its own. Default: true. False uses the recipient's session.
+    #[schema(nullable = false)]
+    new_thread: Option<bool>,
     /// The session of an email conversation that you forward. The email then starts a side conversation of the same
     /// customer, who gets none of its emails.
     #[schema(value_type = Option<String>)]
@@ -115,7 +115,7 @@ async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
     }
     let view = |one: Arc<LiveAccount>| MailboxView {
         outages: statuses.as_ref().map(|statuses| outages::of(&app, statuses, &one)),
-        threads: has_threads && email::Mailbox::has_threads(&one),
+        threads: has_threads,
         name: one.name.clone(),
         address: one.get("address").to_owned(),
     };
@@ -151,7 +151,7 @@ async fn new_email(
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
-    if body.new_thread || body.forward_of.is_some() {
+    if body.new_thread.unwrap_or_else(|| app.cluster.has(Feature::Threads)) || body.forward_of.is_some() {
         app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
         let mut parent = None;
         if let Some(source) = body.forward_of {

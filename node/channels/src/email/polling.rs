@@ -17,6 +17,7 @@ use channels::inbound::Outcome;
 use channels::{Account, LeftOut, Reason};
 use host::{Error, Host};
 use node_base::clock::Clock;
+use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use proto::version::Feature;
@@ -25,8 +26,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use utoipa::ToSchema;
 
-/// How far the first poll looks back if the account is older, in milliseconds.
-const FIRST_POLL_MS: u64 = 86_400_000;
+/// How far a mailbox that is in use looks back in a folder that it has not read before, in milliseconds. Older emails
+/// that a first poll finds get no automatic answer.
+const RECENT_MS: u64 = 86_400_000;
+/// How many emails a first poll searches for the oldest new one.
+const FIRST_POLL_EMAILS_MAX: usize = 100_000;
 /// The maximum number of emails that wait for a retry, and the time between retries in milliseconds.
 const RETRIES_MAX: usize = 100;
 const RETRY_INTERVAL_MS: u64 = 600_000;
@@ -81,6 +85,9 @@ struct State {
     found: Option<MailboxFolders>,
     #[serde(skip_serializing_if = "Option::is_none")]
     import: Option<backlog::Progress>,
+    /// Emails that arrived before this time, in seconds since 1970, had waited over a day for the first poll.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    late_before_s: Option<i64>,
 }
 
 impl State {
@@ -94,6 +101,36 @@ impl State {
             Kind::Sent => self.sent.get_or_insert_default(),
             Kind::Junk => self.junk.get_or_insert_default(),
         }
+    }
+
+    /// Drops the cursors of the folders that the mailbox does not read, so that what arrives there meanwhile never
+    /// appears. A mailbox that reads only Junk starts there now.
+    fn follow_setting(&mut self, account: &Account, now_ms: u64) {
+        if Mailbox::has_folders(account) {
+            return;
+        }
+        self.found = None;
+        self.sent = None;
+        if Mailbox::reads_junk(account) {
+            self.junk.get_or_insert_with(|| Cursor { since_s: seconds(now_ms), ..Cursor::default() });
+        } else {
+            self.junk = None;
+        }
+    }
+
+    /// The time from which a folder without a valid cursor is read, in seconds since 1970.
+    fn start_s(&mut self, kind: Kind, created_ms: u64, now_ms: u64) -> i64 {
+        let recent_ms = now_ms.saturating_sub(RECENT_MS);
+        let is_first_poll = self.main.inbox.is_empty();
+        let cursor = self.cursor(kind);
+        if !cursor.inbox.is_empty() || cursor.since_s > 0 {
+            return cursor.since_s;
+        }
+        if !is_first_poll {
+            return seconds(created_ms.max(recent_ms));
+        }
+        self.late_before_s = (created_ms < recent_ms).then(|| seconds(recent_ms));
+        seconds(created_ms)
     }
 }
 
@@ -113,10 +150,13 @@ struct Folder {
     is_backlog: bool,
 }
 
+/// Emails by UID.
+type Listed = BTreeMap<u32, MessageInfo>;
+
 /// The emails of one folder that a poll has still to read.
 struct Pending {
     folder: Folder,
-    listed: BTreeMap<u32, MessageInfo>,
+    listed: Listed,
     /// Those that have failed before. `None`: no retry is due.
     due: Option<BTreeSet<u32>>,
     /// Whether the folder may have more.
@@ -148,6 +188,19 @@ struct Cursor {
 }
 
 impl Cursor {
+    /// A cursor after the last old email of `newest`, which is the end of the folder. `new` has all emails since
+    /// `since_s`.
+    fn at_start(inbox: String, since_s: i64, newest: &Listed, new: &Listed) -> Cursor {
+        let last_old = newest.iter().rfind(|(_, email)| email.received_s < since_s).map(|(uid, _)| *uid);
+        let uid = last_old.or(new.keys().next().map(|uid| uid.saturating_sub(1))).unwrap_or(0);
+        let mut cursor = Cursor { inbox, uid, since_s, ..Cursor::default() };
+        // An old email that was moved here comes after new ones.
+        for (passed, _) in new.range(..uid) {
+            cursor.defer(*passed);
+        }
+        cursor
+    }
+
     fn defer(&mut self, uid: u32) {
         if self.retries.len() < RETRIES_MAX {
             self.retries.insert(uid);
@@ -170,6 +223,22 @@ impl Cursor {
 /// `None` until a poll has looked for the folders, and if the mailbox does not read them.
 pub fn found_folders(statuses: &Statuses, account: &Account) -> Option<MailboxFolders> {
     State::read(statuses, account).found.filter(|_| Mailbox::has_folders(account))
+}
+
+/// A first poll reads from `created_ms`. This moves that time forward if a mailbox that was in use gets another address
+/// or its first IMAP server, because the team has already handled the earlier emails there.
+/// # Errors
+/// The site's desk has no leader.
+pub async fn limit_first_poll(app: &App, old: &Account, new: &mut Account) -> Result<(), Problem> {
+    let gains_imap = MailServer::imap(old).is_none() && MailServer::imap(new).is_some();
+    if !gains_imap && old.get("address") == new.get("address") {
+        return Ok(());
+    }
+    let statuses = Statuses::read(app, old.site).await?;
+    if statuses.get::<u64>(&old.name, "received").is_some() || !State::read(&statuses, old).main.inbox.is_empty() {
+        new.settings.created_ms = old.settings.created_ms.max(cluster::shard::now_ms().saturating_sub(RECENT_MS));
+    }
+    Ok(())
 }
 
 /// Stores the emails after the account's cursor. `connection` is reused if it still works, and is `None` after an
@@ -204,13 +273,8 @@ pub async fn poll(
     };
     let login = format!("{} {}", server.host, Mailbox::user(account));
     let mut poll = Poll { app, account, inbox, clock, login, state, has_more: false };
-    if Mailbox::has_folders(account) && app.cluster.has(Feature::MailFolders) {
+    if app.cluster.has(Feature::MailFolders) {
         Box::pin(poll.find_folders(&mut folders)).await?;
-    } else if !Mailbox::has_folders(account) && poll.state.found.take().is_some() {
-        // What is sent while the setting is off must not appear when it is turned on again.
-        poll.state.sent = None;
-        poll.state.junk = None;
-        poll.save().await?;
     }
     Box::pin(poll.read_new(&mut folders)).await?;
     Box::pin(poll.import_backlog(&mut plan)).await?;
@@ -256,12 +320,19 @@ struct Poll<'a> {
 impl Poll<'_> {
     /// Many servers create a folder only when it is first needed.
     async fn find_folders(&mut self, folders: &mut Folders) -> Result<(), Error> {
-        if folders.sent.is_none() || folders.junk.is_none() {
-            *folders = self.inbox.folders().await.map_err(|error| self.failed(&error))?;
+        let reads_sent = Mailbox::has_folders(self.account);
+        if (reads_sent && folders.sent.is_none()) || (Mailbox::reads_junk(self.account) && folders.junk.is_none()) {
+            match self.inbox.folders().await {
+                Ok(listed) => *folders = Folders { sent: listed.sent.filter(|_| reads_sent), junk: listed.junk },
+                // The inbox can still be read.
+                Err(error @ ImapError::Refused(_)) => status::report_error(self.app, self.account, &describe(&error)),
+                Err(error) => return Err(self.failed(&error)),
+            }
         }
-        let found = Some(MailboxFolders { sent: folders.sent.is_some(), junk: folders.junk.is_some() });
-        if self.state.found != found {
-            self.state.found = found;
+        let before = self.state.clone();
+        self.state.found = Some(MailboxFolders { sent: folders.sent.is_some(), junk: folders.junk.is_some() });
+        self.state.follow_setting(self.account, self.clock.now_ms());
+        if self.state != before {
             self.save().await?;
         }
         Ok(())
@@ -343,13 +414,10 @@ impl Poll<'_> {
 
     /// Puts the cursor after the last old email. Sessions drop any later emails that they already have.
     async fn start(&mut self, kind: Kind, inbox: String) -> Result<(), Error> {
-        let since_ms = self.account.settings.created_ms.max(self.clock.now_ms().saturating_sub(FIRST_POLL_MS));
-        let old = self.state.cursor(kind);
-        let since_s = if old.inbox.is_empty() { (since_ms / 1_000) as i64 } else { old.since_s };
+        let since_s = self.state.start_s(kind, self.account.settings.created_ms, self.clock.now_ms());
         let newest = self.inbox.list_newest(LISTED_MAX as u32).await.map_err(|error| self.failed(&error))?;
-        let last_old = newest.iter().rfind(|(_, email)| email.received_s < since_s).map(|(uid, _)| *uid);
-        let uid = last_old.or(newest.keys().next().map(|uid| uid.saturating_sub(1))).unwrap_or(0);
-        *self.state.cursor(kind) = Cursor { inbox, uid, since_s, ..Cursor::default() };
+        let new = self.inbox.list_since(since_s, FIRST_POLL_EMAILS_MAX).await.map_err(|error| self.failed(&error))?;
+        *self.state.cursor(kind) = Cursor::at_start(inbox, since_s, &newest, &new);
         self.save().await
     }
 
@@ -376,7 +444,7 @@ impl Poll<'_> {
             }
         }
         cursor.uid = cursor.uid.max(uid);
-        cursor.since_s = cursor.since_s.max(email.received_s.min((now_ms / 1_000) as i64));
+        cursor.since_s = cursor.since_s.max(email.received_s.min(seconds(now_ms)));
         self.save().await
     }
 
@@ -392,7 +460,10 @@ impl Poll<'_> {
             Ok(Some(email)) if folder.kind != Kind::Sent && self.awaits_sent_copy(&email, is_retry) => {
                 return Err(Error::new(TOO_EARLY, "the email that bounced may not be in Sent yet"));
             }
-            Ok(Some(email)) => Box::pin(store_from(self.app, self.account, folder, email)).await,
+            Ok(Some(mut email)) => {
+                email.is_relayed |= self.is_only_for_agents(folder, info);
+                Box::pin(store_from(self.app, self.account, folder, email)).await
+            }
             Ok(None) => Ok(false),
             Err(error) => Err(error),
         };
@@ -403,6 +474,17 @@ impl Poll<'_> {
                 Box::pin(record(self.app, self.account, left_out)).await.map(|()| false)
             }
             stored => stored,
+        }
+    }
+
+    /// Whether neither a bot nor an automatic text may answer an email. Staff may have answered an old one, and a site
+    /// without `folders` has not chosen to answer Junk.
+    fn is_only_for_agents(&self, folder: &Folder, info: MessageInfo) -> bool {
+        let is_old = folder.is_backlog || self.state.late_before_s.is_some_and(|late_s| info.received_s < late_s);
+        match folder.kind {
+            Kind::Inbox => is_old,
+            Kind::Junk => is_old || !Mailbox::has_folders(self.account),
+            Kind::Sent => false,
         }
     }
 
@@ -510,16 +592,17 @@ async fn store_from(
         let stored = Box::pin(accept_sent(&host, account, email, !folder.is_backlog)).await?;
         return Ok(stored.is_some_and(|stored| !stored.dup));
     }
-    if folder.is_backlog {
-        if OldEmail::incoming(account, &email, false).is_some_and(|old| old.is_erased(&host, account)) {
-            return Ok(false);
-        }
-        // Then neither a bot nor an automatic text answers it.
-        email.is_relayed = true;
+    if folder.is_backlog && OldEmail::incoming(account, &email, false).is_some_and(|old| old.is_erased(&host, account))
+    {
+        return Ok(false);
     }
     email.is_junk = folder.kind == Kind::Junk;
     let arrival = Box::pin(store(app, account, email)).await?;
     Ok(matches!(arrival, Arrival::Message(_, stored) if !stored.dup))
+}
+
+fn seconds(time_ms: u64) -> i64 {
+    (time_ms / 1_000) as i64
 }
 
 fn describe(error: &ImapError) -> String {
@@ -532,28 +615,4 @@ fn report(app: &Data<App>, account: &LiveAccount, detail: &str) -> Error {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cursor_of_version_5_is_that_of_the_inbox() {
-        let stored = r#"{"inbox":"imap user 7","uid":9,"since_s":5,"retries":[8],"retry_at_ms":6,"backlog":[1,2]}"#;
-        let state: State = serde_json::from_str(stored).unwrap();
-        assert_eq!((state.main.uid, state.main.backlog), (9, Some((1, 2))));
-        assert_eq!(serde_json::to_string(&state).unwrap(), stored);
-    }
-
-    #[test]
-    fn every_deferred_email_of_a_flood_is_retried() {
-        let (mut cursor, mut retried) = (Cursor::default(), Vec::new());
-        for uid in 1..=250 {
-            cursor.defer(uid);
-        }
-        for _ in 0..3 {
-            cursor.refill();
-            assert!(cursor.retries.len() <= RETRIES_MAX);
-            retried.extend(std::mem::take(&mut cursor.retries));
-        }
-        assert_eq!((retried, cursor.backlog), ((1..=250).collect::<Vec<u32>>(), None));
-    }
-}
+mod tests;

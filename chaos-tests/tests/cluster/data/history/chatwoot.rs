@@ -70,8 +70,8 @@ fn check_conversation(id: u64, one: &Value) -> anyhow::Result<()> {
 async fn each_chatwoot_inbox_continues_in_the_mailbox_with_its_address() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let site = Site::add(&cluster, "shop").await?;
-    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
-    let billing = json!({ "platform": "email", "fields": { "address": BILLING, "threading": "threads" } });
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
+    let billing = json!({ "platform": "email", "fields": { "address": BILLING } });
     call_ok(&cluster, &site.admin, "PUT", "/v1/channel-accounts/billing", Some(billing)).await?;
     let chatwoot = Chatwoot::start(State { is_repaired: true.into(), ..State::default() }).await?;
     let dir = tempfile::tempdir()?;

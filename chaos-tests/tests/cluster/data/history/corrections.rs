@@ -90,7 +90,7 @@ async fn email_imported_without_a_mailbox_is_known_and_a_later_run_connects_it()
     ];
     write_lines(dir.path(), &lines)?;
     site.succeed(&["import"], dir.path()).await?;
-    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
     let head = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nSubject: Parcel");
     let email = format!("{head}\r\nMessage-ID: <1@home.example>\r\n\r\nzebra\r\n");
     let known = json_of(&deliver(&cluster, &bearer, &email).await?)?;

@@ -180,7 +180,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
     let (site, dir) = (Site::add(&cluster, "shop").await?, tempfile::tempdir()?);
     let [source, copy] = ["source", "copy"].map(|name| dir.path().join(name));
     write_history(&source)?;
-    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
     let args = ["import", "--allow-gaps", "--mailbox", "support"];
     let mut child = site.command(&args, &source).spawn()?;
     let has_begun = async || (site.sessions().await? >= 1).then_some(());
@@ -212,7 +212,7 @@ async fn import_resumes_after_a_node_dies_and_a_reply_joins_its_thread() -> anyh
 async fn unanswered_forward_is_exported_and_keeps_its_recipient() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &[]).await?;
     let (site, dir) = (Site::add(&cluster, "shop").await?, tempfile::tempdir()?);
-    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX, "threading": "threads" })).await?;
+    let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
     let email = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nMessage-ID: <1@home.example>\r\n\r\nIt broke\r\n");
     let received = json_of(&deliver(&cluster, &bearer, &email).await?)?;
     let forward = json!({ "to": "lawyer@firm.example", "subject": "Advice", "forward_of": received["session"] });

@@ -245,16 +245,18 @@ impl Filled {
             Subject: Away\r\nMessage-ID: <2@example.org>\r\n\r\nzqleftoutx\r\n";
         let ignored = json_of(&connection.request("POST", "/v1/mail/inbound/mime", &headers, away).await?)?;
         ensure!(ignored["ignored"].is_string(), "{ignored}");
-        self.shop.wait_for("/v1/channel-accounts", |list| list.to_string().contains(&session)).await?;
+        let sender = text(&self.shop.get(&format!("/v1/conversations/{session}/emails")).await?["thread"]["parent"])?;
+        self.shop.wait_for("/v1/channel-accounts", |list| list.to_string().contains(&sender)).await?;
         self.add_visitor(&session).await?;
+        self.add_visitor(&sender).await?;
         self.show("/v1/filtered-emails".to_owned());
-        self.left_out = session;
+        self.left_out = sender;
         Box::pin(self.email_thread(&headers)).await
     }
 
     /// A thread with a colleague in Cc, and a marker that only its HTML has.
     async fn email_thread(&mut self, headers: &[(&str, &str)]) -> anyhow::Result<()> {
-        let fields = json!({ "address": "orders@shop.example", "threading": "threads" });
+        let fields = json!({ "address": "orders@shop.example" });
         self.shop.put("/v1/channel-accounts/orders", json!({ "platform": "email", "fields": fields })).await?;
         let email = b"From: mia@example.org\r\nTo: orders@shop.example\r\nCc: zqccx@example.org\r\nSubject: Lamp\r\n\
             Message-ID: <3@example.org>\r\nContent-Type: text/html\r\n\r\n<p title=\"zqhtmlx\">Hello</p>\r\n";

@@ -12,7 +12,7 @@ async fn mailbox_sends_acknowledgments_and_a_limited_number_of_confirmations() -
     let mail = MailSite { cluster, server: SmtpServer::start().await?, owner, ann, key: Vec::new() };
     let put = async |path: &str, body: Value| mail.call_ok("PUT", path, Some(body)).await;
     let webhook = Receiver::start("127.0.0.1").await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "acknowledgment": "on",
+    let fields = json!({ "address": MAILBOX,
         "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let text = "Hello {{visitor.name|there}}, this is #{{ticket.number}}.";

@@ -51,7 +51,7 @@ async fn oauth_mailbox_works_with_rotating_tokens_across_a_failover() -> anyhow:
     let overview = mail.cluster.overview().await?;
     let desk = u64::from(Target::Desk(SiteId(1)).shard(overview.data_shards().count() as u32).0);
     mail.cluster.kill((1..=3).find(|node| overview.led_by(*node).contains(&desk)).unwrap_or(1));
-    imap.receive(&[email("ada@example.org", 1, "after the failover")])?;
+    imap.receive(&[follow_up(9, &email("ada@example.org", 1, "after the failover"))])?;
     let is_stored = async || {
         history(&mail.cluster, &mail.owner, session).await.ok().filter(|events| events.contains("the failover"))
     };

@@ -21,7 +21,6 @@ async fn mailbox_imports_its_backlog_and_reads_sent_and_junk() -> anyhow::Result
     imap.state().folders.insert("Junk".to_owned(), Vec::new());
     let fields = json!({
         "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame",
-        "threading": "threads", "folders": "on",
     });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
 
@@ -58,5 +57,52 @@ async fn mailbox_imports_its_backlog_and_reads_sent_and_junk() -> anyhow::Result
     wait::until("the reply is copied to Sent", EMAIL_TIMEOUT, is_copied).await?;
     let sent = mail.server.accepted();
     ensure!(sent.len() == 1 && !String::from_utf8_lossy(&sent[0].text).contains("on Monday"));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn late_mailbox_without_folders_reads_its_weekend_and_only_new_junk() -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let clock = NodeClock::new(dir.path(), "n1", -3 * 86_400_000)?;
+    let prefix = clock.vars().prefix();
+    let prefix: Vec<&str> = prefix.iter().map(String::as_str).collect();
+    let flags = [LOOPBACK[0], LOOPBACK[1], "--shards", "1"];
+    let mut shop = Shop::on(Cluster::start_one_with_prefix(&prefix, &flags).await?, SITE).await?;
+    let imap = ImapServer::start().await?;
+    imap.add("INBOX", DAY * 4, email("ada@example.org", 1, "on Thursday"))?;
+    imap.add("INBOX", DAY * 2, email("bea@example.org", 2, "on Saturday"))?;
+    imap.add("INBOX", DAY * 5, email("cat@example.org", 3, "moved here"))?;
+    imap.add("Junk", DAY / 24, email("eve@example.org", 4, "old junk"))?;
+    imap.add("Sent", DAY, answer("bea@example.org", 2, "from a mail program"))?;
+    let fields =
+        json!({ "address": MAILBOX, "imap_server": imap.address.to_string(), "password": "sesame", "folders": "" });
+    shop.put(ACCOUNT, json!({ "platform": "email", "on": false, "fields": fields })).await?;
+    let rule =
+        json!({ "trigger": "visitor_message", "actions": [{ "say": "We have your email" }, { "label": "seen" }] });
+    shop.put("/v1/automations/thanks", rule).await?;
+    let visitor = shop.visitor().await?;
+    wait::until("the rule runs", DEFAULT_TIMEOUT, async || {
+        visitor.send("Hello").await.ok()?;
+        shop.get("/v1/inbox?label=seen").await.ok()?["lines"][0].is_object().then_some(())
+    })
+    .await?;
+    shop.cluster.kill(1);
+    clock.set(0)?;
+    shop.cluster.restart(&[1]).await?;
+
+    shop.put(ACCOUNT, json!({ "on": true })).await?;
+    let inbox = shop.wait_for("/v1/inbox?channel=email&label=seen", |inbox| inbox["lines"][0].is_object()).await?;
+    let session = inbox["lines"][0]["session"].as_str().context("no session")?;
+    imap.add("Junk", Duration::ZERO, follow_up(2, &email("bea@example.org", 5, "any news?")))?;
+    imap.add("Junk", Duration::ZERO, email("eve@example.org", 6, "new junk"))?;
+    // A change of the account starts a poll.
+    shop.put(ACCOUNT, json!({ "display_name": "Support" })).await?;
+    let filtered = shop.wait_for("/v1/filtered-emails", |list| list.to_string().contains("new junk")).await?;
+    ensure!(filtered["emails"][1].is_null(), "{filtered}");
+    let events = history(&shop.cluster, &shop.owner.token, session).await?;
+    let texts = ["on Saturday", "any news?", "from a mail program", "We have your email"];
+    ensure!(texts.map(|text| events.contains(text)) == [true, true, false, false], "{events}");
+    let inbox = shop.get("/v1/inbox?channel=email").await?;
+    ensure!(inbox["lines"][1].is_null(), "{inbox}");
     Ok(())
 }

@@ -7,7 +7,7 @@ async fn rejected_password_is_shown_to_agents_until_it_is_fixed() -> anyhow::Res
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
     let smtp = SmtpServer::start().await?;
     smtp.refuse(Some(("AUTH", "535 5.7.8 wrong password")));
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "smtp_server": smtp.address.to_string(),
+    let fields = json!({ "address": MAILBOX, "smtp_server": smtp.address.to_string(),
         "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let (_, agent) = add_account(&mail.cluster, SITE, "bob", "agent").await?;

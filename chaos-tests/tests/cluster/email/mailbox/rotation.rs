@@ -79,7 +79,7 @@ async fn lost_refresh_token_asks_for_a_sign_in_and_emails_wait_for_it() -> anyho
     let written = Instant::now();
 
     kill_during_rotation(&mut mail, &provider, &[1]).await?;
-    imap.receive(&[email("ada@example.org", 2, "while signed out")])?;
+    imap.receive(&[follow_up(1, &email("ada@example.org", 2, "while signed out"))])?;
     mail.cluster.restart(&[1]).await?;
     let is_signed_out = async || {
         let list = mail.call_ok("GET", "/v1/channel-accounts", None).await.ok()?;

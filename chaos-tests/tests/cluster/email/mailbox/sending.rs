@@ -27,7 +27,7 @@ async fn wait_until_sent(mail: &MailSite, session: SessionId) -> anyhow::Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn second_brand_replies_under_its_own_name() -> anyhow::Result<()> {
     let mail = MailSite::with_flags(1, &LOOPBACK).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "sender_name": "Kayaks",
+    let fields = json!({ "address": MAILBOX, "sender_name": "Kayaks",
         "signature": "Regards\n{{site}}", "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let key = create_key(&mail.cluster.node(1).client, &mail.owner, "replies", &["conversations:write"]).await?;
@@ -42,7 +42,7 @@ async fn second_brand_replies_under_its_own_name() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow::Result<()> {
     let mut mail = MailSite::with_flags(3, &LOOPBACK).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards\n{{site}}",
+    let fields = json!({ "address": MAILBOX, "signature": "Regards\n{{site}}",
         "smtp_server": mail.server.address.to_string(), "password": "open sesame" });
     let bearer = add_mailbox(&mail.cluster, &mail.owner, fields).await?;
     let key = create_key(
