@@ -69,7 +69,7 @@ export const clusterEn = {
   'warning.sm_files': "{node} is still using its previous SM2 certificate because the new files can't be used ({why}).",
   'warning.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
   'warning.erasure_lists':
-    'No node updates the erasure list at {locations}, so a restore from there would undo erasures and removals. Create a backup there, or run everdesk admin backups forget.',
+    'No node updates the erasure list at {locations}, so a restore from there would undo erasures and removals. Mount the location, create a backup there, or run everdesk admin backups forget.',
   'warning.erasure_overdue':
     'Data that was erased {time} ago is still on the disk of {node}. Check its free space and load, and that all nodes are up.',
   'warning.archive_key_missing':

@@ -51,7 +51,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warning.sm_files': '新的证书文件无法使用（{why}），{node} 仍在使用之前的 SM2 证书',
   'warning.https_order': '集群无法获取 HTTPS 证书（{why}），将于 {time} 重试',
   'warning.erasure_lists':
-    '没有节点在更新 {locations} 的删除清单，从该位置恢复会使已删除的数据和已移除的人员重新出现。请在该位置创建备份，或运行 everdesk admin backups forget',
+    '没有节点在更新 {locations} 的删除清单，从该位置恢复会使已删除的数据和已移除的人员重新出现。请挂载该位置、在该位置创建备份，或运行 everdesk admin backups forget',
   'warning.erasure_overdue':
     '{time}前删除的数据仍在 {node} 的磁盘上。请检查该节点的剩余空间和负载，并确认所有节点都在运行',
   'warning.archive_key_missing': '{node} 已暂停归档。请使用相同的主密钥启动 {nodes}，否则无法读取加密的归档对象',

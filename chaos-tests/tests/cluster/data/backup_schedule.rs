@@ -1,10 +1,13 @@
 //! Tests that the meta leader follows the backup schedule, and that its successor retries.
 
 use crate::requests::{call, json_of};
+use crate::support::{add_account, call_ok};
 use anyhow::{Context, ensure};
-use harness::cluster::Cluster;
+use harness::cluster::{Cluster, SITE};
+use harness::person::Person;
 use harness::wait;
 use serde_json::Value;
+use std::path::Path;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -20,6 +23,41 @@ async fn wait_for(cluster: &Cluster, number: u64, is_expected: impl Fn(&Value) -
     });
     found.await.with_context(|| format!("last response: {last}"))?;
     Ok(last)
+}
+
+/// Replaces the location with an empty mount point, erases a visitor, and puts the location back.
+async fn check_unmounted(cluster: &Cluster, dir: &Path, change: &[&str]) -> anyhow::Result<()> {
+    let (_, owner) = add_account(cluster, SITE, "olga", "owner").await?;
+    let (erased, visitor) = Person::visitor(cluster, 0).await?;
+    visitor.client.send(erased.session, "hello").await?;
+    let wait_for_warning = async |is_expected: bool| {
+        let matches = async || {
+            let health = cluster.status(1).await.ok()?.raw["health"].clone();
+            (health["causes"].to_string().contains("erasure_lists") == is_expected).then_some(())
+        };
+        wait::until("the warning about the erasure list changes", TIMEOUT, matches).await
+    };
+    let volume = dir.with_file_name("volume");
+    std::fs::rename(dir, &volume)?;
+    wait_for_warning(true).await?;
+    // A write that was already under way may have created the directory.
+    drop(std::fs::remove_dir_all(dir));
+    std::fs::create_dir(dir)?;
+    call_ok(cluster, &owner, "DELETE", &format!("/v1/visitors/{}", erased.visitor), None).await?;
+    let location = dir.display().to_string();
+    for command in [change, &["backup", "create", &location][..]] {
+        let refusal = cluster.command(command, "").await.err().context("an empty mount point was accepted")?;
+        ensure!(format!("{refusal:#}").contains("mount it"), "{refusal:#}");
+    }
+    ensure!(cluster.status(1).await?.raw["health"]["state"] == "degraded");
+    std::fs::remove_dir(dir).context("a node wrote into the mount point")?;
+
+    std::fs::rename(&volume, dir)?;
+    wait_for_warning(false).await?;
+    let lists = std::fs::read_dir(dir.join("erasures"))?.flatten();
+    let lists: String = lists.filter_map(|file| std::fs::read_to_string(file.path()).ok()).collect();
+    ensure!(lists.contains(&erased.session.to_string()), "the erasure is missing: {lists}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -63,10 +101,7 @@ async fn schedule_survives_its_leader_and_prunes_only_its_own_backups() -> anyho
     let has_age = async || cluster.metric(1, "chat_backup_age_seconds").await.ok().filter(|age| *age > 0.0);
     wait::until("the age is exported", TIMEOUT, has_age).await?;
 
-    // An unmounted directory lacks this file.
-    std::fs::remove_file(dir.join("everdesk-schedule"))?;
-    let refusal = cluster.command(&change, "").await.err().context("the schedule was set on an empty mount point")?;
-    ensure!(format!("{refusal:#}").contains("mount it"), "{refusal:#}");
+    Box::pin(check_unmounted(&cluster, &dir, &change)).await?;
 
     let removed = cluster.command(&["backup", "schedule", "--remove"], "").await?;
     ensure!(removed.starts_with("No backups are scheduled"), "{removed}");

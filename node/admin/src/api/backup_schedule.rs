@@ -111,17 +111,21 @@ async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupSchedul
             "location must be outside the data directory, or a lost disk loses the backups too",
         ));
     }
-    if let Some(current) = schedule::current(&app.cluster).plan
-        && as_path(&current.location) == as_path(&plan.location)
-    {
-        // Another spelling would count as a new location, and the existing backups would never be pruned.
-        plan.location = current.location;
-        // Otherwise a retry would mark an empty mount point as the location.
-        Box::pin(shared::open(&plan.location)).await.map_err(refusal)?;
-    }
+    // Another spelling would count as a new location, and the existing backups would never be pruned.
+    plan.location = Box::pin(resolve_location(&app, plan.location)).await?;
     Box::pin(check_shared(&app, &plan.location)).await?;
     propose(&app, MetaCommand::ChangeBackups { change: BackupChange::Plan { plan: Some(plan) } }).await?;
     show(app).await
+}
+
+/// Returns the schedule's own spelling if `location` is the schedule's, and otherwise `location`.
+/// # Errors
+/// 422: it is the schedule's location, but is not mounted.
+pub(super) async fn resolve_location(app: &App, location: String) -> Result<String, Problem> {
+    let current = schedule::current(&app.cluster).plan.filter(|plan| as_path(&plan.location) == as_path(&location));
+    let Some(current) = current else { return Ok(location) };
+    Box::pin(shared::open(&current.location)).await.map_err(refusal)?;
+    Ok(current.location)
 }
 
 /// The backups stay at the location.

@@ -62,6 +62,7 @@ async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpResponse, P
         return Err(Problem::refused("rate_mib_s must be at least 1"));
     }
     node_base::isolation::check().map_err(Problem::conflict)?;
+    let to = Box::pin(super::backup_schedule::resolve_location(&app, to)).await?;
     let opened = BackupLocation::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
     let (place, id) = opened.map_err(|error| Problem::refused(error_chain(&error)))?;
     let Some(job) = app.backups.begin(id, to) else {

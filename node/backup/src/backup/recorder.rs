@@ -1,15 +1,15 @@
 //! Keeps the erasure lists at the backup locations up to date.
 //! Invariant: every node that can reach a location writes its own list there, so the list outlives the node that made
-//! the backup.
+//! the backup. No list is written to an empty mount point, where a restore would not find it.
 
 use super::erasures::{self, CurrentState};
-use super::{BackupError, BackupLocation};
+use super::{BackupError, BackupLocation, manifest, schedule, shared};
 use cluster::meta::BACKUP_LOCATIONS_MAX;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use node_base::{isolation, unrecorded};
 use parking_lot::Mutex;
-use proto::ids::SessionId;
+use proto::ids::{ClusterId, SessionId};
 use proto::log::command::MetaCommand;
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::MetaReply;
@@ -129,8 +129,8 @@ async fn update(node: &ClusterNode, new: Option<&str>, age_max: Duration) {
     let mut locations: Vec<(String, bool)> = locations.into_iter().collect();
     locations.sort_by_key(|(_, is_own)| !is_own);
     for (location, is_own) in &locations {
-        if is_due(node, location, *is_own, age_max) {
-            attempt(node, location, *is_own).await;
+        if is_due(node, location, *is_own, age_max) || Box::pin(has_vanished(node, location, *is_own)).await {
+            attempt(node, location, *is_own, new == Some(location.as_str())).await;
         }
     }
     if !local.is_empty() && node.has(Feature::RestoreRecords) {
@@ -147,8 +147,14 @@ fn is_due(node: &ClusterNode, location: &str, is_own: bool, age_max: Duration) -
     }
 }
 
-async fn attempt(node: &ClusterNode, location: &str, is_own: bool) {
-    let written = match Box::pin(write(node, location, is_own)).await {
+/// Whether a directory was unmounted or deleted since the last write. The status then warns before the next change.
+async fn has_vanished(node: &ClusterNode, location: &str, is_own: bool) -> bool {
+    let was_written = ATTEMPTS.lock().get(location).is_some_and(|last| last.written.is_some());
+    was_written && !location.starts_with("s3://") && Box::pin(open(node, location, is_own)).await.is_err()
+}
+
+async fn attempt(node: &ClusterNode, location: &str, is_own: bool, is_new: bool) {
+    let written = match Box::pin(write(node, location, is_own, is_new)).await {
         Ok(written) => Some(Arc::new(written)),
         Err(error) => {
             if is_own {
@@ -162,17 +168,41 @@ async fn attempt(node: &ClusterNode, location: &str, is_own: bool) {
     ATTEMPTS.lock().insert(location.to_owned(), Attempt { at: Instant::now(), written });
 }
 
-async fn write(node: &ClusterNode, location: &str, is_own: bool) -> Result<CurrentState, BackupError> {
-    let not_ready = || BackupError::Busy("this node has not loaded the cluster's state yet".into());
-    let name = node.with_meta(|state| state.name()).flatten().ok_or_else(not_ready)?;
-    let place = BackupLocation::open(location, is_own)?;
-    if !is_own {
-        // On this machine, the same path may be another directory.
-        let lists = timeout(SEARCH_TIMEOUT, erasures::list_paths(&place, name)).await;
-        if lists.unwrap_or_else(|_| Ok(Vec::new()))?.is_empty() {
-            return Err(BackupError::Invalid("the cluster's erasure lists were not found there".into()));
-        }
+fn not_ready() -> BackupError {
+    BackupError::Busy("this node has not loaded the cluster's state yet".into())
+}
+
+fn cluster_name(node: &ClusterNode) -> Result<ClusterId, BackupError> {
+    node.with_meta(|state| state.name()).flatten().ok_or_else(not_ready)
+}
+
+/// Opens a location where a backup was made earlier.
+async fn open(node: &ClusterNode, location: &str, is_own: bool) -> Result<BackupLocation, BackupError> {
+    let name = cluster_name(node)?;
+    let is_scheduled = schedule::current(node).plan.is_some_and(|plan| plan.location == location);
+    let opening = Box::pin(async {
+        if is_scheduled { shared::open(location).await } else { open_manual(location, name, is_own).await }
+    });
+    if is_own {
+        return opening.await;
     }
+    timeout(SEARCH_TIMEOUT, opening).await.map_err(|_| BackupError::Busy("the location does not respond".into()))?
+}
+
+/// The path may now be an empty mount point, and another node's path may be a different directory on this machine.
+async fn open_manual(location: &str, name: ClusterId, is_own: bool) -> Result<BackupLocation, BackupError> {
+    let place = BackupLocation::open(location, false)?;
+    let has_lists = !Box::pin(erasures::list_paths(&place, name)).await?.is_empty();
+    if has_lists || is_own && !Box::pin(manifest::ids(&place)).await?.is_empty() {
+        return Ok(place);
+    }
+    Err(BackupError::Invalid("the cluster's backups were not found there".into()))
+}
+
+async fn write(node: &ClusterNode, location: &str, is_own: bool, is_new: bool) -> Result<CurrentState, BackupError> {
+    let name = cluster_name(node)?;
+    let place =
+        if is_new { BackupLocation::open(location, false)? } else { Box::pin(open(node, location, is_own)).await? };
     let started_ms = now_ms();
     let is_current = timeout(META_TIMEOUT, node.meta_catch_up(META_TIMEOUT)).await.unwrap_or(false);
     let now = node.with_meta(CurrentState::of).ok_or_else(not_ready)?;
@@ -222,6 +252,21 @@ mod tests {
     fn finish_attempt(is_written: bool) {
         let written = is_written.then(|| Arc::new(CurrentState::of(&MetaState::default())));
         ATTEMPTS.lock().insert("/backups".into(), Attempt { at: Instant::now(), written });
+    }
+
+    #[tokio::test]
+    async fn location_without_backups_gets_no_list() {
+        let (dir, name) = (tempfile::tempdir().unwrap(), ClusterId(7));
+        let path = dir.path().join("backups");
+        let location = path.to_str().unwrap();
+        let opens = async |is_own| open_manual(location, name, is_own).await.is_ok();
+        assert!(!opens(true).await && !path.exists(), "a missing directory must not be created");
+        let place = BackupLocation::open(location, true).unwrap();
+        assert!(!opens(true).await, "an empty mount point");
+        place.put("manifests/first.json", b"{}".to_vec()).await.unwrap();
+        assert!(opens(true).await && !opens(false).await, "only the node that made the backup replaces a lost list");
+        place.put(&format!("erasures/{name}-n1.json"), b"{}".to_vec()).await.unwrap();
+        assert!(opens(false).await);
     }
 
     #[test]

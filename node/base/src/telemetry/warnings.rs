@@ -272,7 +272,7 @@ fn write_missing_secrets(out: &mut fmt::Formatter<'_>, count: usize, names: &[St
 fn write_erasure_lists(out: &mut fmt::Formatter<'_>, locations: &[String]) -> fmt::Result {
     write!(
         out,
-        "no node updates the erasure list at {}, so a restore from there would undo erasures and removals: create a backup there, or run `everdesk admin backups forget`",
+        "no node updates the erasure list at {}, so a restore from there would undo erasures and removals: mount the location, create a backup there, or run `everdesk admin backups forget`",
         names(locations)
     )
 }
