@@ -4,6 +4,7 @@ use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::channel::{ChannelTask, ChannelWork, PARKED_MS, PENDING_MAX};
+use crate::session::replies::ReplyHeaders;
 use crate::state::rows::{Rows, TimerRow};
 use proto::ids::SessionId;
 use proto::log::command::Event;
@@ -20,6 +21,22 @@ impl Shard {
             [has_sends.then(|| task(ChannelTask::Send)), has_downloads.then(|| task(ChannelTask::Download))]
         });
         tasks.flatten().collect()
+    }
+
+    /// Returns the headers of every queued message of a mailbox's session. Other sessions have none.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn queued_emails(&self, rows: &dyn Rows, id: SessionId) -> Result<Vec<(QueuedSend, ReplyHeaders)>, ApplyError> {
+        let read = |session: &Session| -> Result<Vec<(QueuedSend, ReplyHeaders)>, ApplyError> {
+            let Some(link) = session.link.get().filter(|_| session.has_mailbox()) else { return Ok(Vec::new()) };
+            let mut emails = Vec::new();
+            for queued in &link.queue {
+                let event = session.log.find_unarchived(rows, id, queued.seq)?;
+                emails.push((*queued, session.reply_headers(rows, id, queued.seq, event.as_deref())?));
+            }
+            Ok(emails)
+        };
+        Ok(self.with_session(rows, id, read)?.transpose()?.unwrap_or_default())
     }
 
     /// Returns the session's link and queued messages, or `None` if it has no link.

@@ -29,6 +29,7 @@ pub fn main(args: &PromoteArgs) -> anyhow::Result<()> {
         "queued: {} channel messages, {} emails, and up to {} events for webhooks and plug-ins",
         queued["channel_messages"], queued["emails"], queued["events"]
     );
+    print_replies(view["mailbox_replies"].as_array().map_or(&[][..], Vec::as_slice));
     let not_counted = texts(&view["shards_not_counted"]);
     if !not_counted.is_empty() {
         println!("These shards have no leader, and may have more: {}", not_counted.join(", "));
@@ -40,6 +41,29 @@ pub fn main(args: &PromoteArgs) -> anyhow::Result<()> {
     call(&args.target, "POST", PATH, Some(json!({ "ignore_missing_secrets": args.ignore_missing_secrets })))?;
     println!("The cluster is live, and owns the archive.");
     Ok(())
+}
+
+fn print_replies(replies: &[Value]) {
+    if replies.is_empty() {
+        return;
+    }
+    println!(
+        "The oldest {} mailbox replies follow. The original cluster may have sent or stopped them after the backup. To stop one, cancel it in this copy's console first.",
+        replies.len()
+    );
+    for reply in replies {
+        let text = |field: &str| reply[field].as_str().unwrap_or_default();
+        let recipients = texts(&reply["recipients"]).join(", ");
+        println!(
+            "  {} {}/{} conversation {} seq {} to {}",
+            super::time_text(reply["queued_ms"].as_u64()),
+            text("site"),
+            text("account"),
+            text("session"),
+            reply["seq"],
+            if recipients.is_empty() { "the people on the email that it answers" } else { &recipients }
+        );
+    }
 }
 
 pub fn print_missing_secrets(names: &[String]) {

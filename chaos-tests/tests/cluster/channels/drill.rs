@@ -168,6 +168,20 @@ async fn restore_copy(inbox: &mut Inbox, outside: &Outside, args: &[&str], key_f
     inbox.shop.wait_for_training().await
 }
 
+/// Promotes a copy that has one queued reply from its mailbox.
+async fn promote(cluster: &Cluster) -> anyhow::Result<()> {
+    let monitor = json!({ "name": "watch", "role": "monitor" });
+    let monitor = admin_call(cluster, "POST", "/admin/v1/api-tokens", &monitor).await?;
+    let token = monitor["token"].as_str().context("no token")?;
+    let view = json_of(&call(&cluster.node(1).admin, token, "GET", "/admin/v1/promotion", None).await?)?;
+    ensure!(view["queued"]["emails"] == 1 && view["mailbox_replies"] == json!([]), "{view}");
+    let printed = cluster.command(&["backup", "promote", "--yes"], "").await?;
+    for text in [", 1 emails,", "shop/support conversation", "to ada@example.org\n"] {
+        ensure!(printed.contains(text), "{text}: {printed}");
+    }
+    Ok(())
+}
+
 async fn check_channels(inbox: &Inbox) -> anyhow::Result<()> {
     let shop = &inbox.shop;
     inbox.user(Kind::Feishu, 1).mock.shows(&["lost", "new"]).await?;
@@ -250,7 +264,7 @@ async fn disaster_drill_follows_the_backup_guide() -> anyhow::Result<()> {
     ensure!(contacts.is_none(), "the copy has made contact: {before:?} became {contacts:?}");
     ensure!(!shop.get(&by_email).await?.to_string().contains("refund"), "the copy has fetched an email");
 
-    shop.cluster.command(&["backup", "promote", "--yes"], "").await?;
+    Box::pin(promote(&shop.cluster)).await?;
     Box::pin(check_channels(&inbox)).await?;
     Box::pin(check_mailbox(&inbox, &outside, &by_email, &erased)).await?;
     let warnings = causes(shop).await?;

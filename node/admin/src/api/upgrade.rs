@@ -91,6 +91,28 @@ async fn show(app: Data<App>) -> Answer<UpgradeView> {
     Ok(Json(UpgradeView { version: status.version.into(), next: status.next, nodes, shards: shards.collect() }))
 }
 
+/// Returns the remaining steps of an unfinished upgrade. It is no warning, because a rolling upgrade waits for a
+/// healthy cluster after each node.
+pub(super) fn advice(app: &App) -> Option<String> {
+    let read = app.cluster.with_meta(|state| state.cluster.is_some().then(|| (state.version(), state.behind())));
+    let (version, behind) = read.flatten()?;
+    remaining_steps(version, &behind)
+}
+
+/// `behind` has the nodes that do not support the version after the active `version`.
+fn remaining_steps(version: u16, behind: &[NodeId]) -> Option<String> {
+    if version >= VERSION_MAX {
+        return None;
+    }
+    let steps =
+        if behind.is_empty() { "Run".to_owned() } else { format!("Upgrade or remove {}, then run", listed(behind)) };
+    Some(format!(
+        "The upgrade is unfinished: the fixes and features of format version {} are off. {steps} \
+         `everdesk admin upgrade finalize`, which ends the option to roll back.",
+        version + 1
+    ))
+}
+
 #[derive(Debug, Serialize, ToSchema)]
 #[schema(as = Finalized)]
 pub struct FinalizedUpgrade {
