@@ -889,6 +889,7 @@ export interface components {
         Verdict: {
             advice: string[];
             backups_failing?: boolean;
+            upgrade_unfinished?: boolean;
             causes: components["schemas"]["WarningView"][];
             nodes_down: string[];
             nodes_required: string[];

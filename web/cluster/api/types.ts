@@ -25,7 +25,7 @@ export type NodeHttps = AdminSchema<'NodeHttps'>
 
 /** During an upgrade, the page may reach an older node that sends no `causes`. */
 type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }> &
-  Partial<Pick<AdminSchema<'Verdict'>, 'shards_without_majority' | 'backups_failing'>>
+  Partial<Pick<AdminSchema<'Verdict'>, 'shards_without_majority' | 'backups_failing' | 'upgrade_unfinished'>>
 
 /** The record of a node becoming the leader of a shard. */
 export type LeaderChange = AdminResponse<'LeaderChange'>

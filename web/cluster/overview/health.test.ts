@@ -35,6 +35,13 @@ it('a failing backup schedule is a warning', () => {
   expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'warn', title: expect.stringContaining('backup') })
 })
 
+it('an upgrade that is not finalized is reported as unfinished', () => {
+  const cluster = new FakeCluster()
+  cluster.view.health.upgrade_unfinished = true
+  const title = expect.stringContaining('unfinished')
+  expect(summarizeHealth(stateOf(cluster), t)).toMatchObject({ tone: 'warn', title })
+})
+
 it('one node down is a warning that includes the failover time', () => {
   const cluster = new FakeCluster()
   cluster.kill('n2', 90_000)

@@ -75,6 +75,8 @@ export function summarizeHealth(state: ClusterState, t: ClusterTranslator): Heal
   }
   if (view.health.backups_failing)
     return { tone: 'warn', title: t('health.backups_failing'), text: t('health.up', { n: length }) }
+  if (view.health.upgrade_unfinished)
+    return { tone: 'warn', title: t('health.upgrade_unfinished'), text: t('health.up', { n: length }) }
   return { tone: 'good', title: t('health.ok'), text: t('health.up', { n: length }) }
 }
 

@@ -33,6 +33,7 @@ export const clusterEn = {
   },
   'health.restart_soon': 'Restart {nodes} before another node goes down.',
   'health.backups_failing': 'The scheduled backup has failed or is overdue. See Backups',
+  'health.upgrade_unfinished': 'The upgrade is unfinished, so some of its fixes are off. See Upgrade',
   'health.needs_attention': 'The cluster needs attention. Conversations are still available',
   'warning.clock_ahead':
     'The clock on {node} is {time} ahead of the other nodes, which affects message timestamps. Sync it with NTP.',

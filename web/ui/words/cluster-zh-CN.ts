@@ -23,6 +23,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'health.new_leaders_after': '{n} 个分片已切换 leader，最长用时 {time}',
   'health.restart_soon': '请在其他节点也宕机之前尽快重启 {nodes}',
   'health.backups_failing': '定时备份失败或已逾期，请查看“备份”',
+  'health.upgrade_unfinished': '升级尚未完成，部分修复还未生效，请查看“升级”',
   'health.needs_attention': '对话服务正常，但集群有告警需要处理',
   'warning.clock_ahead': '{node} 的时钟比其他节点快 {time}，会影响消息时间戳，请用 NTP 校准',
   'warning.clock_behind': '{node} 的时钟比其他节点慢 {time}，会影响消息时间戳，请用 NTP 校准',

@@ -99,6 +99,9 @@ async fn restart_needs_no_snapshot_and_snapshot_transfer_is_unhealthy() -> anyho
     cluster.command(&["admin", "drain", "n2", "--cancel"], "").await?;
     cluster.wait_ready(3).await?;
     wait_healthy(&cluster).await?;
+    let status = cluster.command(&["status"], "").await?;
+    ensure!(status.contains("The upgrade is unfinished"), "a healthy cluster must report it too: {status}");
+    ensure!(cluster.status(1).await?.raw["health"]["upgrade_unfinished"] == true);
     visitor.client.send(created.session, "after the copy").await?;
     visitor.check()
 }

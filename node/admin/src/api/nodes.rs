@@ -216,12 +216,14 @@ async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
     let mut health = assess(&nodes, &shards, causes, texts);
     health.backups_failing = super::backup_schedule::is_failing(&app);
+    let upgrade = super::upgrade::advice(&app);
+    health.upgrade_unfinished = upgrade.is_some();
     let archive_advice = node_api::settings::site::archive_advice(&app);
     // A site's admins fix its mailboxes, so these do not affect the state.
     let mailboxes = mailboxes.into_iter().flat_map(|(_, sentences)| sentences);
     let others = archive_advice.into_iter().chain(mailboxes);
     let layout = super::layout_advice::advice(&nodes, &shards, &node_base::settings::text(&app.cluster, LEADER_ZONE));
-    for advice in layout.into_iter().chain(others).chain(super::backup_schedule::advice(&app)) {
+    for advice in upgrade.into_iter().chain(layout).chain(others).chain(super::backup_schedule::advice(&app)) {
         health.summary = format!("{} {advice}", health.summary);
         health.advice.push(advice);
     }

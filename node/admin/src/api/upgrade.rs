@@ -8,9 +8,11 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::META_TIMEOUT;
+use node_sockets::calls::quorum::listed;
 use proto::ids::{NodeId, ShardId};
 use proto::log::command::Role;
 use proto::peer::MetaReply;
+use proto::version::VERSION_MAX;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -180,5 +182,19 @@ fn check_reply(reply: Option<MetaReply>) -> Result<(), Problem> {
         Some(MetaReply::Done) => Ok(()),
         Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
         _ => Err(Problem::unavailable("the meta group has no leader right now: try again in a moment")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn upgrade_is_unfinished_until_the_newest_version_is_active() {
+        assert_eq!(remaining_steps(VERSION_MAX, &[NodeId(1)]), None);
+        let pending = remaining_steps(VERSION_MAX - 1, &[]).unwrap();
+        assert!(pending.contains(&format!("version {VERSION_MAX} are off. Run `everdesk admin upgrade")), "{pending}");
+        let rolling = remaining_steps(VERSION_MAX - 1, &[NodeId(2), NodeId(3)]).unwrap();
+        assert!(rolling.contains("Upgrade or remove n2 and n3, then run"), "{rolling}");
     }
 }

@@ -45,6 +45,9 @@ pub struct HealthAssessment {
     /// Whether the last scheduled backup has failed, or the next one is overdue. It does not affect `state`.
     #[schema(required = false)]
     pub backups_failing: bool,
+    /// Whether the responding node supports a newer format version than the active one. It does not affect `state`.
+    #[schema(required = false)]
+    pub upgrade_unfinished: bool,
     /// Other problems that need attention. A warning about one node starts with that node's ID.
     pub warnings: Vec<String>,
     /// The warnings in structured form, for localization. Warnings from nodes that run an older version are omitted.
@@ -154,6 +157,7 @@ pub fn assess(
         shards_without_majority,
         shards_electing,
         backups_failing: false,
+        upgrade_unfinished: false,
         warnings,
         causes,
         advice,
