@@ -62,27 +62,27 @@ pub struct Entry {
     /// Whether bots use the entry. Default: true.
     #[serde(default = "on_by_default")]
     pub on: bool,
-    /// Whether the help center shows the entry's name and answer, while it is on. If omitted, the stored value stays.
+    /// Whether the help center shows the entry's name and answer, while it is on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub public: bool,
-    /// Whether only agents get the entry. Otherwise bots can send it to any visitor. If omitted, the stored value stays.
+    /// Whether only agents get the entry. Otherwise bots can send it to any visitor.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub agents_only: bool,
-    /// The entry's category, up to 100 bytes. If omitted, the stored value stays. An empty text removes it.
+    /// The entry's category, up to 100 bytes. An empty text removes it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schema(example = "Orders")]
     pub category: String,
-    /// Where the entry was imported from. If omitted, the stored value stays. Null detaches the entry from its source.
+    /// Where the entry was imported from. Null detaches the entry from its source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<Origin>,
-    /// The values that the bot asks for before it answers. If omitted, the stored list stays.
+    /// The values that the bot asks for before it answers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 5)]
     pub ask: Vec<Prompt>,
-    /// The name of the bot action whose results the answer uses. If omitted, the stored name stays. An empty text removes it.
+    /// The name of the bot action whose results the answer uses. An empty text removes it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub call: String,
-    /// Buttons below the answer. If omitted, the stored list stays.
+    /// Buttons below the answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 6)]
     pub buttons: Vec<Button>,
@@ -203,18 +203,7 @@ impl Default for Entry {
 impl Entry {
     /// Returns the name of a field in use that needs `Feature::EntryFields`.
     pub fn new_field(&self) -> Option<String> {
-        self.new_fields().next().map(|(name, _)| name)
-    }
-
-    /// Adds this entry's new fields to a request that omits them, so that a program that does not know them keeps them.
-    pub fn keep_new_fields(&self, request: &mut Map<String, Value>) {
-        for (name, value) in self.new_fields() {
-            request.entry(name).or_insert(value);
-        }
-    }
-
-    fn new_fields(&self) -> impl Iterator<Item = (String, Value)> {
-        self.fields().into_iter().filter(|(name, _)| !RELEASED_FIELDS.contains(&name.as_str()))
+        self.fields().into_iter().map(|(name, _)| name).find(|name| !RELEASED_FIELDS.contains(&name.as_str()))
     }
 
     /// The entry as it is stored.
@@ -413,17 +402,10 @@ mod tests {
     }
 
     #[test]
-    fn a_request_keeps_the_new_fields_that_it_omits() {
+    fn a_source_is_a_new_field() {
         let stored = Entry { source: Some(Origin::default()), on: false, ..Entry::default() };
         assert_eq!(stored.new_field().as_deref(), Some("source"));
-        let after = |request: Value| {
-            let mut request = from_value(request).unwrap();
-            stored.keep_new_fields(&mut request);
-            from_value::<Entry>(Value::Object(request)).map(|entry| (entry.source.is_some(), entry.on)).unwrap()
-        };
-        assert_eq!(after(json!({"answer": "Yes"})), (true, true));
-        assert_eq!(after(json!({"answer": "Yes", "source": null})), (false, true));
-    }
+            }
 
     #[test]
     fn each_limit_has_its_own_message() {

@@ -11,10 +11,11 @@ use node_sockets::reads::lists::{BlockedNameRequest, RESPONSE_TIMEOUT};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::resources::{Item, ItemKind};
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The maximum length of a user-chosen name, in bytes. With an agent's ID as its prefix, it must fit the shard's limit.
 const TITLE_BYTES_MAX: usize = 100;
@@ -22,6 +23,9 @@ const TITLE_BYTES_MAX: usize = 100;
 /// A command with many resources ends after this many bytes, or this many resources.
 const BATCH_BYTES: usize = 128 << 10;
 const BATCH_ITEMS_MAX: usize = 256;
+
+/// How many times an update is attempted when it conflicts with concurrent ones.
+const ATTEMPTS_MAX: usize = 5;
 
 /// All entries of a kind that agents cannot own, by name.
 /// # Errors
@@ -74,14 +78,8 @@ pub async fn put<T: Serialize>(
     name: String,
     value: Option<&T>,
 ) -> Result<String, Problem> {
-    let fault = |_| Problem::fault("the item could not be encoded");
-    let text = value.map(serde_json::to_string).transpose().map_err(fault)?;
-    if text.as_ref().is_some_and(|text| text.len() > chat::limits::RESOURCE_ITEM_BYTES_MAX) {
-        return Err(Problem::refused("the item must be at most 16384 bytes in total"));
-    }
-    if kind.version() > app.cluster.version() {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
+    let text = value.map(encode).transpose()?;
+    check_version(app, kind)?;
     if kind == ItemKind::Blocked
         && let Ok(stored) = blocked_name(app, site, &name).await
     {
@@ -96,6 +94,51 @@ pub async fn put<T: Serialize>(
         chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
     }
     write(app, site, kind, name.clone(), text).await.map(|()| name)
+}
+
+/// Stores what `change` makes of an entry, which is `None` if it is new. If another request changes the entry in the
+/// meantime, `change` runs again. Returns the name as it is stored, and the new value.
+/// # Errors
+/// Those of `change` and of [`put`].
+pub async fn update<T: Serialize + DeserializeOwned>(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    name: &str,
+    change: impl AsyncFn(Option<T>) -> Result<T, Problem>,
+) -> Result<(String, T), Problem> {
+    check_version(app, kind)?;
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    for _ in 0..ATTEMPTS_MAX {
+        let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, name)).await?;
+        let name = chat::text::find_name(stored.iter().map(|item| item.name.as_str()), name).unwrap_or(name);
+        let before = stored.iter().find(|item| item.name == name).map(|item| item.text.as_str());
+        let value = change(before.and_then(|text| serde_json::from_str(text).ok())).await?;
+        let item = Item { name: name.to_owned(), text: encode(&value)? };
+        chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
+        let items = vec![(item.name.clone(), before.map(|text| xxh3_64(text.as_bytes())), item.text.clone())];
+        let mut command = Command::ReplaceResources { site, kind, items };
+        if command.version() > app.cluster.version() {
+            command = Command::PutResource { site, kind, name: item.name, text: Some(item.text) };
+        }
+        match call_shard(app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Refused(Refused::Changed) => {}
+            reply => return done(reply).map(|_| (name.to_owned(), value)),
+        }
+    }
+    Err(Problem::conflict("another request is changing the same item: try again"))
+}
+
+fn encode<T: Serialize>(value: &T) -> Result<String, Problem> {
+    let text = serde_json::to_string(value).map_err(|_| Problem::fault("the item could not be encoded"))?;
+    if text.len() > chat::limits::RESOURCE_ITEM_BYTES_MAX {
+        return Err(Problem::refused("the item must be at most 16384 bytes in total"));
+    }
+    Ok(text)
+}
+
+fn check_version(app: &App, kind: ItemKind) -> Result<(), Problem> {
+    if kind.version() > app.cluster.version() { Err(Problem::refused(UPGRADE_PENDING_TEXT)) } else { Ok(()) }
 }
 
 /// Finds an entry's stored name without reading the blocklist, which can be much longer than other lists.

@@ -1,27 +1,25 @@
 //! `everdesk backup schedule` sets, shows and removes the backup schedule.
 
 use super::{Target, call, time_text};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 const PATH: &str = "/admin/v1/backups/schedule";
-const EVERY_S_DEFAULT: u32 = 86_400;
-const KEEP_DEFAULT: u32 = 7;
 /// The units of an interval with their seconds, largest first.
 const UNITS: [(char, u32); 4] = [('d', 86_400), ('h', 3_600), ('m', 60), ('s', 1)];
 
-/// Back up the cluster regularly. A new or changed schedule starts a backup now. Without a location, show the schedule and the last results.
+/// Back up the cluster regularly. A new or changed schedule starts a backup now. Without arguments, show the schedule and the last results.
 #[derive(Debug, clap::Args)]
 pub struct ScheduleArgs {
     /// Backup location: a directory that all nodes share, or an S3 bucket. For S3, set the `AWS_…` variables in every node's environment.
     location: Option<String>,
     /// The interval between backups, such as 30m, 24h or 7d. Default: that of the current schedule, or 24h.
-    #[arg(long, value_name = "INTERVAL", value_parser = parse_interval, requires = "location")]
+    #[arg(long, value_name = "INTERVAL", value_parser = parse_interval)]
     every: Option<u32>,
     /// Number of scheduled backups to keep. Other backups at the location are never deleted. Default: that of the current schedule, or 7.
-    #[arg(long, value_name = "COUNT", requires = "location")]
+    #[arg(long, value_name = "COUNT")]
     keep: Option<u32>,
     /// Remove the schedule. Its backups stay at the location.
-    #[arg(long, conflicts_with = "location")]
+    #[arg(long, conflicts_with_all = ["location", "every", "keep"])]
     remove: bool,
     #[command(flatten)]
     target: Target,
@@ -31,24 +29,18 @@ pub fn main(args: &ScheduleArgs) -> anyhow::Result<()> {
     if args.remove {
         call(&args.target, "DELETE", PATH, None)?;
     }
-    let mut view = call(&args.target, "GET", PATH, None)?;
-    if let Some(location) = &args.location {
-        let plan = changed_plan(&view["schedule"], location, args.every, args.keep);
-        view = call(&args.target, "PUT", PATH, Some(plan))?;
-    }
+    let given = [("location", json!(args.location)), ("every_s", json!(args.every)), ("keep", json!(args.keep))];
+    let given = given.into_iter().filter(|(_, value)| !value.is_null());
+    let changes: Map<String, Value> = given.map(|(name, value)| (name.to_owned(), value)).collect();
+    let view = if changes.is_empty() {
+        call(&args.target, "GET", PATH, None)?
+    } else {
+        call(&args.target, "PUT", PATH, Some(changes.into()))?
+    };
     for line in describe(&view) {
         println!("{line}");
     }
     Ok(())
-}
-
-/// An omitted option keeps its current value, because a lower default would delete backups.
-fn changed_plan(current: &Value, location: &str, every_s: Option<u32>, keep: Option<u32>) -> Value {
-    let choose = |given: Option<u32>, name: &str, default: u32| {
-        given.map(u64::from).or(current[name].as_u64()).unwrap_or(default.into())
-    };
-    let every_s = choose(every_s, "every_s", EVERY_S_DEFAULT);
-    json!({ "location": location, "every_s": every_s, "keep": choose(keep, "keep", KEEP_DEFAULT) })
 }
 
 fn describe(view: &Value) -> Vec<String> {
@@ -95,14 +87,6 @@ fn format_interval(every_s: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn omitted_option_keeps_its_current_value() {
-        let plan = |every_s: u32, keep: u32| json!({ "location": "/a", "every_s": every_s, "keep": keep });
-        assert_eq!(changed_plan(&Value::Null, "/a", None, None), plan(86_400, 7));
-        assert_eq!(changed_plan(&plan(60, 30), "/a", Some(120), None), plan(120, 30));
-        assert_eq!(changed_plan(&plan(60, 30), "/a", None, Some(2)), plan(60, 2));
-    }
 
     #[test]
     fn interval_is_a_whole_number_with_a_unit() {

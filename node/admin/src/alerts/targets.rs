@@ -10,6 +10,7 @@ use node_base::http::problem::Problem;
 use node_base::telemetry::warnings::Warning;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::log::command::Role::{Admin, Monitor, Operator};
@@ -49,14 +50,14 @@ struct Summary {
     host: String,
 }
 
-#[derive(Deserialize, ToSchema)]
+#[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct AlertTargetBody {
     format: AlertFormat,
     /// The URL that receives the alerts. It is never returned.
     #[schema(max_length = 2048)]
     url: String,
-    /// Signs the alerts: a Feishu bot's signature secret, or a `whsec_` secret for a webhook.
+    /// Signs the alerts: a Feishu bot's signature secret, or a `whsec_` secret for a webhook. An empty text removes it.
     #[schema(max_length = 256, format = "password", write_only, nullable = false)]
     secret: Option<String>,
 }
@@ -80,7 +81,7 @@ pub(crate) fn routes() -> Vec<Route> {
     let (target_path, test_path) = ("/admin/v1/alerts/{name}", "/admin/v1/alerts/{name}/test");
     vec![
         Route::get("/admin/v1/alerts", Monitor, "alerts list", "List alert targets", list),
-        Route::put(target_path, Admin, "alerts set", "Create or replace an alert target", set).audited(),
+        Route::put(target_path, Admin, "alerts set", "Create or update an alert target", set).audited(),
         Route::delete(target_path, Admin, "alerts remove", "Remove an alert target", remove).audited(),
         Route::post(test_path, Operator, "alerts test", "Send a test alert", test).audited(),
     ]
@@ -115,8 +116,13 @@ async fn list(app: Data<App>) -> Answer<AlertTargets> {
     })
 }
 
-async fn set(app: Data<App>, name: Path<String>, Json(body): Json<AlertTargetBody>) -> Answer<AlertTarget> {
-    let (name, AlertTargetBody { format, url, secret }) = (name.into_inner(), body);
+async fn set(app: Data<App>, name: Path<String>, patch: Json<Patch<AlertTargetBody>>) -> Answer<AlertTarget> {
+    let name = name.into_inner();
+    catch_up(&app).await;
+    let stored = read_meta(&app, usable)?.into_iter().find(|target| target.name == name);
+    let stored = stored.map(|Target { format, url, secret, .. }| AlertTargetBody { format, url, secret });
+    let AlertTargetBody { format, url, secret } = patch.apply(stored.as_ref())?;
+    let secret = secret.filter(|secret| !secret.is_empty());
     let url = Some(url).filter(|url| url.len() <= URL_BYTES_MAX).and_then(|url| Url::parse(&url).ok());
     let url = url.ok_or_else(|| Problem::refused("url must be a URL of at most 2048 bytes"))?;
     app.outbound.allowed_for(NO_SITE).check(&url).map_err(Problem::refused)?;

@@ -13,9 +13,10 @@ use node_base::peer_request::PeerRequest;
 use node_base::util::time::format_time;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_sockets::calls::ask::ask_within;
-use node_sockets::calls::meta::{propose, read_meta};
+use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::ids::NodeId;
 use proto::log::command::MetaCommand;
 use proto::log::command::Role::{Admin, Monitor};
@@ -43,12 +44,22 @@ pub(super) fn routes() -> Vec<Route> {
 struct BackupSchedule {
     /// A directory that all nodes share, or `s3://BUCKET/PREFIX`.
     location: String,
-    /// The interval between backups, in seconds.
+    /// The interval between backups, in seconds. A new schedule runs daily by default.
+    #[serde(default = "daily")]
     #[schema(minimum = 60, maximum = 2678400)]
     every_s: u32,
-    /// The number of scheduled backups to keep.
+    /// The number of scheduled backups to keep. A new schedule keeps 7 by default.
+    #[serde(default = "keep_default")]
     #[schema(minimum = 1, maximum = 1000)]
     keep: u32,
+}
+
+fn daily() -> u32 {
+    86_400
+}
+
+fn keep_default() -> u32 {
+    7
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -100,8 +111,10 @@ async fn show(app: Data<App>) -> Answer<BackupScheduleView> {
     }))
 }
 
-async fn set(app: Data<App>, body: Json<BackupSchedule>) -> Answer<BackupScheduleView> {
-    let BackupSchedule { location, every_s, keep } = body.into_inner();
+async fn set(app: Data<App>, patch: Json<Patch<BackupSchedule>>) -> Answer<BackupScheduleView> {
+    catch_up(&app).await;
+    let stored = show(app.clone()).await?.into_inner().schedule;
+    let BackupSchedule { location, every_s, keep } = patch.apply(stored.as_ref())?;
     let mut plan = BackupPlan { location, every_s, keep };
     app.cluster.require(Feature::BackupSchedule).map_err(Problem::refused)?;
     check_backup_plan(&plan).map_err(Problem::refused)?;

@@ -40,8 +40,9 @@ pub struct LogView {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LogBody {
-    /// The log filter, in the same format as `everdesk start --log`. Null restores the filter that the node started with.
-    #[schema(max_length = 256, example = "debug,openraft=error")]
+    /// The log filter, in the same format as `everdesk start --log`. Null or an empty text restores the filter that the node started with.
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(required = true, max_length = 256, example = "debug,openraft=error")]
     pub filter: Option<String>,
 }
 
@@ -52,7 +53,7 @@ async fn get(app: Data<App>, node: Path<String>) -> Answer<LogView> {
 
 async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Answer<LogView> {
     let node = parse_node_id(&app, &node)?;
-    let filter = body.into_inner().filter;
+    let filter = body.into_inner().filter.filter(|filter| !filter.is_empty());
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {
         return Err(node_base::http::problem::Problem::refused("a log filter must be at most 256 bytes"));
     }

@@ -8,12 +8,13 @@ use cluster::meta::{MODULE_CHUNK_BYTES, PluginRow, is_valid_name};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_bots::Bots;
-use node_helpdesk::bots::{NamePath, batch_work, change_connector, merged, read_file};
+use node_helpdesk::bots::{NamePath, batch_work, change_connector,  read_file};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::plugins::{Activity, Plugin, PluginError};
 use node_services::resources::checked_name;
@@ -203,19 +204,15 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(Fields(mut fields, _)): Json<Fields<PluginBody>>,
+    Json(mut patch): Json<Patch<PluginBody>>,
 ) -> Answer<PluginView> {
     let old = find(&app, &bots, site, &path.name).await?;
-    let changes: BTreeMap<String, Option<String>> = match fields.remove("secrets") {
+    let changes: BTreeMap<String, Option<String>> = match patch.take("secrets") {
         // Responses list the secrets' names in an array. If a client sends that array back, ignore it.
         None | Some(Value::Null | Value::Array(_)) => BTreeMap::new(),
         Some(changes) => json_errors::from_value(&changes)?,
     };
-    let mut settings = old.settings.clone();
-    if fields.contains_key("config") {
-        settings.config.clear();
-    }
-    let settings = merged(&settings, fields, &["name", "module"])?.validated().map_err(Problem::refused)?;
+    let settings = patch.ignoring(&["name", "module"]).apply(Some(&old.settings))?.validated().map_err(Problem::refused)?;
     let mut secrets = old.secrets.clone();
     secrets.retain(|name, _| !changes.contains_key(name));
     if !secrets.is_empty() && settings.hosts.iter().any(|host| !old.settings.hosts.contains(host)) {

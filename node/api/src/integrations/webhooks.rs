@@ -13,14 +13,14 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::openapi::words;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::http::signature::Input;
 use node_services::webhooks::{
-    MISSED_KIND, OPENED_KIND, SECRET_BYTES, Subscription, is_subscribed, missed_cursor, secret_text,
+    MISSED_KIND, OPENED_KIND, SECRET_BYTES, Subscription, is_subscribed, missed_cursor, secret_text, session_kinds,
 };
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::calls::shards::call_shard;
-use proto::client::EVENT_KINDS;
 use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
@@ -32,8 +32,6 @@ use utoipa::openapi::{RefOr, Schema};
 
 /// How long deliveries are also signed with the old secret after a new one was created.
 const OLD_SECRET_VALID_MS: u64 = 86_400_000;
-/// How long a new webhook retries a failed delivery, in seconds.
-const GIVE_UP_S_DEFAULT: u32 = 86_400;
 /// Page size for counting pending events.
 const COUNT_PAGE_SIZE: u32 = 1_000;
 /// Maximum number of pages that are counted per shard.
@@ -137,12 +135,12 @@ pub fn operator_routes() -> Vec<Route> {
 }
 
 fn kinds() -> RefOr<Schema> {
-    let about = "The kinds of events to send. If empty, all events are sent, except `opened`, `missed` and `question`, which must be listed. If omitted when you pause or resume a webhook, it keeps its kinds.";
+    let about = "The kinds of events to send. If empty, all kinds except `note`, `opened`, `missed` and `question`, which must be listed.";
     words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
 }
 
 fn all_kinds() -> impl Iterator<Item = &'static str> {
-    EVENT_KINDS.into_iter().chain([node_bots::QUESTION_KIND, OPENED_KIND, MISSED_KIND])
+    session_kinds().chain([node_bots::QUESTION_KIND, OPENED_KIND, MISSED_KIND])
 }
 
 /// A webhook's URL and the events it subscribes to.
@@ -154,21 +152,27 @@ pub struct Webhook {
     pub url: String,
     #[serde(default)]
     #[schema(schema_with = kinds)]
-    pub kinds: Option<Vec<String>>,
+    pub kinds: Vec<String>,
     /// Adds `customer` and `ticket` to each payload. For this, or for the kind `missed`, an API key also needs the
-    /// scope `conversations:read`. If omitted when you pause or resume a webhook, it keeps its value.
+    /// scope `conversations:read`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub details: Option<bool>,
-    /// Seconds before an undeliverable event becomes a dead letter. Default: one day, or the current value when you
-    /// pause or resume a webhook.
-    #[serde(default)]
-    #[schema(minimum = 1, maximum = 604800, nullable = false)]
-    pub give_up_s: Option<u32>,
-    /// Set to false to pause the webhook. Events are held until you resume it. Default: true, also if it is paused.
-    #[serde(default)]
-    #[schema(nullable = false)]
-    pub on: Option<bool>,
+    /// Seconds before an undeliverable event becomes a dead letter. Default: one day.
+    #[serde(default = "one_day")]
+    #[schema(minimum = 1, maximum = 604800)]
+    pub give_up_s: u32,
+    /// Set to false to pause the webhook. Events are held until you resume it. Default: true.
+    #[serde(default = "is_on_by_default")]
+    pub on: bool,
+}
+
+fn one_day() -> u32 {
+    86_400
+}
+
+fn is_on_by_default() -> bool {
+    true
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -304,7 +308,7 @@ impl WebhookView {
         let WebhookRules { url, give_up_s, on, .. } = row.rules.clone();
         let Subscription { kinds, has_details } = Subscription::of(&row.rules);
         let details = has_details.then_some(true);
-        let rules = Webhook { url, kinds: Some(kinds), details, give_up_s: Some(give_up_s), on: Some(on) };
+        let rules = Webhook { url, kinds, details, give_up_s, on };
         WebhookView { webhook, name: row.name.clone(), rules, has_secret }
     }
 }
@@ -356,26 +360,18 @@ async fn set(
     Tenant(site): Tenant,
     path: Path<WebhookPath>,
     caller: Option<ReqData<Caller>>,
-    body: Json<Webhook>,
+    patch: Json<Patch<Webhook>>,
 ) -> Answer<CreatedWebhook> {
-    let Webhook { url, kinds, details, give_up_s, on } = body.into_inner();
+    catch_up(&app).await;
+    let stored = read_meta(&app, |state| {
+        state.webhook_by_name(site, &path.name).map(|(id, row)| WebhookView::of(state, id, row).rules)
+    })?;
+    let Webhook { url, kinds, details, give_up_s, on } = patch.apply(stored.as_ref())?;
     let parsed =
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
-    catch_up(&app).await;
-    let current = read_meta(&app, |state| state.webhook_by_name(site, &path.name).map(|(_, row)| row.rules.clone()))?;
-    // Pausing and resuming keep omitted options, or they would add private notes. Other updates replace all options.
-    // A resume that is retried finds the webhook enabled.
-    let is_switch = on.is_some() && kinds.is_none();
-    let on = on.unwrap_or(true);
-    let current = current.filter(|rules| is_switch || !(rules.on && on));
-    let kept = current.as_ref().map(Subscription::of);
-    let subscription = Subscription {
-        has_details: details.unwrap_or(kept.as_ref().is_some_and(|kept| kept.has_details)),
-        kinds: kinds.or(kept.map(|kept| kept.kinds)).unwrap_or_default(),
-    };
-    let give_up_s = give_up_s.or(current.map(|rules| rules.give_up_s)).unwrap_or(GIVE_UP_S_DEFAULT);
+    let subscription = Subscription::new(kinds, details == Some(true));
     check_subscription(&app, caller.as_deref(), &subscription)?;
     let rules = WebhookRules { url, kinds: subscription.to_stored(), give_up_s, on };
     let secret = generate_secret()?;
@@ -482,7 +478,7 @@ async fn show(
 ) -> Answer<WebhookStatus> {
     let view = find(&app, site, &path.name)?.view_for(can_see_urls);
     let (found, silent) = delivery_status(&app, view.webhook).await;
-    let kinds = view.rules.kinds.as_deref().unwrap_or_default();
+    let kinds = view.rules.kinds.as_slice();
     let mut for_missed = Vec::new();
     if kinds.iter().any(|kind| kind == MISSED_KIND) {
         (for_missed, _) = delivery_status(&app, missed_cursor(view.webhook)).await;

@@ -65,7 +65,8 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
 #[serde(deny_unknown_fields)]
 pub struct ProfileBody {
     /// The display name shown to visitors, up to 128 bytes. Set to null to show no name.
-    #[schema(min_length = 1, max_length = 128, example = "Fern")]
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(required = true, min_length = 1, max_length = 128, example = "Fern")]
     pub name: Option<String>,
 }
 

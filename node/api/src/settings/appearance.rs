@@ -9,6 +9,7 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::{Appearance, ITEM, check_unchanged, of_site};
 use node_services::auth::access::{Access, Scope};
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use proto::log::command::AgentRole;
@@ -46,21 +47,25 @@ async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Prob
     Ok(respond(&of_site(&app, site).await?))
 }
 
-/// Sets the appearance. With `If-Match`, only if it still has that `ETag`.
+/// Updates the appearance. With `If-Match`, only if it still has that `ETag`.
 async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     request: HttpRequest,
-    Named(body): Named<Appearance>,
+    Named(patch): Named<Patch<Appearance>>,
 ) -> Result<HttpResponse, Problem> {
-    let appearance = Appearance { logo: None, ..body }.checked()?;
-    if appearance.is_extended() {
-        app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
-    }
-    let before = of_site(&app, site).await?;
-    check_unchanged(&request, &before.tag(), "the appearance")?;
-    let appearance = appearance.replacing(&before, app.cluster.version())?;
-    resources::put(&app, site, ItemKind::Appearance, ITEM.to_owned(), Some(&appearance)).await?;
+    let patch = patch.ignoring(&["logo"]);
+    let change = async |stored: Option<Appearance>| -> Result<Appearance, Problem> {
+        let stored = stored.unwrap_or_default();
+        let appearance = patch.apply(Some(&stored))?.checked()?;
+        if appearance.is_extended() {
+            app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
+        }
+        check_unchanged(&request, &stored.tag(), "the appearance")?;
+        appearance.for_version(app.cluster.version())
+    };
+    let logo = of_site(&app, site).await?.logo;
+    let (_, appearance) = Box::pin(resources::update(&app, site, ItemKind::Appearance, ITEM, change)).await?;
     app.public_sites.reload(&app, site).await;
-    Ok(respond(&Appearance { logo: before.logo, ..appearance }))
+    Ok(respond(&Appearance { logo, ..appearance }))
 }

@@ -90,7 +90,8 @@ impl From<Identity> for IdentityMode {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingsBody {
-    /// Days before the events of closed conversations are erased. 0 keeps them forever.
+    /// Days before the events of closed conversations are erased. 0 keeps them forever. Turning retention
+    /// on also turns on each `expire_` setting that the request omits.
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub retention_days: Option<u32>,
@@ -279,13 +280,16 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     }
     let file_size = file_mib_max.map(|mib| SiteChange::FileSize { mib });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
+    // Whoever sets a retention period expects personal data to expire too. An existing period never erases more by itself.
+    let turns_retention_on = current_days == 0 && retention_days.is_some_and(|days| days > 0);
+    let default = (turns_retention_on && app.cluster.has(Feature::Expiry)).then_some(true);
     let expiry = [
         (ExpiryKind::ConversationAttributes, expire_conversation_attributes),
         (ExpiryKind::FormAnswers, expire_form_answers),
         (ExpiryKind::Customer, expire_inactive_customers),
         (ExpiryKind::EmptySession, expire_empty_sessions),
     ];
-    let expiry = expiry_changes(app, caller, &expiry)?;
+    let expiry = expiry_changes(app, caller, &expiry.map(|(kind, on)| (kind, on.or(default))))?;
     Ok([retention, identity, archive, files, file_size, logins, keep_logins]
         .into_iter()
         .flatten()

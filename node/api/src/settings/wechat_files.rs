@@ -35,8 +35,8 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
             "wechat-files set",
             "Replace the WeChat verification files",
             set,
-        )
-        .audited(),
+)
+.audited().replaces_list(),
     ]
 }
 

@@ -118,7 +118,7 @@ pub fn site_routes() -> Vec<Route<Access>> {
             .secret()
             .also(&[404, 429]),
         Route::get(settings, admin, "sign-in show", "Get the sign-in settings", site::show),
-        Route::put(settings, owner, "sign-in set", "Replace the sign-in settings", site::set).audited(),
+        Route::put(settings, owner, "sign-in set", "Update the sign-in settings", site::set).audited(),
         Route::delete(factors, admin, "agents reset-factors", RESET_SUMMARY, reset::factors).audited(),
         Route::delete(
             "/v1/agents/{agent}/sign-in",

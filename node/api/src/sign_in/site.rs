@@ -9,7 +9,8 @@ use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::sign_in_store::{self, FIELD_BYTES_MAX, Policy, SsoSettings};
 use node_services::http::extractors::Answer;
-use node_sockets::calls::meta::read_meta;
+use node_services::http::patch::Patch;
+use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::{AgentId, SiteId};
 use proto::model::sign_in::SignInOwner;
 use proto::version::Feature;
@@ -73,8 +74,8 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SignInSettings
     }))
 }
 
-/// Replaces all sign-in settings.
-#[derive(Debug, Deserialize, ToSchema)]
+/// A site's sign-in settings.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignInSettingsBody {
     /// If true, agents without a second factor must set one up before they can continue.
@@ -91,30 +92,40 @@ pub struct SignInSettingsBody {
     client_secret: Option<String>,
 }
 
-pub async fn set(app: Data<App>, Tenant(site): Tenant, body: Json<SignInSettingsBody>) -> Answer<SignInSettings> {
+/// Returns the changed policy, and the new client secret if there is one.
+fn changed(policy: Policy, patch: &Patch<SignInSettingsBody>) -> Result<(Policy, Option<String>), Problem> {
+    let Policy { require_second_factor, sso, trust_provider_second_factor } = policy;
+    let stored = SignInSettingsBody { require_second_factor, sso, trust_provider_second_factor, client_secret: None };
     let SignInSettingsBody { require_second_factor, sso, trust_provider_second_factor, client_secret } =
-        body.into_inner();
-    if trust_provider_second_factor {
+        patch.apply(Some(&stored))?;
+    let sso = sso.map(SsoSettings::normalize).transpose()?;
+    Ok((Policy { require_second_factor, sso, trust_provider_second_factor }, client_secret))
+}
+
+pub async fn set(app: Data<App>, Tenant(site): Tenant, patch: Json<Patch<SignInSettingsBody>>) -> Answer<SignInSettings> {
+    catch_up(&app).await;
+    let before = sign_in_store::policy(&app, site)?;
+    let (policy, _) = changed(before.clone(), &patch)?;
+    if policy.trust_provider_second_factor {
         app.cluster.require(Feature::SignInProof).map_err(Problem::refused)?;
     }
-    let sso = sso.map(SsoSettings::normalize).transpose()?;
-    let policy = Policy { require_second_factor, sso, trust_provider_second_factor };
     let client = |policy: &Policy| policy.sso.as_ref().map(|sso| (sso.issuer.clone(), sso.client_id.clone()));
     // An unchanged provider is not contacted, so that the other settings can be changed while it is down.
     if let Some(sso) = &policy.sso
-        && client(&policy) != client(&sign_in_store::policy(&app, site)?)
+        && client(&policy) != client(&before)
     {
         let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
         provider::discover(&app, &name, &sso.issuer).await?;
     }
     sign_in_store::update::<Policy, _>(&app, SignInOwner::Site(site), |stored| {
+        let (policy, client_secret) = changed(stored.record.clone(), &patch)?;
         match client_secret.as_deref().map(str::trim) {
             _ if policy.sso.is_none() => stored.secret.clear(),
             Some(secret) if (1..=FIELD_BYTES_MAX).contains(&secret.len()) => stored.secret = secret.into(),
             None if client(&policy) == client(&stored.record) => {}
             _ => return Err(Problem::refused(format!("client_secret: enter 1 to {FIELD_BYTES_MAX} bytes"))),
         }
-        stored.record = policy.clone();
+        stored.record = policy;
         Ok(())
     })
     .await?;

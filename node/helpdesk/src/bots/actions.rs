@@ -1,7 +1,7 @@
 //! The routes for bots' HTTP actions.
 //! Invariant: a header's value is never returned, and is sent only to the origin that it was entered for.
 
-use super::{NamePath, change_connector, merged};
+use super::{NamePath, change_connector};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -15,7 +15,8 @@ use node_bots::Bots;
 use node_bots::actions::{StoredAction, check_headers};
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope, Who};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::catch_up;
@@ -65,7 +66,7 @@ fn headers_schema() -> utoipa::openapi::Object {
     use utoipa::openapi::{KnownFormat, ObjectBuilder, SchemaFormat, Type};
     let value =
         ObjectBuilder::new().schema_type(Type::String).format(Some(SchemaFormat::KnownFormat(KnownFormat::Password)));
-    let about = "Up to 8 secret headers, which replace the stored ones. If omitted, the stored ones stay.";
+    let about = "Up to 8 secret headers, by name. Omitted ones stay. Null deletes one, and an empty object deletes all.";
     ObjectBuilder::new().description(Some(about)).additional_properties(Some(value)).build()
 }
 
@@ -140,7 +141,7 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(Fields(mut fields, _)): Json<Fields<BotActionBody>>,
+    Json(mut patch): Json<Patch<BotActionBody>>,
 ) -> Answer<BotActionView> {
     if app.cluster.version() < ConnectorKind::Action.version() {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
@@ -148,10 +149,9 @@ async fn set(
     catch_up(&app).await;
     let existing = bots.action(site, checked_name(&path.name)?);
     let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });
-    let headers: Option<BTreeMap<String, String>> =
-        serde_json::from_value(fields.remove("headers").unwrap_or_default())
-            .map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
-    let settings: HttpAction = merged(&old.settings, fields, &["name", "header_names"])?;
+    let changes: Option<BTreeMap<String, Option<String>>> = serde_json::from_value(patch.take("headers").unwrap_or_default())
+.map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
+    let settings: HttpAction = patch.ignoring(&["name", "header_names"]).apply(Some(&old.settings))?;
     settings.validate().map_err(Problem::refused)?;
     let sample = settings.request(&|_| Some("x".to_owned())).map_err(Problem::refused)?;
     let url = Url::parse(&sample.url).ok().filter(|_| !sample.url.contains(char::is_whitespace));
@@ -161,10 +161,15 @@ async fn set(
         .check(&url)
         .map_err(|reason| Problem::refused(format!("url: {reason}")))?;
     let is_same_origin = Url::parse(&old.settings.url).is_ok_and(|old| old.origin() == url.origin());
-    if headers.is_none() && !old.headers.is_empty() && !is_same_origin {
+    let mut headers = old.headers;
+    if let Some(changes) = &changes {
+        headers.retain(|name, _| !changes.is_empty() && !changes.keys().any(|given| given.eq_ignore_ascii_case(name)));
+    }
+    if !headers.is_empty() && !is_same_origin {
         return Err(Problem::refused("headers: enter the headers again when you change the URL's host"));
     }
-    let action = StoredAction { name: old.name, settings, headers: headers.unwrap_or(old.headers) };
+    headers.extend(changes.into_iter().flatten().filter_map(|(name, value)| Some((name, value?))));
+    let action = StoredAction { name: old.name, settings, headers };
     check_headers(&action.headers).map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Action, name: action.name.clone() };
     let settings = serde_json::to_string(&action.settings).expect("settings are plain data");

@@ -1,7 +1,7 @@
 //! The routes for LLM connectors.
 //! Invariant: an API key is never returned, and is sent only to the host that it was entered for.
 
-use super::{NamePath, change_connector, current_base, merged, run};
+use super::{NamePath, change_connector, current_base,  run};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
@@ -13,7 +13,8 @@ use node_bots::llm_calls::{LastError, Llm, Purpose};
 use node_bots::settings::LlmSettings;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources::{checked_name, write_many};
 use node_sockets::calls::meta::catch_up;
@@ -126,7 +127,7 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(Fields(mut fields, _)): Json<Fields<ConnectorBody>>,
+    Json(mut patch): Json<Patch<ConnectorBody>>,
 ) -> Answer<ConnectorView> {
     let existing = find(&app, &bots, site, checked_name(&path.name)?).await;
     let mut old = existing.unwrap_or_else(|| Llm {
@@ -134,16 +135,20 @@ async fn set(
         settings: LlmSettings::default(),
         key: String::new(),
     });
-    let new_key = match fields.remove("key") {
+    let new_key = match patch.take("key") {
         None | Some(Value::Null) => None,
         Some(Value::String(key)) => Some(key.trim().to_owned()),
         Some(_) => return Err(Problem::bad_request("key must be a string")),
     };
-    if fields.contains_key("extra") {
-        old.settings.extra.clear();
+    // `extra` is one value, because a null in it removes a field from the requests to the LLM.
+    match patch.take("extra") {
+        None => {}
+        Some(Value::Null) => old.settings.extra.clear(),
+        Some(Value::Object(extra)) => old.settings.extra = extra,
+        Some(_) => return Err(Problem::bad_request("extra must be an object")),
     }
     let read_only = ["name", "kind", "has_key", "tokens_today", "last_error"];
-    let mut settings: LlmSettings = merged(&old.settings, fields, &read_only)?;
+    let mut settings: LlmSettings = patch.ignoring(&read_only).apply(Some(&old.settings))?;
     if !settings.extra.is_empty() {
         app.cluster.require(Feature::LlmExtra).map_err(Problem::refused)?;
     }

@@ -15,15 +15,14 @@ use node_bots::Bots;
 use node_bots::entry_writes::to_items;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
-use node_services::http::extractors::{Answer, Fields};
-use node_services::http::json_errors;
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources::write_many;
 use proto::ids::SiteId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use utoipa::{IntoParams, ToSchema};
 
@@ -38,7 +37,7 @@ pub fn routes() -> Vec<Route<Access>> {
     vec![
         Route::get("/v1/knowledge", read, "knowledge list", "List or search knowledge base entries", list),
         Route::get("/v1/knowledge/{name}", read, "knowledge get", "Get an entry", get_entry),
-        Route::put("/v1/knowledge/{name}", write, "knowledge set", "Create or replace an entry", set).audited(),
+        Route::put("/v1/knowledge/{name}", write, "knowledge set", "Create or update an entry", set).audited(),
         Route::delete("/v1/knowledge/{name}", write, "knowledge remove", "Delete an entry", remove).audited(),
     ]
 }
@@ -196,14 +195,11 @@ async fn set(
     Tenant(site): Tenant,
     caller: ReqData<Caller>,
     path: Path<NamePath>,
-    Named(Fields(mut fields, _)): Named<Fields<Entry>>,
+    Named(patch): Named<Patch<Entry>>,
 ) -> Answer<SavedEntry> {
     let base = current_base(&app, &bots, site).await?;
     let name = stored_name(&base, &path.name);
-    if let Some(stored) = name.as_ref().ok().and_then(|it| base.entries.get(it)) {
-        stored.keep_new_fields(&mut fields);
-    }
-    let entry: Entry = json_errors::from_value(&Value::Object(fields))?;
+    let entry: Entry = patch.apply(name.as_ref().ok().and_then(|name| base.entries.get(name)))?;
     entry.validate().map_err(Problem::refused)?;
     let name = name?;
     actions::check_call(&caller.who, &base, &name, &entry)?;

@@ -24,14 +24,11 @@ use node_base::http::problem::Problem;
 use node_bots::{BatchPermit, Bots, Site};
 use node_services::app::App;
 use node_services::http::extractors::read_body;
-use node_services::http::json_errors;
 use node_sockets::calls::meta::{catch_up, propose};
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
 use proto::version::Feature;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde::Deserialize;
 use std::sync::Arc;
 
 /// The path parameter that identifies a bot, an entry or a connector.
@@ -71,24 +68,6 @@ pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Pro
     propose(app, command).await?;
     catch_up(app).await;
     Ok(())
-}
-
-/// Applies the fields of a request to stored settings. The `read_only` fields are ignored, so that a response can be
-/// sent back.
-pub fn merged<T: Serialize + DeserializeOwned>(
-    stored: &T,
-    mut fields: Map<String, Value>,
-    read_only: &[&str],
-) -> Result<T, Problem> {
-    fields.retain(|name, _| !read_only.contains(&name.as_str()));
-    let mut all = serde_json::to_value(stored).expect("settings are plain data");
-    for (name, value) in fields {
-        match (&mut all[name], value) {
-            (Value::Object(old), Value::Object(new)) => old.extend(new),
-            (old, new) => *old = new,
-        }
-    }
-    json_errors::from_value(&all)
 }
 
 pub async fn read_file(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Vec<u8>, Problem> {

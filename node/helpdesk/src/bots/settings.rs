@@ -1,7 +1,7 @@
 //! The routes that create, test and remove bots, and upload their model files.
 //! Invariant: settings that nodes could not use are never stored.
 
-use super::{NamePath, actions, batch_work, change_connector, current_base, merged, read_file, run};
+use super::{NamePath, actions, batch_work, change_connector, current_base,  read_file, run};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};
@@ -12,7 +12,8 @@ use node_bots::settings::{Bot, BotSettings, StoredBot};
 use node_bots::{Bots, ModelStatus, model_chunks};
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::catch_up;
@@ -143,12 +144,12 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Named(Fields(fields, _)): Named<Fields<BotSettings>>,
+    Named(patch): Named<Patch<BotSettings>>,
 ) -> Answer<BotView> {
     let existing = find(&app, &bots, site, checked_name(&path.name)?).await.ok();
     let (name, stored) = existing
         .map_or_else(|| (path.name.clone(), StoredBot::default()), |bot| (bot.name.clone(), bot.stored.clone()));
-    let settings: BotSettings = merged(&stored.settings, fields, &["name", "id", "model"])?;
+    let settings: BotSettings = patch.ignoring(&["name", "id", "model"]).apply(Some(&stored.settings))?;
     if settings.llm != stored.settings.llm && settings.llm.as_ref().is_some_and(|llm| bots.llm(site, llm).is_none()) {
         return Err(Problem::refused("llm: no such connector"));
     }

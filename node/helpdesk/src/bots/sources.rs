@@ -1,7 +1,7 @@
 //! The routes for the websites and documents that the knowledge base follows.
 
 use super::entries::EntryView;
-use super::{NamePath, change_connector, current_base, merged, run};
+use super::{NamePath, change_connector, current_base,  run};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
@@ -15,7 +15,8 @@ use node_bots::entry_writes::to_items;
 use node_bots::sources::{Crawl, Read, Source, SourceRun, SourceSettings, StoredRun, deletions};
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::{catch_up, read_meta};
@@ -148,13 +149,13 @@ async fn set(
     Tenant(site): Tenant,
     path: Path<NamePath>,
     query: Query<SourceQuery>,
-    Json(Fields(fields, _)): Json<Fields<SourceSettings>>,
+    Json(patch): Json<Patch<SourceSettings>>,
 ) -> Answer<SourceView> {
     let (name, old, previous) = match find(&app, site, &path.name).await? {
         Some((name, source)) => (name, source.settings, source.request),
         None => (path.name.clone(), SourceSettings::initial(app.cluster.version()), 0),
     };
-    let mut settings: SourceSettings = merged(&old, fields, &["name", "running", "run", "preview"])?;
+    let mut settings: SourceSettings = patch.ignoring(&["name", "running", "run", "preview"]).apply(Some(&old))?;
     settings.complete_url();
     let url = settings.validate().map_err(Problem::refused)?;
     let allowed = app.outbound.allowed_for(&bots.site_name(site));

@@ -15,6 +15,7 @@ use node_services::auth::access::{Access, Scope};
 use node_services::automation::preview::{PartialPreview, RulePreviewRequest};
 use node_services::automation::settings::{AutomationSettings, StoredAutomation};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::{SessionId, SiteId};
@@ -103,17 +104,17 @@ async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AutomationPath>,
-    Named(settings): Named<AutomationSettings>,
+    Named(patch): Named<Patch<AutomationSettings>>,
 ) -> Answer<AutomationView> {
     let name = resources::checked_title(&path.name)?.to_owned();
-    validate(&app, &settings)?;
-    let all = stored(&app, site).await?;
-    let before = all.iter().find(|(known, _)| is_same(known, &name)).map(|(_, rule)| rule);
-    if before.is_none() && all.len() >= RULES_MAX {
+    if stored(&app, site).await?.iter().filter(|(known, _)| !is_same(known, &name)).count() >= RULES_MAX {
         return Err(Problem::refused("a site can have at most 100 automation rules"));
     }
-    let rule = StoredAutomation::replacing(before, settings, now_ms());
-    let name = resources::put(&app, site, ItemKind::Rule, name, Some(&rule)).await?;
+    let change = async |before: Option<StoredAutomation>| {
+        let settings = patch.apply(before.as_ref().map(|rule| &rule.settings))?;
+        validate(&app, &settings).map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
+    };
+    let (name, rule) = resources::update(&app, site, ItemKind::Rule, &name, change).await?;
     Ok(Json(AutomationView { name, settings: rule.settings }))
 }
 

@@ -1,6 +1,6 @@
 //! The routes for experiments and their reports.
 
-use crate::bots::{NamePath, change_connector, merged};
+use crate::bots::{NamePath, change_connector};
 use crate::names::Named;
 use crate::reports::{ReportQuery, totals};
 use crate::routing::desk::desk_of;
@@ -15,7 +15,8 @@ use node_bots::experiments::{self, Experiment, ExperimentSettings};
 use node_services::app::App;
 use node_services::appearance::Appearance;
 use node_services::auth::access::{Access, Scope};
-use node_services::http::extractors::{Answer, Fields};
+use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
 use node_services::resources::checked_name;
@@ -102,11 +103,11 @@ async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Named(Fields(fields, _)): Named<Fields<ExperimentSettings>>,
+    Named(patch): Named<Patch<ExperimentSettings>>,
 ) -> Answer<ExperimentView> {
     let found = find(&app, site, checked_name(&path.name)?).await;
     let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
-    let mut settings = merged(&experiment.settings, fields, &["name", "started_ms"])?;
+    let mut settings = patch.ignoring(&["name", "started_ms"]).apply(Some(&experiment.settings))?;
     // Deleted bots and teams stay valid here, so that the experiment can still be turned off.
     let old = &experiment.settings.variants;
     let mut bots: Vec<String> = old.iter().filter_map(|variant| variant.bot.clone()).collect();

@@ -9,6 +9,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::SiteId;
@@ -95,8 +96,18 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {
     Ok(Json(Labels { labels }))
 }
 
-async fn set(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>, body: Json<SiteLabel>) -> Answer<LabelView> {
-    let (label, body) = (checked_label(&path.label)?, body.into_inner());
+async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<LabelPath>,
+    patch: Json<Patch<SiteLabel>>,
+) -> Answer<LabelView> {
+    let change = async |stored: Option<SiteLabel>| checked(patch.apply(stored.as_ref())?);
+    let (label, body) = resources::update(&app, site, ItemKind::Label, &checked_label(&path.label)?, change).await?;
+    Ok(Json(LabelView { label, body }))
+}
+
+fn checked(body: SiteLabel) -> Result<SiteLabel, Problem> {
     let is_color = body.color.strip_prefix('#').is_some_and(|digits| {
         digits.len() == 6 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
     });
@@ -106,8 +117,7 @@ async fn set(app: Data<App>, Tenant(site): Tenant, path: Path<LabelPath>, body: 
     if body.about.len() > ABOUT_BYTES_MAX || body.about.chars().any(char::is_control) {
         return Err(Problem::refused("about must be a single line of at most 256 bytes"));
     }
-    let label = resources::put(&app, site, ItemKind::Label, label, Some(&body)).await?;
-    Ok(Json(LabelView { label, body }))
+    Ok(body)
 }
 
 /// Succeeds even if there is no such label. Conversations keep it.

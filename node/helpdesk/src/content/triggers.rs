@@ -12,6 +12,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::triggers::Rule;
@@ -96,22 +97,23 @@ async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<TriggerPath>,
-    Named(rule): Named<Rule>,
+    Named(patch): Named<Patch<Rule>>,
 ) -> Answer<TriggerView> {
     let name = resources::checked_title(&path.name)?.to_owned();
     // A page sends the name of the trigger that fired, and that request rejects longer names.
     if name.len() > TRIGGER_BYTES_MAX {
         return Err(Problem::refused("a trigger name must be at most 64 bytes"));
     }
-    if let Some(fault) = rule.fault() {
-        return Err(Problem::refused(fault));
-    }
     // Concurrent requests can exceed the limit by one, which is harmless.
     let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
     if all.iter().filter(|(known, _)| !is_same(known, &name)).count() >= TRIGGERS_MAX {
         return Err(Problem::refused("a site can have at most 100 triggers"));
     }
-    let name = resources::put(&app, site, ItemKind::Trigger, name, Some(&rule)).await?;
+    let change = async |stored: Option<Rule>| {
+        let rule = patch.apply(stored.as_ref())?;
+        rule.fault().map_or(Ok(rule), |fault| Err(Problem::refused(fault)))
+    };
+    let (name, rule) = resources::update(&app, site, ItemKind::Trigger, &name, change).await?;
     Ok(Json(TriggerView { name, rule }))
 }
 

@@ -10,6 +10,7 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use proto::ids::AgentId;
@@ -57,7 +58,7 @@ pub struct Views {
     pub views: Vec<SavedView>,
 }
 
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ViewBody {
     /// The filters of the view, as for `GET /v1/search`.
@@ -120,15 +121,18 @@ async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
     path: Path<ViewPath>,
-    Named(body): Named<ViewBody>,
+    Named(patch): Named<Patch<ViewBody>>,
 ) -> Answer<SavedView> {
-    let ViewBody { filters, mine } = body;
+    let mine = patch.get("mine").is_some_and(|mine| *mine == true);
     let name = name_for(&caller, &path.name, mine)?;
-    // Reject filters that a search would reject.
-    let checked = filters.to_request(&app, caller.site).await;
-    checked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
-    let stored_view = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
-    let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&stored_view)).await?;
+    let change = async |stored: Option<StoredView>| -> Result<StoredView, Problem> {
+        let ViewBody { filters, .. } = patch.apply(stored.map(|view| ViewBody { filters: view.filters, mine }).as_ref())?;
+        // Reject filters that a search would reject.
+        let checked = filters.to_request(&app, caller.site).await;
+        checked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
+        Ok(StoredView { filters, agent: agent_of(&caller).filter(|_| mine) })
+    };
+    let (stored, stored_view) = Box::pin(resources::update(&app, caller.site, ItemKind::View, &name, change)).await?;
     Ok(Json(SavedView { name: resources::unprefixed_name(&stored), filters: stored_view.filters, mine }))
 }
 

@@ -12,6 +12,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{conversation_for, is_placeholder};
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
@@ -235,14 +236,14 @@ async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AttributePath>,
-    body: Json<AttributeBody>,
+    patch: Json<Patch<AttributeBody>>,
 ) -> Answer<AttributeView> {
     let (whose, name) = path.checked()?;
-    let attribute = body.into_inner();
-    if let Some(validation_error) = attribute.validation_error() {
-        return Err(Problem::refused(validation_error));
-    }
-    let stored = resources::put(&app, site, ItemKind::Attribute, item_name(whose, &name), Some(&attribute)).await?;
+    let change = async |stored: Option<AttributeBody>| {
+        let attribute = patch.apply(stored.as_ref())?;
+        attribute.validation_error().map_or(Ok(attribute), |error| Err(Problem::refused(error)))
+    };
+    let (stored, attribute) = resources::update(&app, site, ItemKind::Attribute, &item_name(whose, &name), change).await?;
     let name = stored.split_once('/').map_or(name, |(_, name)| name.to_owned());
     Ok(Json(AttributeView { whose, name, attribute }))
 }

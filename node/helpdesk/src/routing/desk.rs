@@ -7,11 +7,13 @@ use crate::site_cache::{SiteCache, max_age};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
+use chat::limits::CAPACITY_DEFAULT;
 use chat::{invalid_seat_field, invalid_team_field};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
@@ -31,6 +33,9 @@ pub fn routes() -> Vec<Route<Access>> {
         Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", poll),
         Route::get("/v1/queue", read, "desk queue", "List queued conversations", queue),
         Route::delete("/v1/teams/{team}", write, "teams remove", "Remove a team", remove_team).audited(),
+        Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", set_team).audited(),
+        Route::put("/v1/seats/{agent}", write, "seats set", "Update an agent's capacity, teams and skills", set_seat)
+            .audited(),
     ]
 }
 
@@ -70,7 +75,7 @@ pub fn operator_routes() -> Vec<Route> {
             "/admin/v1/sites/{site}/seats/{agent}",
             Role::Operator,
             "seats set",
-            "Set an agent's capacity, teams and skills",
+            "Update an agent's capacity, teams and skills",
             set_seat,
         )
         .audited(),
@@ -148,7 +153,7 @@ pub(crate) async fn read_desk(app: &App, site: SiteId, only_seat: Option<AgentId
 }
 
 /// Reads one seat, without fetching all seats from the desk's leader.
-pub(super) async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
+async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
     let desk = read_desk(app, site, Some(agent)).await?;
     Ok(desk.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules))
 }
@@ -223,7 +228,7 @@ pub struct TeamPath {
 /// Finds the team to update by ID or name. A new team needs an ID.
 /// # Errors
 /// The same as for [`team_of`].
-pub async fn resolve_team(app: &App, site: SiteId, path: &TeamPath) -> Result<TeamId, Problem> {
+async fn resolve_team(app: &App, site: SiteId, path: &TeamPath) -> Result<TeamId, Problem> {
     let add_hint = |problem: Problem| match problem.status {
         404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
         _ => problem,
@@ -231,18 +236,21 @@ pub async fn resolve_team(app: &App, site: SiteId, path: &TeamPath) -> Result<Te
     team_of(app, site, &path.team).await.map_err(add_hint)
 }
 
-/// # Errors
-/// A rule is out of range, or the site has too many teams.
-pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Answer<TeamView> {
-    let rules = rules.rules();
-    let fault = invalid_team_field(team, Some(&rules));
-    set(app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
-    Ok(Json(TeamView { team, rules: Team::of(rules) }))
-}
-
-async fn set_team(app: Data<App>, Tenant(site): Tenant, path: Path<TeamPath>, body: Json<Team>) -> Answer<TeamView> {
+async fn set_team(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<TeamPath>,
+    patch: Json<Patch<Team>>,
+) -> Answer<TeamView> {
     let team = resolve_team(&app, site, &path).await?;
-    put_team(&app, site, team, body.into_inner()).await
+    let stored = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
+    if stored.is_none() && patch.get("name").is_none() {
+        return Err(Problem::refused("name is required for a new team"));
+    }
+    let rules = patch.apply(stored.as_ref())?.rules();
+    let fault = invalid_team_field(team, Some(&rules));
+    set(&app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
+    Ok(Json(TeamView { team, rules: Team::of(rules) }))
 }
 
 /// Succeeds even if there is no such team.
@@ -261,7 +269,7 @@ pub struct AgentPath {
 /// Finds the agent whose seat is to be set.
 /// # Errors
 /// The site has no such agent.
-pub fn resolve_agent(app: &App, site: SiteId, path: &AgentPath) -> Result<AgentId, Problem> {
+fn resolve_agent(app: &App, site: SiteId, path: &AgentPath) -> Result<AgentId, Problem> {
     let agent = agent_of(app, Some(site), &path.agent)?;
     if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
         return Err(Problem::not_found("no such agent"));
@@ -269,21 +277,17 @@ pub fn resolve_agent(app: &App, site: SiteId, path: &AgentPath) -> Result<AgentI
     Ok(agent)
 }
 
-/// # Errors
-/// A rule is out of range.
-pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> Answer<Seat> {
-    let rules = rules.rules();
-    let fault = invalid_seat_field(&rules);
-    set(app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
-    Ok(Json(Seat::of(rules)))
-}
-
 async fn set_seat(
     app: Data<App>,
     Tenant(site): Tenant,
     path: Path<AgentPath>,
-    Named(body): Named<Seat>,
+    Named(patch): Named<Patch<Seat>>,
 ) -> Answer<Seat> {
     let agent = resolve_agent(&app, site, &path)?;
-    put_seat(&app, site, agent, body).await
+    let unset = || Seat { capacity: CAPACITY_DEFAULT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
+    let stored = seat_of(&app, site, agent).await?.unwrap_or_else(unset);
+    let rules = patch.apply(Some(&stored))?.rules();
+    let fault = invalid_seat_field(&rules);
+    set(&app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
+    Ok(Json(Seat::of(rules)))
 }

@@ -1,7 +1,6 @@
 //! The routes that decide who gets a conversation: teams, agents' settings (seats), routing rules and SLA targets.
 
 pub mod desk;
-pub mod desk_changes;
 pub mod dry_run;
 pub mod rules;
 pub mod seat;

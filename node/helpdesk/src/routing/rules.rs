@@ -7,24 +7,23 @@ use crate::tenant::Tenant;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ETAG, IF_MATCH};
 use actix_web::web::Data;
-use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use actix_web::{ HttpRequest, HttpResponse};
 use chat::limits::OPEN_MAX_PER_AGENT;
 use chat::{invalid_site_field, rules_hash};
 use node_base::http::problem::Problem;
 use node_base::util::secrets::hash_token;
 use node_services::app::App;
-use node_services::auth::access::{Access, Caller, Scope};
+use node_services::auth::access::{Access,  Scope};
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_sockets::calls::shards::call_shard;
-use node_sockets::site::hours::HoursView;
-use node_sockets::site::routing::{ConditionView, RouteView, Rules, TicketLimits};
+use node_sockets::site::routing::{ConditionView, Rules};
 use proto::ids::SiteId;
 use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::model::ownership::OwnershipChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
-use serde::Deserialize;
-use utoipa::ToSchema;
+use serde_json::Value;
 
 /// How many times a change is attempted when it conflicts with concurrent changes.
 const ATTEMPTS_MAX: usize = 5;
@@ -47,7 +46,7 @@ pub fn operator_routes() -> Vec<Route> {
             "/admin/v1/sites/{site}/rules",
             Role::Operator,
             "desks set-rules",
-            "Set a site's routing rules",
+            "Update a site's routing rules",
             set_rules,
         )
         .audited()
@@ -56,64 +55,16 @@ pub fn operator_routes() -> Vec<Route> {
     ]
 }
 
-/// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults,
-/// except for the ticket settings.
-#[derive(Debug, Clone, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RulesBody {
-    /// The routing rules. The first rule whose conditions all match is used. Send `[]` to remove all rules.
-    #[serde(default)]
-    #[schema(max_items = 256)]
-    pub routes: Option<Vec<RouteView>>,
-    /// For this many seconds after a conversation, a returning visitor is routed to the same agent first. 0 disables
-    /// this.
-    #[serde(default)]
-    pub sticky_s: Option<u32>,
-    /// Seconds before a disconnected agent's open conversations return to the queue. 0 disables this.
-    #[serde(default)]
-    pub requeue_s: Option<u32>,
-    /// The business hours. Conversations are not assigned automatically outside them. If null, the site is always open.
-    #[serde(default, deserialize_with = "present")]
-    #[schema(value_type = Option<HoursView>)]
-    pub hours: Option<Option<HoursView>>,
-    #[serde(default, rename = "ticket_ownership", deserialize_with = "refuse_switch")]
-    #[schema(ignore)]
-    _switch: (),
-    #[serde(default)]
-    pub ticket_limits: Option<TicketLimits>,
-}
-
-fn refuse_switch<'de, D: serde::Deserializer<'de>>(_: D) -> Result<(), D::Error> {
-    Err(serde::de::Error::custom(
-        "agents always keep their tickets: remove `ticket_ownership`, and use `ticket_limits`",
-    ))
-}
-
-/// Distinguishes null from an omitted field.
-fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Option<HoursView>>, D::Error> {
-    Option::deserialize(deserializer).map(Some)
-}
-
-impl RulesBody {
-    /// Normalizes the URLs in conditions as browsers do. This applies only to new routes, because stored routes are
-    /// compared byte for byte.
-    fn with_normalized_hosts(mut self) -> RulesBody {
-        for route in self.routes.iter_mut().flatten() {
+/// Applies a request to the current rules.
+fn changed(current: &Rules, patch: &Patch<Rules>) -> Result<Rules, Problem> {
+    let mut rules = patch.apply(Some(current))?;
+    // Only new routes get their URLs normalized as browsers do, because stored routes are compared byte for byte.
+    if patch.get("routes").is_some() {
+        for route in &mut rules.routes {
             route.when = route.when.drain(..).map(ConditionView::with_normalized_host).collect();
         }
-        self
     }
-
-    fn apply_to(self, current: Rules) -> Rules {
-        Rules {
-            routes: self.routes.unwrap_or(current.routes),
-            sticky_s: self.sticky_s.unwrap_or(current.sticky_s),
-            requeue_s: self.requeue_s.unwrap_or(current.requeue_s),
-            hours: self.hours.unwrap_or(current.hours),
-            ticket_ownership: None,
-            ticket_limits: self.ticket_limits.or(current.ticket_limits),
-        }
-    }
+    Ok(rules)
 }
 
 async fn rules_of(app: &App, site: SiteId) -> Result<Rules, Problem> {
@@ -134,15 +85,23 @@ async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Prob
     Ok(to_response(&rules_of(&app, site).await?))
 }
 
-/// With `If-Match`, sets the rules only if they still have that `ETag`. The site API leaves omitted fields unchanged.
-/// The admin API replaces all rules, as in the first release.
+/// With `If-Match`, changes the rules only if they still have that `ETag`.
 async fn set_rules(
     app: Data<App>,
     Tenant(site): Tenant,
     request: HttpRequest,
-    Named(body): Named<RulesBody>,
+    Named(mut patch): Named<Patch<Rules>>,
 ) -> Result<HttpResponse, Problem> {
-    let (is_site_caller, body) = (request.extensions().contains::<Caller>(), body.with_normalized_hosts());
+    if patch.get("ticket_ownership").is_some() {
+        let detail = "agents always keep their tickets: remove `ticket_ownership`, and use `ticket_limits`";
+        return Err(Problem::bad_request(detail));
+    }
+    // Some generated clients send null for what the caller omits. Only `hours` can be absent.
+    for name in ["routes", "sticky_s", "requeue_s", "ticket_limits"] {
+        if patch.get(name).is_some_and(Value::is_null) {
+            patch.take(name);
+        }
+    }
     let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
     for _ in 0..ATTEMPTS_MAX {
         let current = rules_of(&app, site).await?;
@@ -152,15 +111,11 @@ async fn set_rules(
         }
         let before = rules_hash(&current.clone().rules()?);
         let ownership_before = current.ownership();
-        if ownership_before.is_none() && body.ticket_limits.is_some() {
+        if ownership_before.is_none() && patch.get("ticket_limits").is_some() {
             app.cluster.require(Feature::DeskDefaults).map_err(Problem::refused)?;
             return Err(Problem::unavailable("the upgrade is being finalized: try again in a moment"));
         }
-        let new = body.clone().apply_to(if is_site_caller {
-            current
-        } else {
-            Rules::unset().with_ownership(ownership_before)
-        });
+        let new = changed(&current, &patch)?;
         let ownership = new.ownership();
         if ownership.is_some_and(|rules| !(1..=OPEN_MAX_PER_AGENT).contains(&rules.capacity)) {
             return Err(Problem::refused(format!("ticket_limits.capacity must be 1 to {OPEN_MAX_PER_AGENT}")));
@@ -201,8 +156,8 @@ mod tests {
         let body = r#"{"routes":[{"when":[{"fact":"page","is":["https://Shop.example","/cart"]},
             {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
             {"fact":"page","starts_with":"https://Shop"}]}]}"#;
-        let body: RulesBody = serde_json::from_str(body).unwrap();
-        let when = &body.with_normalized_hosts().routes.unwrap()[0].when;
+        let rules = changed(&Rules::unset(), &serde_json::from_str(body).unwrap()).unwrap();
+        let when = &rules.routes[0].when;
         assert_eq!(when[0].is.as_deref(), Some(&["https://shop.example/".to_owned(), "/cart".to_owned()][..]));
         assert_eq!(when[1].starts_with.as_deref(), Some("https://shop.example/Cart"));
         assert_eq!(when[2].contains.as_deref(), Some("Shop"));

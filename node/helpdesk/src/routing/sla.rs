@@ -7,8 +7,10 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
+use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::resources;
+use node_sockets::site::desk::TeamView;
 use node_sockets::site::hours::HoursView;
 use node_sockets::sla::publisher::publish;
 use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
@@ -49,24 +51,30 @@ async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
 async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SlaSettings> {
     let mut settings = stored(&app, site).await?;
     if !settings.teams.is_empty() {
-        let teams = desk_of(&app, site).await?.teams;
-        settings.teams.retain(|entry| teams.iter().any(|known| known.team == entry.team));
+        drop_removed_teams(&mut settings, &desk_of(&app, site).await?.teams);
     }
     Ok(Json(settings))
 }
 
-async fn set(app: Data<App>, Tenant(site): Tenant, Json(mut settings): Json<SlaSettings>) -> Answer<SlaSettings> {
-    if settings.channels.is_none() {
-        settings.channels = stored(&app, site).await?.channels;
-    }
-    // Nodes of earlier versions cannot read settings that have this field.
-    settings.channels.take_if(|channels| channels.is_empty());
-    if settings.channels.is_some() {
-        app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
-    }
+fn drop_removed_teams(settings: &mut SlaSettings, teams: &[TeamView]) {
+    settings.teams.retain(|entry| teams.iter().any(|known| known.team == entry.team));
+}
+
+async fn set(app: Data<App>, Tenant(site): Tenant, patch: Json<Patch<SlaSettings>>) -> Answer<SlaSettings> {
     let desk = desk_of(&app, site).await?;
-    settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;
-    resources::put(&app, site, ItemKind::Sla, RESOURCE_NAME.to_owned(), Some(&settings)).await?;
+    let change = async |stored: Option<SlaSettings>| -> Result<SlaSettings, Problem> {
+        let mut stored = stored.unwrap_or_default();
+        drop_removed_teams(&mut stored, &desk.teams);
+        let mut settings = patch.apply(Some(&stored))?;
+        // Nodes of earlier versions cannot read settings that have this field.
+        settings.channels.take_if(|channels| channels.is_empty());
+        if settings.channels.is_some() {
+            app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
+        }
+        settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;
+        Ok(settings)
+    };
+    let (_, settings) = resources::update(&app, site, ItemKind::Sla, RESOURCE_NAME, change).await?;
     // Publishing here lets the caller's next request see the change. If it fails, the desk's leader does it moments
     // later.
     let hours = desk.rules.hours.and_then(|hours| HoursView::hours(hours).ok());

@@ -58,7 +58,7 @@ pub enum Corner {
     Right,
 }
 
-/// The appearance of the site's widget. Omitted fields use the widget's defaults.
+/// The appearance of the site's widget. Fields that are not set use the widget's defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Appearance {
@@ -91,8 +91,7 @@ pub struct Appearance {
     /// With a help center, only its articles are suggested.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suggestions: bool,
-    /// Set to true to publish the public knowledge base entries at `/help/{site}` and in the widget. If omitted, the
-    /// stored value stays.
+    /// Set to true to publish the public knowledge base entries at `/help/{site}` and in the widget.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub help_center: Option<bool>,
@@ -191,12 +190,11 @@ impl Appearance {
         self.help_center == Some(true)
     }
 
-    /// Keeps the help center of `stored` if this request omits it. A disabled help center is stored as an absent field,
-    /// so that older nodes can read the appearance.
+    /// The stored form. A disabled help center is an absent field, so that older nodes can read the appearance.
     /// # Errors
     /// The cluster's format `version` has no help center.
-    pub fn replacing(self, stored: &Appearance, version: u16) -> Result<Appearance, Problem> {
-        let help_center = self.help_center.or(stored.help_center).filter(|is_on| *is_on);
+    pub fn for_version(self, version: u16) -> Result<Appearance, Problem> {
+        let help_center = self.help_center.filter(|is_on| *is_on);
         if help_center.is_some() && !Feature::HelpCenter.is_in(version) {
             return Err(Problem::refused(format!("help_center: {UPGRADE_PENDING_TEXT}")));
         }
@@ -400,14 +398,13 @@ mod tests {
     }
 
     #[test]
-    fn help_center_needs_version_5_and_stays_if_omitted() {
-        let with = |help_center| Appearance { help_center, ..Appearance::default() };
-        let stored =
-            |request, before, version| with(request).replacing(&with(before), version).ok().map(|it| json!(it));
-        assert_eq!(stored(Some(true), None, 4), None);
-        assert_eq!(stored(Some(false), None, 4), Some(json!({})));
-        assert_eq!(stored(None, Some(true), 5), Some(json!({ "help_center": true })));
-        assert_eq!(stored(Some(false), Some(true), 5), Some(json!({})));
+    fn help_center_needs_version_5() {
+        let with = |is_on| Appearance { help_center: Some(is_on), ..Appearance::default() };
+        let stored = |is_on, version| with(is_on).for_version(version).ok().map(|it| json!(it));
+        assert_eq!(stored(true, 4), None);
+        assert_eq!(stored(false, 4), Some(json!({})));
+        assert_eq!(stored(true, 5), Some(json!({ "help_center": true })));
+        assert_eq!(stored(false, 5), Some(json!({})));
     }
 
     #[test]

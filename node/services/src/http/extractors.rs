@@ -5,41 +5,9 @@ use actix_web::http::header;
 use actix_web::web::{Json, JsonConfig, PathConfig, Payload, PayloadConfig, QueryConfig};
 use futures_util::StreamExt;
 use node_base::http::problem::{BODY_BYTES_MAX, Problem};
-use serde::{Deserialize, Deserializer};
-use serde_json::{Map, Value};
-use std::borrow::Cow;
-use std::marker::PhantomData;
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema, ToSchema};
 
 /// The result of a handler.
 pub type Answer<T> = Result<Json<T>, Problem>;
-
-/// The fields of a `T` as they were sent, for a handler that completes them before it parses them.
-#[derive(Debug)]
-pub struct Fields<T>(pub Map<String, Value>, pub PhantomData<T>);
-
-impl<'de, T> Deserialize<'de> for Fields<T> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Fields<T>, D::Error> {
-        Ok(Fields(Map::deserialize(deserializer)?, PhantomData))
-    }
-}
-
-impl<T: ToSchema> PartialSchema for Fields<T> {
-    fn schema() -> RefOr<Schema> {
-        T::schema()
-    }
-}
-
-impl<T: ToSchema> ToSchema for Fields<T> {
-    fn name() -> Cow<'static, str> {
-        T::name()
-    }
-
-    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
-        T::schemas(schemas);
-    }
-}
 
 /// The extractor settings for bodies, queries and paths, including the errors for malformed ones.
 pub fn limits() -> (JsonConfig, PayloadConfig, QueryConfig, PathConfig) {

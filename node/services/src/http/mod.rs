@@ -11,6 +11,7 @@ pub mod idempotency;
 pub mod json_errors;
 pub mod listener;
 pub mod openapi;
+pub mod patch;
 pub mod portable_openapi;
 pub mod query;
 pub mod redaction;

@@ -7,6 +7,7 @@ use crate::http::idempotency;
 use node_base::http::problem::{PROBLEM_JSON, Problem};
 use utoipa::ToSchema;
 use utoipa::openapi::KnownFormat::Binary;
+use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{HttpMethod, OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItemBuilder};
 use utoipa::openapi::request_body::RequestBodyBuilder;
@@ -90,8 +91,13 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
     let mut operation = OperationBuilder::new()
         .tag(tag)
         .operation_id(Some(route.words.replace([' ', '-'], "_")))
-        .summary(Some(route.about))
-        .description(Some(needs));
+        .summary(Some(route.about));
+    operation = if route.replaces_list {
+        let marker = ExtensionsBuilder::new().add("x-replaces-list", true).build();
+        operation.description(Some(format!("Replaces the whole list. {needs}"))).extensions(Some(marker))
+    } else {
+        operation.description(Some(needs))
+    };
     for name in route.path_parameters() {
         operation = operation.parameter(path_parameter(name));
     }

@@ -106,6 +106,8 @@ pub struct Route<A = Role> {
     pub has_file: bool,
     /// The handler reads its JSON body under a limit of its own, so no middleware may read it.
     pub has_large_body: bool,
+    /// The body is a whole list, which replaces the stored one. Every other update keeps what it omits.
+    pub replaces_list: bool,
     /// All refusals of a route that no guard protects. `None`: they follow from the rest of the description.
     refuses: Option<&'static [u16]>,
 }
@@ -137,6 +139,7 @@ impl<A> Route<A> {
             has_password: false,
             has_file: false,
             has_large_body: false,
+            replaces_list: false,
             refuses: None,
         }
     }
@@ -242,6 +245,11 @@ impl<A> Route<A> {
     /// Lists all error statuses of a route that is open to visitors or to anyone.
     pub fn refuses(mut self, statuses: &'static [u16]) -> Route<A> {
         self.refuses = Some(statuses);
+        self
+    }
+
+    pub fn replaces_list(mut self) -> Route<A> {
+        self.replaces_list = true;
         self
     }
 

@@ -17,7 +17,7 @@ mod wakeups;
 pub(crate) use delivery_log::DeliveryLog;
 pub use payload::WebhookPayload;
 pub use signature::{SECRET_BYTES, secret_text, sign};
-pub use subscription::{MISSED_KIND, OPENED_KIND, Subscription, is_subscribed, missed_cursor};
+pub use subscription::{MISSED_KIND, OPENED_KIND, Subscription, is_subscribed, missed_cursor, session_kinds};
 pub use test_delivery::{WebhookTest, send_test};
 
 use crate::plugins::{Plugin, Plugins};

@@ -48,7 +48,7 @@ pub struct Seat {
     /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
     #[serde(default)]
     pub channels: Vec<ChannelLimit>,
-    /// The IDs of the agent's teams, e.g. t2.
+    /// The agent's teams, by ID such as t2. A request can also use their names.
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 64)]
     pub teams: Vec<TeamId>,

@@ -33,8 +33,7 @@ pub struct SlaSettings {
     /// Different targets for some teams.
     #[schema(max_items = 100)]
     pub teams: Vec<TeamSla>,
-    /// Different targets for some channels, which replace those of the team and the site. If you omit this field, the
-    /// current ones stay. An empty list removes them.
+    /// Different targets for some channels, which replace those of the team and the site. An empty list removes them.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub channels: Option<Vec<ChannelSla>>,

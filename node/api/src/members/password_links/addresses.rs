@@ -201,7 +201,8 @@ pub struct AgentEmails {
 #[serde(deny_unknown_fields)]
 pub struct AgentEmailBody {
     /// The address, or null to remove it.
-    #[schema(max_length = 254, example = "ann@shop.example")]
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(required = true, max_length = 254, example = "ann@shop.example")]
     email: Option<String>,
 }
 
@@ -209,7 +210,8 @@ pub struct AgentEmailBody {
 #[serde(deny_unknown_fields)]
 pub struct OwnEmailBody {
     /// The address, or null to remove it.
-    #[schema(max_length = 254, example = "ann@shop.example")]
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(required = true, max_length = 254, example = "ann@shop.example")]
     email: Option<String>,
     /// Your current password.
     #[schema(max_length = 1024, format = "password", write_only)]

@@ -1,0 +1,141 @@
+//! The body of an update: a JSON merge patch (RFC 7396), except that an empty object clears the stored one.
+//! Invariant: a field that the body omits keeps its stored value, in nested objects too.
+
+use super::json_errors;
+use node_base::http::problem::Problem;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value, json};
+use std::borrow::Cow;
+use std::marker::PhantomData;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+/// The fields of a `T` that a request changes. Null resets a field, and a list replaces the stored list.
+#[derive(Debug)]
+pub struct Patch<T> {
+    fields: Map<String, Value>,
+    described_by: PhantomData<T>,
+}
+
+impl<T> Patch<T> {
+    /// Returns `stored` with the changes. Without a stored value, omitted fields get their defaults.
+    /// # Errors
+    /// 400: a field is unknown or has the wrong type, or the result lacks a required one.
+    pub fn apply<S: Serialize + DeserializeOwned>(&self, stored: Option<&S>) -> Result<S, Problem> {
+        // The merge drops nulls, which would hide a misspelled name.
+        for (name, _) in self.fields.iter().filter(|(_, value)| value.is_null()) {
+            let problem = json_errors::from_value::<S>(&json!({ name: null })).err();
+            problem.filter(|problem| problem.detail.contains("unknown field")).map_or(Ok(()), Err)?;
+        }
+        let mut merged = serde_json::to_value(stored).expect("settings are plain data");
+        merge(&mut merged, &self.fields);
+        json_errors::from_value(&merged)
+    }
+
+    pub fn get(&self, name: &str) -> Option<&Value> {
+        self.fields.get(name)
+    }
+
+    /// Removes a field that the handler applies itself, such as a secret.
+    pub fn take(&mut self, name: &str) -> Option<Value> {
+        self.fields.shift_remove(name)
+    }
+
+    /// Drops the fields that only responses have, so that a response can be sent back.
+    pub fn ignoring(mut self, read_only: &[&str]) -> Patch<T> {
+        self.fields.retain(|name, _| !read_only.contains(&name.as_str()));
+        self
+    }
+}
+
+fn merge(stored: &mut Value, changes: &Map<String, Value>) {
+    let mut fields = match stored.take() {
+        Value::Object(fields) => fields,
+        _ => Map::new(),
+    };
+    for (name, change) in changes {
+        match change {
+            Value::Null => drop(fields.shift_remove(name)),
+            Value::Object(nested) if !nested.is_empty() => merge(fields.entry(name).or_insert(Value::Null), nested),
+            value => drop(fields.insert(name.clone(), value.clone())),
+        }
+    }
+    *stored = Value::Object(fields);
+}
+
+impl<'de, T> Deserialize<'de> for Patch<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Patch<T>, D::Error> {
+        Ok(Patch { fields: Map::deserialize(deserializer)?, described_by: PhantomData })
+    }
+}
+
+impl<T: ToSchema> PartialSchema for Patch<T> {
+    fn schema() -> RefOr<Schema> {
+        let mut schema = T::schema();
+        if let RefOr::T(Schema::Object(object)) = &mut schema {
+            object.required.clear();
+        }
+        schema
+    }
+}
+
+impl<T: ToSchema> ToSchema for Patch<T> {
+    /// Responses use the schema of `T`, in which fields can be required.
+    fn name() -> Cow<'static, str> {
+        format!("{}Change", T::name().trim_end_matches("Body")).into()
+    }
+
+    fn schemas(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+        T::schemas(schemas);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use node_sockets::triggers::Rule;
+
+    fn stored() -> Value {
+        let when = json!({ "page": ["/cart", "/pay"], "page_s": 20, "attributes": { "plan": "pro", "tier": "1" } });
+        let rule = json!({ "text": "Hi", "enabled": false, "speaks_as": "Ada", "again": { "days": 3 }, "when": when });
+        json!(serde_json::from_value::<Rule>(rule).unwrap())
+    }
+
+    fn patched(stored: Option<Value>, patch: Value) -> Result<Value, String> {
+        let stored: Option<Rule> = stored.map(|rule| serde_json::from_value(rule).unwrap());
+        let patch: Patch<Rule> = serde_json::from_value(patch).unwrap();
+        patch.apply(stored.as_ref()).map(|rule| json!(rule)).map_err(|problem| problem.detail)
+    }
+
+    #[test]
+    fn a_patch_changes_only_what_it_names() {
+        assert_eq!(patched(Some(stored()), json!({})), Ok(stored()));
+        for (patch, pointer, value) in [
+            (json!({ "text": "Hello" }), "/text", json!("Hello")),
+            (json!({ "again": "visit" }), "/again", json!("visit")),
+            (json!({ "enabled": null }), "/enabled", json!(true)),
+            (json!({ "when": { "page_s": 5 } }), "/when/page_s", json!(5)),
+            (json!({ "when": { "page": ["/"] } }), "/when/page", json!(["/"])),
+            (json!({ "when": { "attributes": { "tier": null } } }), "/when/attributes", json!({ "plan": "pro" })),
+            (json!({ "when": { "attributes": {} } }), "/when/attributes", json!({})),
+        ] {
+            let mut expected = stored();
+            *expected.pointer_mut(pointer).unwrap() = value;
+            assert_eq!(patched(Some(stored()), patch), Ok(expected));
+        }
+    }
+
+    #[test]
+    fn unknown_and_missing_fields_are_refused() {
+        for (stored, patch, error) in [
+            (None, json!({ "priority": 1 }), "missing field `text`"),
+            (Some(stored()), json!({ "text": null }), "missing field `text`"),
+            (Some(stored()), json!({ "speaksas": null }), "unknown field `speaksas`"),
+            (Some(stored()), json!({ "when": { "page_s": "5" } }), "when.page_s: invalid type"),
+        ] {
+            let detail = patched(stored, patch).unwrap_err();
+            assert!(detail.contains(error), "{detail}");
+        }
+    }
+}
