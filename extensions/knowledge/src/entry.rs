@@ -405,7 +405,7 @@ mod tests {
     fn a_source_is_a_new_field() {
         let stored = Entry { source: Some(Origin::default()), on: false, ..Entry::default() };
         assert_eq!(stored.new_field().as_deref(), Some("source"));
-            }
+    }
 
     #[test]
     fn each_limit_has_its_own_message() {

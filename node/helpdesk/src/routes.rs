@@ -31,7 +31,7 @@ pub fn routes() -> Vec<Route<Access>> {
         customers::directory::links::routes(),
         customers::directory::person::routes(),
         routing::desk::routes(),
-                routing::rules::routes(),
+        routing::rules::routes(),
         routing::dry_run::routes(),
         routing::seat::routes(),
         routing::sla::routes(),

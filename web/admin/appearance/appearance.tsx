@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { replacing } from '../../api/patch.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { resolveUrl } from '../../protocol/api.ts'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
@@ -51,7 +52,7 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
   }
   const save = async () => {
     if (logo) await slowRequest(site, 'PUT', `${PATH}/logo`, logo.file)
-    await site.write('PUT', PATH, withoutEmptyTexts(settings), { etag })
+    await site.write('PUT', PATH, replacing(published, withoutEmptyTexts(settings)), { etag })
     discard()
   }
   const publish = async () => {

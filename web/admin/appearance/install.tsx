@@ -102,7 +102,7 @@ function Origins({ settings, etag }: { settings: AppearanceSettings; etag: strin
   useUnsavedWarning(text !== initial)
   const save = () => {
     const origins = text.split(/[\s,，]+/).filter(Boolean)
-    return act(() => site.write('PUT', PATH, { ...settings, origins }, { etag }))
+    return act(() => site.write('PUT', PATH, { origins }, { etag }))
   }
   return (
     <form

@@ -23,8 +23,7 @@ export function Automations() {
   const rules = useResource<Rules>('automations').value?.automations
   const [example, setExample] = useState<Rule | null>(null)
   const { act, problem } = useAction()
-  const turn = ({ name, ...settings }: Rule, on: boolean) =>
-    void act(() => site.write('PUT', pathOf({ name }), { ...settings, on }))
+  const turn = ({ name }: Rule, on: boolean) => void act(() => site.write('PUT', pathOf({ name }), { on }))
   const unused = rules ? examples(t).filter(({ name }) => rules.every(rule => rule.name !== name)) : []
   return (
     <>

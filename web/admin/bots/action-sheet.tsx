@@ -29,13 +29,21 @@ const draftOf = (action: HttpAction | null) => ({
   headers: (action?.header_names.length ? null : []) as Pairs | null,
 })
 
-const bodyOf = ({ method, url, body, notFound, results, headers }: ReturnType<typeof draftOf>) => ({
+const bodyOf = (
+  { method, url, body, notFound, results, headers }: ReturnType<typeof draftOf>,
+  stored: readonly string[],
+) => ({
   method,
   url: url.trim(),
   body: method === 'GET' ? '' : body.trim(),
   not_found: notFound,
   results: results.map(([name, pointer]) => ({ name: name.trim(), pointer: pointer.trim() })),
-  ...(headers && { headers: Object.fromEntries(headers.map(([name, value]) => [name.trim(), value.trim()])) }),
+  ...(headers && {
+    headers: Object.fromEntries([
+      ...stored.map(name => [name, null]),
+      ...headers.map(([name, value]) => [name.trim(), value.trim()]),
+    ]),
+  }),
 })
 
 interface Props {
@@ -57,7 +65,7 @@ export function ActionSheet({ action, taken, onClose }: Props) {
       isWide
       onClose={onClose}
       isChanged={draft !== initial}
-      save={() => site.write('PUT', actionPath(draft.name), bodyOf(draft))}
+      save={() => site.write('PUT', actionPath(draft.name), bodyOf(draft, stored))}
     >
       <p class="notice">{t('http_action.ownership')}</p>
       <div class="two-columns">

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { activeSwitches, EXPIRY_SWITCHES, type Expiry, withRetention } from './expiry.ts'
+import { activeSwitches, EXPIRY_SWITCHES, type Expiry, keepsPersonalData, withRetention } from './expiry.ts'
 
 const off: Expiry = {
   retention_days: 0,
@@ -26,4 +26,11 @@ test('changing an existing retention period turns nothing on', () => {
 test('only empty sessions expire without a retention period', () => {
   const on = { ...off, expire_inactive_customers: true, expire_empty_sessions: true }
   expect(activeSwitches(on)).toEqual(['expire_empty_sessions'])
+})
+
+test('a site whose period erases only messages is asked about the other data', () => {
+  expect(keepsPersonalData({ ...off, retention_days: 90 })).toBe(true)
+  expect(keepsPersonalData({ ...off, retention_days: 90, expire_form_answers: true })).toBe(false)
+  expect(keepsPersonalData(off)).toBe(false)
+  expect(keepsPersonalData({ retention_days: 90 })).toBe(false)
 })

@@ -17,8 +17,8 @@ export function availableSwitches(settings: Expiry): ExpirySwitch[] {
 }
 
 /**
- * The edits for a new retention period. Turning retention on preselects every switch, except those that the user has
- * set in this form. Turning it off again before saving clears them.
+ * The edits for a new retention period. Turning retention on previews what the node does: it turns on every switch
+ * that the user has not set in this form. Turning it off again before saving clears them.
  */
 export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
   const isTurnedOn = saved.retention_days === 0 && days > 0
@@ -31,4 +31,9 @@ export function activeSwitches(settings: Expiry): ExpirySwitch[] {
   return EXPIRY_SWITCHES.filter(
     name => settings[name] && (settings.retention_days > 0 || name === 'expire_empty_sessions'),
   )
+}
+
+/** Whether messages expire, but no other personal data does. Such a site is asked, because nothing is turned on for it. */
+export function keepsPersonalData(settings: Expiry): boolean {
+  return settings.retention_days > 0 && availableSwitches(settings).length > 0 && activeSwitches(settings).length === 0
 }

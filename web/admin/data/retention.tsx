@@ -6,7 +6,14 @@ import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { activeSwitches, availableSwitches, type Expiry, type ExpirySwitch, withRetention } from './expiry.ts'
+import {
+  activeSwitches,
+  availableSwitches,
+  type Expiry,
+  type ExpirySwitch,
+  keepsPersonalData,
+  withRetention,
+} from './expiry.ts'
 import { StorageUse } from './storage-use.tsx'
 
 type Settings = Expiry &
@@ -51,7 +58,8 @@ function Form({ settings }: { settings: Settings }) {
     const { retention_days, archive_after_days, archive_files_after_hours } = value
     return site.write('PUT', 'settings', {
       retention_days,
-      ...Object.fromEntries(switches.map(name => [name, value[name]])),
+      // The node applies the same preselection to the other switches.
+      ...Object.fromEntries([...chosen].map(name => [name, value[name]])),
       archive_after_days,
       archive_files_after_hours,
       file_mib_max: value.file_mib_max,
@@ -59,6 +67,10 @@ function Form({ settings }: { settings: Settings }) {
   }
   const draft = useDraft(settings, save)
   const { value, change } = draft
+  const choose = (names: readonly ExpirySwitch[], isOn: boolean) => {
+    setChosen(new Set([...chosen, ...names]))
+    change(Object.fromEntries(names.map(name => [name, isOn])))
+  }
   return (
     <SaveForm draft={draft}>
       <TextField
@@ -71,6 +83,14 @@ function Form({ settings }: { settings: Settings }) {
         value={String(value.retention_days)}
         onText={days => change(withRetention(settings, Number(days), chosen))}
       />
+      {keepsPersonalData(value) && (
+        <div class="notice">
+          <p>{t('retention.expiry_question')}</p>
+          <button type="button" class="btn small" onClick={() => choose(switches, true)}>
+            {t('retention.expiry_accept')}
+          </button>
+        </div>
+      )}
       {switches
         .filter(name => value.retention_days > 0 || name === 'expire_empty_sessions')
         .map(name => (
@@ -79,10 +99,7 @@ function Form({ settings }: { settings: Settings }) {
             label={t(`retention.${name}`)}
             hint={t(`retention.${name}_hint`)}
             isOn={value[name] === true}
-            onSwitch={isOn => {
-              setChosen(new Set([...chosen, name]))
-              change({ [name]: isOn })
-            }}
+            onSwitch={isOn => choose([name], isOn)}
           />
         ))}
       <TextField

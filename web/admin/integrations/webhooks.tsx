@@ -100,14 +100,14 @@ interface SheetProps {
 function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   const t = useWords()
   const site = useSite()
-  const [initial] = useState<Webhook>(() => hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true })
-  const [draft, setDraft] = useState(initial)
-  const change = (part: Partial<Webhook>) => setDraft({ ...draft, ...part })
+  // Only the edits are sent, so the node chooses the defaults of a new webhook.
+  const [edits, setEdits] = useState<Partial<Webhook> | null>(null)
+  const draft: Webhook = { ...(hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true }), ...edits }
+  const change = (part: Partial<Webhook>) => setEdits({ ...edits, ...part })
   const path = pathOf(draft.name.trim())
   const changes = ['webhooks', path]
   const save = async () => {
-    const { url, kinds, details, give_up_s, on } = draft
-    const body = { url: url.trim(), kinds, details, give_up_s, on }
+    const body = { ...edits, name: undefined, url: draft.url.trim() }
     const { secret } = await site.write<SiteResponse<'MadeWebhook'>>('PUT', path, body, { changes })
     // Waits until this sheet has closed.
     if (secret) setTimeout(() => onSecret(secret))
@@ -125,7 +125,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
     onSecret(secret)
   }
   return (
-    <Sheet title={hook?.name ?? t('webhook.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
+    <Sheet title={hook?.name ?? t('webhook.new')} isWide onClose={onClose} save={save} isChanged={edits !== null}>
       <div class="two-columns">
         <TextField
           label={t('common.name')}
@@ -162,6 +162,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         hint={t('webhook.events_hint')}
         options={[
           ...EVENT_KINDS.map(kind => [kind, kind] as const),
+          ['merged', 'merged'],
           ['opened', t('webhook.kind_opened')],
           ['missed', t('webhook.kind_missed')],
         ]}

@@ -55,7 +55,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   const isTaken = others.some(({ whose, name }) => whose === draft.whose && name === draft.name.trim())
   const save = () => {
     const { type, title } = draft
-    return site.write('PUT', pathOf(draft), { type, title, ...(type === 'choice' && { options: parseList(options) }) })
+    return site.write('PUT', pathOf(draft), { type, title, options: type === 'choice' ? parseList(options) : [] })
   }
   return (
     <Sheet

@@ -57,7 +57,7 @@ function Form({ settings }: { settings: Settings }) {
       site.write('PUT', 'sign-in', {
         require_second_factor: requiresSecondFactor,
         sso: hasSso ? { ...provider, create_agents_for: provider.create_agents_for?.trim() || null } : null,
-        ...(hasSso && trustsProvider && { trust_provider_second_factor: true }),
+        trust_provider_second_factor: hasSso && trustsProvider,
         ...(secret && { client_secret: secret }),
       }),
   )

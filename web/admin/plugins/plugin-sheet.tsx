@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { replacing } from '../../api/patch.ts'
 import { Alert } from '../../ui/alert.tsx'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
 import { isTaken, suggestName } from '../bots/bot.ts'
@@ -53,7 +54,13 @@ export function PluginSheet({ plugin, sample, others, onClose }: Props) {
       setUploaded(true)
       await site.refresh(['plugins'])
     }
-    return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
+    const body = bodyOf(draft, plugin?.secrets ?? [])
+    return site.write(
+      'PUT',
+      path,
+      { ...body, config: replacing(plugin?.config, body.config) },
+      { changes: ['plugins', path] },
+    )
   }
   return (
     <Sheet title={plugin?.name ?? t('plugins.new')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>

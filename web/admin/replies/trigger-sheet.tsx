@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { replacing } from '../../api/patch.ts'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
@@ -37,7 +38,7 @@ export function TriggerSheet({ trigger, example, others, onClose }: Props) {
     await site.write('PUT', `triggers/${encodeURIComponent(name)}`, {
       ...rule,
       again: draft.again,
-      when: parseConditions(when),
+      when: replacing(trigger?.when, parseConditions(when)),
     })
     if (trigger && trigger.name !== name) await site.write('DELETE', `triggers/${encodeURIComponent(trigger.name)}`)
   }

@@ -71,8 +71,8 @@ function TriggerRow({ trigger }: { trigger: Trigger }) {
   const t = useWords()
   const site = useSite()
   const { act, problem } = useAction()
-  const { name, spoken, answered, ...rule } = trigger
-  const toggle = () => act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
+  const { name, spoken, answered } = trigger
+  const toggle = () => act(() => site.write('PUT', pathOf(trigger), { enabled: !trigger.enabled }))
   return (
     <div class="item-summary">
       <RowSwitch label={name} isOn={trigger.enabled} onSwitch={() => void toggle()} />

@@ -1,5 +1,6 @@
 // An in-memory version of the site API routes that the admin pages use, for the states page and for tests.
 
+import { isObject } from '../../api/patch.ts'
 import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
 import { removeAt, replaceAt } from '../list.ts'
 import { evaluation, newBot, testResult } from './fake-bots.ts'
@@ -28,6 +29,16 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
   connectors: ['connectors', 'name'],
   'bot-actions': ['actions', 'name'],
   'knowledge-sources': ['sources', 'name'],
+}
+
+/** Applies an update like the node does. At the top level a null stays, because many responses have such fields. */
+function patched(stored: unknown, body: Row, isNested = false): Row {
+  const row: Row = isObject(stored) ? { ...stored } : {}
+  for (const [name, value] of Object.entries(body)) {
+    if (value === null && isNested) delete row[name]
+    else row[name] = isObject(value) && Object.keys(value).length > 0 ? patched(row[name], value, true) : value
+  }
+  return row
 }
 
 export class FakeApi {
@@ -90,7 +101,7 @@ export class FakeApi {
     if (collection === 'identity-keys') return this.#generateKey(method, name)
     const list = LISTS[collection]
     if (list && name) return this.#change(collection, list[0], list[1], method, name, body)
-    this.resources[path] = { ...this.resources[path], ...body }
+    this.resources[path] = patched(this.resources[path], body)
     return { status: 200, body: this.resources[path] }
   }
 
@@ -98,7 +109,7 @@ export class FakeApi {
     const resource = this.resources[path] ?? {}
     const rows = (resource[list] ?? []) as Row[]
     const index = rows.findIndex(row => row[key] === name)
-    const row = { ...rows[index], ...body, [key]: name }
+    const row = { ...patched(rows[index], body), [key]: name }
     const exists = index >= 0
     const changed = method === 'DELETE' ? removeAt(rows, index) : exists ? replaceAt(rows, index, row) : [...rows, row]
     this.resources[path] = { ...resource, [list]: changed }

@@ -21,7 +21,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
   const [secret, setSecret] = useState('')
   const isSigned = format !== 'wecom'
   const save = async () => {
-    const body = { format, url, ...(isSigned && secret ? { secret } : {}) }
+    const body = { format, url, secret: isSigned ? secret || undefined : '' }
     await client.request(`alerts/${encodeURIComponent(name)}`, { method: 'PUT', body })
     for (const set of [setName, setUrl, setSecret]) set('')
     await onSaved()

@@ -2,6 +2,7 @@
 // Most views come from the inbox API (inbox.ts), and the agent's own conversations come from the socket. The rows of
 // other sessions are loaded on demand (row-loader.ts).
 
+import { replacing } from '../../api/patch.ts'
 import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary } from '../../api/site-api.ts'
 import type { HitView, OnlineView } from '../../api/types.ts'
@@ -272,7 +273,9 @@ export class Lists extends Observable<ListState> {
 
   /** Returns false if the server rejects the view. */
   saveView(name: string, filters: Filters, mine: boolean): Promise<boolean> {
-    return this.#changeView('PUT', encodeURIComponent(name), { filters, mine })
+    const isSame = (view: SavedView) => view.mine === mine && view.name.toLowerCase() === name.trim().toLowerCase()
+    const stored = this.#state.saved.find(isSame)?.filters
+    return this.#changeView('PUT', encodeURIComponent(name), { filters: replacing(stored, filters), mine })
   }
 
   removeView({ name, mine }: SavedView): Promise<boolean> {

@@ -23,7 +23,7 @@ export const adminSystemsEn = {
   'webhook.url': 'Endpoint URL',
   'webhook.url_hint': 'Events are sent to this URL as JSON POST requests. It must be publicly accessible.',
   'webhook.events': 'Events',
-  'webhook.events_hint': 'Leave all unselected to receive every event except opened, missed and question.',
+  'webhook.events_hint': 'Leave all unselected to receive every event except note, opened, missed and question.',
   'webhook.kind_opened': 'opened (a conversation began)',
   'webhook.kind_missed': 'missed (a reply is unread after 10 seconds)',
   'webhook.details': 'Include the customer and the ticket',
@@ -137,6 +137,9 @@ export const adminSystemsEn = {
   'retention.expire_empty_sessions': 'Delete visitors without messages',
   'retention.expire_empty_sessions_hint':
     'Anonymous visitors without any messages are deleted 30 days after their last visit.',
+  'retention.expiry_question':
+    'Old messages are erased, but email subjects, form answers and contact details are kept. Do you want to erase them too?',
+  'retention.expiry_accept': 'Erase them too',
   'retention.expiry_confirm': 'Erase more data automatically?',
   'retention.expiry_warning': 'These settings erase data permanently, starting in 24 hours: {list}',
   'retention.archive_after': 'Archive conversations after (days)',

@@ -198,9 +198,12 @@ mod tests {
     fn openapi_lists_all_scopes_and_event_kinds() {
         let document = crate::document();
         let scopes: Vec<&str> = node_services::auth::access::SCOPES.iter().map(|(_, name)| *name).collect();
-        let kinds = [&proto::client::EVENT_KINDS[..], &["merged", node_bots::QUESTION_KIND, "opened", "missed"]].concat();
+        let kinds =
+            [&proto::client::EVENT_KINDS[..], &["merged", node_bots::QUESTION_KIND, "opened", "missed"]].concat();
         let schemas = &document["components"]["schemas"];
-        for (list, all) in [(&schemas["NewKey"]["properties"]["scopes"], scopes), (&schemas["WebhookChange_kinds"], kinds)] {
+        for (list, all) in
+            [(&schemas["NewKey"]["properties"]["scopes"], scopes), (&schemas["WebhookChange_kinds"], kinds)]
+        {
             assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");
             assert_eq!((list["type"].as_str(), list["maxItems"].as_u64()), (Some("array"), Some(all.len() as u64)));
         }

@@ -8,7 +8,7 @@ use cluster::meta::{MODULE_CHUNK_BYTES, PluginRow, is_valid_name};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use node_bots::Bots;
-use node_helpdesk::bots::{NamePath, batch_work, change_connector,  read_file};
+use node_helpdesk::bots::{NamePath, batch_work, change_connector, read_file};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -212,7 +212,8 @@ async fn set(
         None | Some(Value::Null | Value::Array(_)) => BTreeMap::new(),
         Some(changes) => json_errors::from_value(&changes)?,
     };
-    let settings = patch.ignoring(&["name", "module"]).apply(Some(&old.settings))?.validated().map_err(Problem::refused)?;
+    let settings =
+        patch.ignoring(&["name", "module"]).apply(Some(&old.settings))?.validated().map_err(Problem::refused)?;
     let mut secrets = old.secrets.clone();
     secrets.retain(|name, _| !changes.contains_key(name));
     if !secrets.is_empty() && settings.hosts.iter().any(|host| !old.settings.hosts.contains(host)) {

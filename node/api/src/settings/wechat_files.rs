@@ -35,8 +35,9 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
             "wechat-files set",
             "Replace the WeChat verification files",
             set,
-)
-.audited().replaces_list(),
+        )
+        .audited()
+        .replaces_list(),
     ]
 }
 

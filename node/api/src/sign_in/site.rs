@@ -102,7 +102,11 @@ fn changed(policy: Policy, patch: &Patch<SignInSettingsBody>) -> Result<(Policy,
     Ok((Policy { require_second_factor, sso, trust_provider_second_factor }, client_secret))
 }
 
-pub async fn set(app: Data<App>, Tenant(site): Tenant, patch: Json<Patch<SignInSettingsBody>>) -> Answer<SignInSettings> {
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    patch: Json<Patch<SignInSettingsBody>>,
+) -> Answer<SignInSettings> {
     catch_up(&app).await;
     let before = sign_in_store::policy(&app, site)?;
     let (policy, _) = changed(before.clone(), &patch)?;

@@ -66,7 +66,8 @@ fn headers_schema() -> utoipa::openapi::Object {
     use utoipa::openapi::{KnownFormat, ObjectBuilder, SchemaFormat, Type};
     let value =
         ObjectBuilder::new().schema_type(Type::String).format(Some(SchemaFormat::KnownFormat(KnownFormat::Password)));
-    let about = "Up to 8 secret headers, by name. Omitted ones stay. Null deletes one, and an empty object deletes all.";
+    let about =
+        "Up to 8 secret headers, by name. Omitted ones stay. Null deletes one, and an empty object deletes all.";
     ObjectBuilder::new().description(Some(about)).additional_properties(Some(value)).build()
 }
 
@@ -149,8 +150,9 @@ async fn set(
     catch_up(&app).await;
     let existing = bots.action(site, checked_name(&path.name)?);
     let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });
-    let changes: Option<BTreeMap<String, Option<String>>> = serde_json::from_value(patch.take("headers").unwrap_or_default())
-.map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
+    let changes: Option<BTreeMap<String, Option<String>>> =
+        serde_json::from_value(patch.take("headers").unwrap_or_default())
+            .map_err(|_| Problem::bad_request("headers must be an object of strings"))?;
     let settings: HttpAction = patch.ignoring(&["name", "header_names"]).apply(Some(&old.settings))?;
     settings.validate().map_err(Problem::refused)?;
     let sample = settings.request(&|_| Some("x".to_owned())).map_err(Problem::refused)?;

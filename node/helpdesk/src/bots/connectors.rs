@@ -1,7 +1,7 @@
 //! The routes for LLM connectors.
 //! Invariant: an API key is never returned, and is sent only to the host that it was entered for.
 
-use super::{NamePath, change_connector, current_base,  run};
+use super::{NamePath, change_connector, current_base, run};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};

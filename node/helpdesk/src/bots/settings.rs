@@ -1,7 +1,7 @@
 //! The routes that create, test and remove bots, and upload their model files.
 //! Invariant: settings that nodes could not use are never stored.
 
-use super::{NamePath, actions, batch_work, change_connector, current_base,  read_file, run};
+use super::{NamePath, actions, batch_work, change_connector, current_base, read_file, run};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};

@@ -1,7 +1,7 @@
 //! The routes for the websites and documents that the knowledge base follows.
 
 use super::entries::EntryView;
-use super::{NamePath, change_connector, current_base,  run};
+use super::{NamePath, change_connector, current_base, run};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};

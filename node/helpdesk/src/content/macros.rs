@@ -34,7 +34,9 @@ pub fn routes() -> Vec<Route<Access>> {
     let shared = Access::new(AgentRole::Supervisor, Scope::WriteDesk);
     vec![
         Route::get("/v1/macros", read, "macros list", "List macros", list),
-        Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", set).audited().replaces_list(),
+        Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", set)
+            .audited()
+            .replaces_list(),
         Route::delete("/v1/macros/{name}", shared, "macros remove", "Remove a macro", remove).audited(),
         Route::post(
             "/v1/conversations/{session}/macros/{name}",

@@ -126,7 +126,8 @@ async fn set(
     let mine = patch.get("mine").is_some_and(|mine| *mine == true);
     let name = name_for(&caller, &path.name, mine)?;
     let change = async |stored: Option<StoredView>| -> Result<StoredView, Problem> {
-        let ViewBody { filters, .. } = patch.apply(stored.map(|view| ViewBody { filters: view.filters, mine }).as_ref())?;
+        let ViewBody { filters, .. } =
+            patch.apply(stored.map(|view| ViewBody { filters: view.filters, mine }).as_ref())?;
         // Reject filters that a search would reject.
         let checked = filters.to_request(&app, caller.site).await;
         checked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;

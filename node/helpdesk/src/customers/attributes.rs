@@ -11,8 +11,8 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
-use node_services::http::redaction::{conversation_for, is_placeholder};
 use node_services::http::patch::Patch;
+use node_services::http::redaction::{conversation_for, is_placeholder};
 use node_services::http::route::Route;
 use node_services::resources;
 use node_sockets::calls::sessions::{Conversation, SessionPath};
@@ -243,7 +243,8 @@ async fn set(
         let attribute = patch.apply(stored.as_ref())?;
         attribute.validation_error().map_or(Ok(attribute), |error| Err(Problem::refused(error)))
     };
-    let (stored, attribute) = resources::update(&app, site, ItemKind::Attribute, &item_name(whose, &name), change).await?;
+    let (stored, attribute) =
+        resources::update(&app, site, ItemKind::Attribute, &item_name(whose, &name), change).await?;
     let name = stored.split_once('/').map_or(name, |(_, name)| name.to_owned());
     Ok(Json(AttributeView { whose, name, attribute }))
 }
