@@ -490,9 +490,10 @@ docs: setup-build ## build the API documentation of the crates and check the lin
 deb dist dist-test docker-test: COMPILE_ROCKSDB := yes
 
 .PHONY: test-packages
-test-packages: ## render and check the Helm chart, and check the systemd unit
+test-packages: ## render and check the Helm chart, and check the containers' start script and the systemd unit
 	@scripts/setup.sh packages
 	@'$(EVERDESK_CACHE)/tools/venv/bin/python' docker/helm/test.py
+	@bash docker/start-test.sh
 	@bash docker/systemd/test.sh
 
 .PHONY: docker-test

@@ -14,7 +14,7 @@ done
 mkdir -p "$root/bin" "$root/etc" "$root/tmp"
 cp /bin/busybox "$root/bin/busybox"
 # `kubectl cp` needs tar.
-for tool in sh cat head ln ls mkdir mv ps rm sleep tar tr wget; do ln -s busybox "$root/bin/$tool"; done
+for tool in sh cat grep head httpd ln ls mkdir mv ps rm sleep tar timeout tr wget; do ln -s busybox "$root/bin/$tool"; done
 echo 'everdesk:x:10001:10001::/data:/bin/sh' >"$root/etc/passwd"
 echo 'everdesk:x:10001:' >"$root/etc/group"
 # Root certificates, to verify webhook endpoints and S3-compatible stores.

@@ -5,13 +5,12 @@
 #   EVERDESK_ADVERTISE_HOST    this node's host name in that list
 #   EVERDESK_ADMIN_TOKEN_FILE  file with the admin token that all nodes share; generated if it is missing and the path is writable
 #   EVERDESK_FOUND             `never`: only join a cluster, never create one (default: first)
-#   EVERDESK_FOUND_AFTER_S     seconds that the first node looks for a cluster before it creates one (default: 10)
 #   EVERDESK_RESTORE_FROM      backup location: the first node restores the cluster from it instead of creating an empty one
 #   EVERDESK_RESTORE_ARGS      further arguments of `everdesk backup restore`, separated by spaces
 #
 # A node whose data directory belongs to a cluster starts immediately. A new node uses the admin token to request a join token
-# from the others, and joins the one that responds. The first node also tries this before it creates a cluster, so that it rejoins
-# after losing its disk. Set EVERDESK_FOUND=never once the cluster exists, to rule out a second cluster.
+# from the others, and joins the one that responds. The first node does the same, and creates a cluster only when every
+# other node confirms that it has no data either. A node that is unreachable may have the cluster, so it is waited for.
 set -euf
 
 if [ $# -gt 0 ]; then exec everdesk "$@"; fi
@@ -40,7 +39,14 @@ set_founder_token() {
   done
 }
 
+# Only the node that creates the cluster stores the shared token. Any other generates a credential that is valid only on itself.
+forget_shared_token() {
+  unset EVERDESK_ADMIN_TOKEN_FILE
+  if grep -qsFf "$token_file" "$data/admin.json"; then rm "$data/admin.json"; fi
+}
+
 start_member() {
+  if [ "$me" != "$first" ]; then forget_shared_token; fi
   if is_restoring; then set_founder_token & fi
   exec everdesk start
 }
@@ -51,17 +57,37 @@ restore() {
   everdesk backup restore "$EVERDESK_RESTORE_FROM" --data-dir "$data" ${EVERDESK_RESTORE_ARGS:-}
 }
 
-# Sets `token` and `mate` when another node returns a join token. Otherwise, `errors` has a line for each node.
+# A new node shows that it has no data by serving this script on the admin port, until it starts.
+announce_new() {
+  httpd -f -p "$EVERDESK_ADMIN_LISTEN" -h "${0%/*}" &
+  announcer=$!
+}
+
+stop_announcing() {
+  kill "$announcer" 2>/dev/null || true
+  wait "$announcer" 2>/dev/null || true
+}
+
+is_new() { timeout 3 wget -q -Y off -O /dev/null "http://$1:$admin_port/${0##*/}" 2>/dev/null; }
+
+# Sets `token` and `mate` when another node returns a join token. Otherwise, `errors` has a line for each node, and
+# `are_all_new` is `yes` if none of them has data.
 ask_others() {
   errors=
+  are_all_new=yes
   for mate in $EVERDESK_NODES; do
     [ "$mate" != "$me" ] || continue
+    if is_new "$mate"; then
+      errors="$errors
+  $mate: it has no data either"
+      continue
+    fi
+    are_all_new=no
     # The file is read each time, because Kubernetes updates it when its Secret changes.
     if token=$(EVERDESK_API_TOKEN=$(cat "$token_file") everdesk token create --admin "http://$mate:$admin_port" 2>&1); then
       return 0
     fi
     case $token in *"valid bearer token"*)
-      cluster_exists=yes
       token="it rejects the token in $token_file: make it the founder token with \`everdesk admin credentials renew founder-token --secret-stdin\`. If it was rotated, put a new token in the file first"
       ;;
     esac
@@ -71,10 +97,7 @@ ask_others() {
   return 1
 }
 
-may_create_cluster() {
-  [ "$me" = "$first" ] && [ "${EVERDESK_FOUND:-first}" != never ] && [ "$cluster_exists" = no ] \
-    && [ "$waited_s" -ge "${EVERDESK_FOUND_AFTER_S:-10}" ]
-}
+may_create_cluster() { [ "$me" = "$first" ] && [ "${EVERDESK_FOUND:-first}" != never ] && [ "$are_all_new" = yes ]; }
 
 # An interrupted restore leaves the file `unfinished`, and starts over.
 if [ -e "$data/identity" ] && [ ! -e "$data/unfinished" ]; then start_member; fi
@@ -90,18 +113,20 @@ if [ ! -s "$token_file" ]; then
 fi
 [ -s "$token_file" ] || { say "$token_file is missing or empty: put the admin token in it"; exit 1; }
 
-cluster_exists=no
+if [ "$me" != "$first" ]; then announce_new; fi
 waited_s=0
 until ask_others; do
   if may_create_cluster; then
     if is_restoring; then restore; else say "no cluster found on $EVERDESK_NODES: creating a new one"; fi
     start_member
   fi
-  [ $((waited_s % 30)) -ne 0 ] || say "waiting for a join token from another node:$errors"
+  [ $((waited_s % 30)) -ne 0 ] || say "waiting until a node returns a join token, or all nodes confirm that they have no data:$errors"
   sleep 1
   waited_s=$((waited_s + 1))
 done
 say "joining the cluster through $mate"
+if [ "$me" != "$first" ]; then stop_announcing; fi
+forget_shared_token
 # Passed in the environment, because any process on the machine can read arguments.
 export EVERDESK_JOIN="$mate:$peer_port" EVERDESK_TOKEN="$token"
 exec everdesk start

@@ -5,7 +5,7 @@
 #   setup.sh build   what `make run` needs: system packages and the pinned toolchain
 #   setup.sh tools   that, and what `make verify` and `make test` need: cargo-nextest, cargo-deny, linters, Node with the
 #                    packages of web/, and a browser
-#   setup.sh packages   what `make test-packages` needs, all from PyPI: Helm as a library, and Kubernetes' schemas
+#   setup.sh packages   what `make test-packages` needs: BusyBox, and from PyPI, Helm as a library and Kubernetes' schemas
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -27,6 +27,10 @@ fail() { say "$*"; exit 1; }
 
 # Prints each package and why it is needed. None is needed in production: the binary needs only libc and libstdc++.
 system_packages() {
+  if [ "$want" = packages ]; then
+    command -v busybox >/dev/null || echo "busybox runs the containers' start script"
+    return 0
+  fi
   cat <<'LIST'
 g++ compiles and links RocksDB, which is C++
 clang lets bindgen find the system headers
@@ -181,6 +185,7 @@ renew_sources() {
 case $want in
   build | tools) ;;
   packages)
+    install_system_packages
     install_python_packages
     exit 0
     ;;

@@ -300,6 +300,7 @@ def test_values_of_an_older_chart_render_the_same_pods() -> None:
     # After `helm upgrade --reuse-values`, the newer values are missing.
     missing = dict.fromkeys(["s3", "encryption", "backup", "restore", "extraVolumes", "extraVolumeMounts"])
     assert pod(render(**missing)) == pod(render())
+    assert pod(render(founding={"afterSeconds": 20})) == pod(render())
     backup = {"location": "s3://desk/backups"}
     assert of_kind(render(backup={**backup, "every": None, "keep": None}), "Job") == of_kind(render(backup=backup), "Job")
     assert env(render(restore={"from": "/backups/desk", "id": None, "copy": None, "extraArgs": None}))["EVERDESK_RESTORE_ARGS"] == "--copy"

@@ -83,8 +83,6 @@ class Scenario:
         release.everdesk("site", "add", SITE)
         self.visitors = Visitors(SITE)
         self.visitors.start()
-        self.guide.follow("Install", 7)
-        self.apply()
 
     def upgrade(self) -> None:
         image = self.check_out(CHECKOUT, self.binary)

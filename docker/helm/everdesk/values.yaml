@@ -11,11 +11,9 @@ imagePullSecrets: []
 shards: 6
 
 founding:
-  # first: pod 0 creates the cluster if its volume is empty and no other pod belongs to a cluster.
-  # never: pods only join. Set this after the first installation, so that pod 0 cannot create a second cluster if it loses its volume.
+  # first: pod 0 creates the cluster if its volume is empty, and pods 1 and 2 confirm that theirs are empty too.
+  # never: pods only join.
   mode: first
-  # Seconds that pod 0 looks for an existing cluster before it creates one.
-  afterSeconds: 20
 
 adminToken:
   # Name of a Secret whose key `token` has 32 to 256 characters. If empty, the chart generates a token and keeps it.

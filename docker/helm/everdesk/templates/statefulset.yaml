@@ -92,8 +92,6 @@ spec:
               value: http://127.0.0.1:9080
             - name: EVERDESK_FOUND
               value: {{ .Values.founding.mode }}
-            - name: EVERDESK_FOUND_AFTER_S
-              value: {{ .Values.founding.afterSeconds | quote }}
             - name: EVERDESK_SHARDS
               value: {{ .Values.shards | quote }}
             # Kubernetes 1.35 and later copy the machine's zone to the pod. In earlier versions, it is empty.
