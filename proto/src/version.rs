@@ -270,6 +270,8 @@ features! {
     LlmMask = 7,
     /// Agents always keep their tickets, and an agent without a capacity gets the default one.
     DeskDefaults = 7,
+    /// Reports keep each duration instead of a coarse histogram.
+    ExactDurations = 7,
 }
 
 /// The versions that a build supports, both ends included.

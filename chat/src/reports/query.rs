@@ -15,6 +15,9 @@ use proto::ids::{AgentId, SessionId};
 use proto::peer::report::{Metrics, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
 use std::collections::BTreeMap;
 
+/// A page counts a rollup once for each of this many bytes, because the durations of a busy hour make it large.
+const ROLLUP_BYTES: usize = 512;
+
 /// Sums by period and id.
 type Sums = BTreeMap<(u32, u128), (String, Metrics)>;
 
@@ -136,7 +139,7 @@ impl ReportReader<'_> {
         for (_, id, clock) in breaches.transpose()?.unwrap_or_default() {
             let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
             if (request.from..end).contains(&at) {
-                sum(at, id, "", &|metrics| rollup::add(metrics, Tally::SlaBreached(clock.target)));
+                sum(at, id, "", &|metrics| rollup::add(metrics, Tally::SlaBreached(clock.target), self.version));
             }
         }
         let sums = sums.into_iter().map(|((stretch, id), (label, metrics))| ReportSum { stretch, id, label, metrics });
@@ -166,7 +169,8 @@ impl ReportReader<'_> {
                 next = Some(hour);
                 return false;
             }
-            (scanned, last) = (scanned + 1, hour);
+            scanned += value.len().div_ceil(ROLLUP_BYTES);
+            last = hour;
             let key = RollupKey { hour, id, ..first };
             if only.is_none_or(|only| only == id) && !self.rollups.contains_key(&key) {
                 match rollup::decode(value) {

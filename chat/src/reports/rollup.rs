@@ -14,6 +14,7 @@ use proto::client::SlaTarget;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
 use proto::model::desk::Channel;
+use proto::peer::durations::DurationStats;
 use proto::peer::report::{HOUR_MS, Metrics, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
 use proto::version::Feature;
 use std::collections::BTreeSet;
@@ -46,7 +47,7 @@ impl MemorySize for QuarterHoursRow {
         let histogram = |metrics: &Metrics| {
             let times =
                 [&metrics.first_response, &metrics.response, &metrics.resolution, &metrics.wait, &metrics.abandonment];
-            times.iter().map(|times| 16 * times.histogram.len()).sum::<usize>()
+            times.iter().map(|times| times.heap_bytes()).sum::<usize>()
         };
         let later: usize = self.later.iter().map(|(_, metrics)| size_of::<(u8, Metrics)>() + histogram(metrics)).sum();
         size_of::<QuarterHoursRow>() + self.row.label.len() + histogram(&self.row.metrics) + later
@@ -131,7 +132,8 @@ pub(crate) enum Tally {
 pub(crate) const HELPED: Tally = Tally::Score(5, 1);
 pub(crate) const NOT_HELPED: Tally = Tally::Score(1, 1);
 
-pub(super) fn add(to: &mut Metrics, tally: Tally) {
+pub(super) fn add(to: &mut Metrics, tally: Tally, version: u16) {
+    let add_time = if Feature::ExactDurations.is_in(version) { DurationStats::add } else { DurationStats::add_coarse };
     match tally {
         Tally::Opened => to.opened += 1,
         Tally::Reopened => to.reopened += 1,
@@ -139,7 +141,7 @@ pub(super) fn add(to: &mut Metrics, tally: Tally) {
         Tally::Unanswered => to.unanswered += 1,
         Tally::Abandoned(ms) => {
             to.abandoned += 1;
-            to.abandonment.add(ms);
+            add_time(&mut to.abandonment, ms);
         }
         Tally::Assigned => to.assigned += 1,
         Tally::Transferred => to.transferred += 1,
@@ -153,10 +155,10 @@ pub(super) fn add(to: &mut Metrics, tally: Tally) {
                 *known += by;
             }
         }
-        Tally::FirstResponse(ms) => to.first_response.add(ms),
-        Tally::Response(ms) => to.response.add(ms),
-        Tally::Resolution(ms) => to.resolution.add(ms),
-        Tally::Wait(ms) => to.wait.add(ms),
+        Tally::FirstResponse(ms) => add_time(&mut to.first_response, ms),
+        Tally::Response(ms) => add_time(&mut to.response, ms),
+        Tally::Resolution(ms) => add_time(&mut to.resolution, ms),
+        Tally::Wait(ms) => add_time(&mut to.wait, ms),
         Tally::Responses(DurationsRow { count, sum_ms, max_ms }) => to.response.add_sum(count, sum_ms, max_ms),
         Tally::Waits(DurationsRow { count, sum_ms, max_ms }) => to.wait.add_sum(count, sum_ms, max_ms),
         Tally::SlaMet(target) => *to.sla_mut(target).0 += 1,
@@ -309,9 +311,10 @@ impl Work {
 impl Shard {
     /// Adds everything that the command counted to the rollups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        let version = self.work.version;
         while let Some((key, session, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };
-            self.change_rollup(rows, key, |row| add(row.quarter(quarter), tally))?;
+            self.change_rollup(rows, key, |row| add(row.quarter(quarter), tally, version))?;
             let scope = Scope { session, ..Scope::of(key.site, None, None) };
             self.record_drilldown(rows, (scope, self.work.clock_ms), key, (tally, false))?;
         }
@@ -330,10 +333,10 @@ impl Shard {
                 Some(at) => Some(self.label_key(rows, scope.site, hour, &tallies.labels[at])?),
                 None => None,
             };
-            for key in scope.keys(hour, self.work.version).chain(label_rollup) {
+            for key in scope.keys(hour, version).chain(label_rollup) {
                 self.change_rollup(rows, key, |row| {
                     let metrics = row.quarter(quarter);
-                    run.iter().for_each(|(_, tally)| add(metrics, *tally));
+                    run.iter().for_each(|(_, tally)| add(metrics, *tally, version));
                 })?;
                 for (_, tally) in run {
                     self.record_drilldown(rows, (scope, self.work.clock_ms), key, (*tally, false))?;
@@ -349,7 +352,7 @@ impl Shard {
     fn roll_up_dated(&mut self, rows: &dyn Rows, dated: DatedTally) -> Result<(), ApplyError> {
         let DatedTally { scope, at_ms, tally, is_subtracted } = dated;
         let (hour, mut metrics) = (hour_of(at_ms), Metrics::default());
-        add(&mut metrics, tally);
+        add(&mut metrics, tally, self.work.version);
         let label = scope.label.map(|at| self.work.tallies.labels[at].clone());
         let label_rollup = label.map(|label| self.label_key(rows, scope.site, hour, &label)).transpose()?;
         // An undo must not subtract from a label that was added after the close. `Closed` is subtracted last.

@@ -22,7 +22,7 @@ use proto::peer::search::Standing;
 pub(super) fn rollup_row() -> RollupRow {
     let mut metrics = Metrics { opened: 3, scores: [0, 0, -1, 0, 300], online_ms: 3_600_000, ..Metrics::default() };
     (metrics.concurrent_max, metrics.from_system) = (4, 2);
-    [250, 90_000, 90_001].into_iter().for_each(|ms| metrics.wait.add(ms));
+    [250, 90_000, 90_001].into_iter().for_each(|ms| metrics.wait.add_coarse(ms));
     RollupRow { metrics, label: "refund".into(), labels: 2 }
 }
 

@@ -10,7 +10,8 @@ use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::desk::{SeatState, TeamRules};
-use proto::peer::report::{DurationStats, HOUR_MS, Metrics, ReportKind, ReportRequest, ReportSum, hour_of};
+use proto::peer::durations::DurationStats;
+use proto::peer::report::{HOUR_MS, Metrics, ReportKind, ReportRequest, ReportSum, hour_of};
 
 const VISITOR: Party = Party::Visitor;
 const ANN: u64 = 4;
@@ -163,7 +164,34 @@ fn scripted_morning_yields_exact_statistics() {
         assert_eq!((label.closed, label.abandoned, label.from_visitors, label.from_agents), (1, 0, 3, 3));
         assert_eq!((minutes(&label.first_response), minutes(&label.resolution)), ((1, 8, 8), (1, 40, 40)));
         assert_eq!((minutes(&label.wait), minutes(&label.response)), ((1, 5, 5), (2, 18, 10)));
-        assert_eq!((label.scores, label.response.percentile_ms(50)), ([0, 0, 0, 0, 1], None));
+        assert_eq!((label.scores, label.response.median_ms()), ([0, 0, 0, 0, 1], None));
+    }
+}
+
+#[test]
+fn percentiles_are_exact_from_version_7() {
+    for version in [6, 7] {
+        let mut world = World::single_shard();
+        for command in [Command::SetShardVersion { version }, login(ANN), presence(ANN, true)] {
+            world.at(1_000, command);
+        }
+        for (id, seconds) in (1..).zip([5, 10, 15, 20, 25, 35, 40, 50, 70, 90]) {
+            let asked_ms = id as u64 * 10 * MINUTE_MS;
+            let answered_ms = asked_ms + seconds * 1_000;
+            world.at(asked_ms, open(id));
+            world.at(asked_ms, say(id, VISITOR, 1, "hello"));
+            world.at(answered_ms, say(id, agent(ANN), 1, "good day"));
+            world.at(answered_ms + 20_000, act(id, agent(ANN), "1", label("parcel", true)));
+            world.at(answered_ms + 20_000, close(id, agent(ANN)));
+            world.checkpoint_and_evict();
+        }
+        let groups = [(ReportKind::Site, 0), (ReportKind::Team, 0), (ReportKind::Agent, ANN), (ReportKind::Channel, 0)];
+        let groups = groups.map(|(kind, id)| all(&world, kind, id));
+        for Metrics { first_response, resolution, .. } in groups.into_iter().chain([label_metrics(&world, "parcel")]) {
+            let figures = [first_response.median_ms(), first_response.percentile_ms(90), resolution.median_ms()];
+            assert_eq!(figures == [30_000, 70_000, 50_000].map(Some), version == 7, "{figures:?}");
+            assert_eq!([first_response.is_approximate(), resolution.is_approximate()], [version == 6; 2]);
+        }
     }
 }
 

@@ -146,7 +146,7 @@ impl Conversation {
                 (self.assignee, self.last, self.is_served, self.snoozed) = (Some(*agent), Some(*agent), true, None);
                 model.add(now, Some(*agent), |metrics| {
                     metrics.assigned += 1;
-                    waited.into_iter().for_each(|ms| metrics.wait.add(ms));
+                    waited.into_iter().for_each(|ms| metrics.wait.add_coarse(ms));
                 });
                 waited.into_iter().for_each(|ms| self.for_labels.wait.add_sum(1, ms, ms));
             }
@@ -194,11 +194,11 @@ impl Conversation {
                     (first_response_ms.map(|since| now - since), response_ms.map(|since| now - since));
                 model.add(now, self.assignee, |metrics| {
                     metrics.from_agents += 1;
-                    first_response_ms.into_iter().for_each(|ms| metrics.first_response.add(ms));
-                    response_ms.into_iter().for_each(|ms| metrics.response.add(ms));
+                    first_response_ms.into_iter().for_each(|ms| metrics.first_response.add_coarse(ms));
+                    response_ms.into_iter().for_each(|ms| metrics.response.add_coarse(ms));
                 });
                 self.for_labels.from_agents += 1;
-                first_response_ms.into_iter().for_each(|ms| self.for_labels.first_response.add(ms));
+                first_response_ms.into_iter().for_each(|ms| self.for_labels.first_response.add_coarse(ms));
                 response_ms.into_iter().for_each(|ms| self.for_labels.response.add_sum(1, ms, ms));
             }
         }
@@ -213,9 +213,9 @@ impl Conversation {
             metrics.unanswered += u64::from(is_unanswered);
             if is_abandoned {
                 metrics.abandoned += 1;
-                metrics.abandonment.add(lasted);
+                metrics.abandonment.add_coarse(lasted);
             } else {
-                metrics.resolution.add(lasted);
+                metrics.resolution.add_coarse(lasted);
             }
         };
         model.add(now, assignee, add);

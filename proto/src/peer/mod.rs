@@ -3,6 +3,7 @@
 
 pub mod backup;
 pub mod drilldown;
+pub mod durations;
 pub mod feed;
 pub(crate) mod hello;
 pub(crate) mod push;

@@ -3,6 +3,7 @@
 
 use crate::client::SlaTarget;
 use crate::ids::SiteId;
+use crate::peer::durations::{COUNT_MAX, DurationStats};
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -21,120 +22,6 @@ pub fn hour_of(ms: u64) -> u32 {
 /// When that hour begins, in milliseconds since 1970.
 pub fn hour_ms(hour: u32) -> u64 {
     u64::from(hour) * HOUR_MS
-}
-
-/// The width of the smallest histogram bucket, in milliseconds.
-pub const HISTOGRAM_UNIT_MS: u64 = 250;
-/// The last histogram bucket: everything that took longer than 17 years.
-pub const HISTOGRAM_BUCKET_MAX: u8 = 127;
-
-/// No real count gets this high: counting every nanosecond would take 36 years.
-const COUNT_MAX: u64 = 1 << 60;
-
-/// A distribution of durations, such as response times.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct DurationStats {
-    pub count: u64,
-    pub sum_ms: u64,
-    pub max_ms: u64,
-    /// A histogram: buckets of a logarithmic scale, four per doubling, with their counts.
-    /// They are sorted, and empty ones are omitted. If it holds fewer durations than `count`, no percentiles are known.
-    pub histogram: Vec<(u8, u64)>,
-}
-
-/// The bucket of a duration.
-fn bucket_of(ms: u64) -> u8 {
-    let units = ms / HISTOGRAM_UNIT_MS;
-    if units < 4 {
-        return units as u8;
-    }
-    let doublings = u64::from(units.ilog2());
-    let quarter = (units >> (doublings - 2)) & 3;
-    u8::try_from(4 * (doublings - 1) + quarter).unwrap_or(HISTOGRAM_BUCKET_MAX).min(HISTOGRAM_BUCKET_MAX)
-}
-
-/// Where a bucket begins, in milliseconds.
-fn bucket_start_ms(bucket: u8) -> u64 {
-    let bucket = u64::from(bucket);
-    if bucket < 4 {
-        return bucket * HISTOGRAM_UNIT_MS;
-    }
-    let (doublings, quarter) = (bucket / 4 + 1, bucket % 4);
-    ((4 + quarter) << (doublings - 2)) * HISTOGRAM_UNIT_MS
-}
-
-impl DurationStats {
-    fn is_well_formed(&self) -> bool {
-        let is_valid_bucket = |(bucket, count): &(u8, u64)| *bucket <= HISTOGRAM_BUCKET_MAX && *count <= COUNT_MAX;
-        self.count <= COUNT_MAX
-            && self.histogram.iter().all(is_valid_bucket)
-            && self.histogram.is_sorted_by(|one, other| one.0 < other.0)
-    }
-
-    /// Adds one duration.
-    pub fn add(&mut self, ms: u64) {
-        self.add_sum(1, ms, ms);
-        self.add_at(bucket_of(ms), 1);
-    }
-
-    /// Adds several durations of which only the sum and the longest are known.
-    pub fn add_sum(&mut self, count: u64, sum_ms: u64, max_ms: u64) {
-        self.count += count;
-        self.sum_ms = self.sum_ms.saturating_add(sum_ms);
-        self.max_ms = self.max_ms.max(max_ms);
-    }
-
-    fn add_at(&mut self, bucket: u8, count: u64) {
-        match self.histogram.binary_search_by_key(&bucket, |known| known.0) {
-            Ok(at) => self.histogram[at].1 += count,
-            Err(at) => self.histogram.insert(at, (bucket, count)),
-        }
-    }
-
-    pub fn merge(&mut self, other: &DurationStats) {
-        self.add_sum(other.count, other.sum_ms, other.max_ms);
-        other.histogram.iter().for_each(|(bucket, count)| self.add_at(*bucket, *count));
-    }
-
-    /// Removes durations that were added. If the longest is among them, the new maximum is an upper bound.
-    fn subtract(&mut self, other: &DurationStats) {
-        self.count = self.count.saturating_sub(other.count);
-        self.sum_ms = self.sum_ms.saturating_sub(other.sum_ms);
-        for (bucket, count) in &other.histogram {
-            if let Ok(at) = self.histogram.binary_search_by_key(bucket, |known| known.0) {
-                self.histogram[at].1 = self.histogram[at].1.saturating_sub(*count);
-            }
-        }
-        self.histogram.retain(|(_, count)| *count > 0);
-        let bound_ms = self.histogram.last().map_or(u64::MAX, |(bucket, _)| bucket_start_ms(bucket + 1));
-        self.max_ms = self.max_ms.min(self.sum_ms).min(bound_ms);
-    }
-
-    pub fn mean_ms(&self) -> Option<u64> {
-        (self.count > 0).then(|| self.sum_ms / self.count)
-    }
-
-    /// The duration that `percent` of all durations do not exceed, by the nearest-rank method.
-    /// It is the middle of a bucket, so at most an eighth off, or 125 ms.
-    /// `None`: nothing was counted, or some durations are only known as a sum.
-    pub fn percentile_ms(&self, percent: u64) -> Option<u64> {
-        let known: u64 = self.histogram.iter().map(|(_, count)| count).sum();
-        if self.count == 0 || known != self.count {
-            return None;
-        }
-        let (from, to) = self.bucket_ms((self.count * percent).div_ceil(100).max(1))?;
-        Some(((from + to) / 2).min(self.max_ms))
-    }
-
-    /// The bounds of the bucket that has the duration of this rank, counted from 1 for the shortest.
-    pub fn bucket_ms(&self, rank: u64) -> Option<(u64, u64)> {
-        let mut below = 0;
-        let (bucket, _) = self.histogram.iter().find(|(_, count)| {
-            below += count;
-            below >= rank
-        })?;
-        Some((bucket_start_ms(*bucket), bucket_start_ms(bucket + 1)))
-    }
 }
 
 /// The number of scores that a visitor can give, from 1 on.
@@ -371,45 +258,6 @@ pub struct ReportPage {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn buckets_are_contiguous_and_within_an_eighth() {
-        for bucket in 0..HISTOGRAM_BUCKET_MAX {
-            let (from, to) = (bucket_start_ms(bucket), bucket_start_ms(bucket + 1));
-            assert!(from < to);
-            assert_eq!((bucket_of(from), bucket_of(to - 1)), (bucket, bucket));
-            assert!(bucket < 4 || (to - from) * 4 <= from, "{bucket}: {from} to {to}");
-        }
-        assert_eq!(bucket_of(u64::MAX), HISTOGRAM_BUCKET_MAX);
-    }
-
-    #[test]
-    fn percentiles_are_close_and_need_a_complete_histogram() {
-        let mut times = DurationStats::default();
-        assert_eq!((times.mean_ms(), times.percentile_ms(50)), (None, None));
-        (1..=100).for_each(|second| times.add(second * 1_000));
-        assert_eq!(times.mean_ms(), Some(50_500));
-        let is_close = |percent: u64, exact: u64| times.percentile_ms(percent).unwrap().abs_diff(exact) * 8 <= exact;
-        assert!(is_close(50, 50_000) && is_close(90, 90_000) && is_close(99, 99_000));
-        assert!(times.percentile_ms(100).unwrap() <= times.max_ms);
-        times.add_sum(1, 7, 7);
-        assert_eq!((times.count, times.percentile_ms(50)), (101, None));
-    }
-
-    #[test]
-    fn subtracting_the_longest_duration_lowers_the_maximum() {
-        let of = |all: &[u64]| {
-            let mut times = DurationStats::default();
-            all.iter().for_each(|ms| times.add(*ms));
-            times
-        };
-        let mut times = of(&[1_000, 9_000, 500_000]);
-        times.subtract(&of(&[500_000]));
-        assert_eq!(DurationStats { max_ms: 9_000, ..times.clone() }, of(&[1_000, 9_000]));
-        assert!((9_000..=10_000).contains(&times.max_ms), "{times:?}");
-        times.subtract(&of(&[1_000, 9_000]));
-        assert_eq!(times, DurationStats::default());
-    }
 
     #[test]
     fn metrics_add_up_in_any_order() {

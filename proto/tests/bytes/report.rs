@@ -8,7 +8,8 @@ use proptest::prelude::*;
 use proto::ids::TeamId;
 use proto::log::command::{Command, Mail};
 use proto::model::sla::{SlaSchedule, SlaTargets};
-use proto::peer::report::{DurationStats, Metrics, ReportKind, ReportPage, ReportRequest, ReportSum};
+use proto::peer::durations::DurationStats;
+use proto::peer::report::{Metrics, ReportKind, ReportPage, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
 
 fn request() -> Box<ReportRequest> {
@@ -31,7 +32,7 @@ pub fn call_for(kind: ReportKind) -> ShardCall {
 
 pub fn reply() -> (&'static str, ShardReply) {
     let mut metrics = Metrics { opened: 3, concurrent_max: 4, scores: [0, 1, -1, 0, 300], ..Metrics::default() };
-    metrics.response.add(90_000);
+    metrics.response.add_coarse(90_000);
     metrics.abandonment.add_sum(2, 300, 251);
     let sum = ReportSum { stretch: 1, id: 1 << 100, label: "vip".into(), metrics };
     ("figures", ShardReply::Report(ReportPage { sums: vec![sum], next: Some(489_930) }))
@@ -81,8 +82,11 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
 }
 
 fn times() -> impl Strategy<Value = DurationStats> {
-    (any::<(u64, u64, u64)>(), vec(any::<(u8, u64)>(), 0..9))
-        .prop_map(|((count, sum_ms, max_ms), histogram)| DurationStats { count, sum_ms, max_ms, histogram })
+    let lists = (vec((0..128_u8, any::<u64>()), 0..9), vec(any::<(u64, u64)>(), 0..9), any::<bool>());
+    (any::<(u64, u64, u64)>(), lists).prop_map(|((count, sum_ms, max_ms), (histogram, values, is_rounded))| {
+        let is_rounded = is_rounded && !values.is_empty();
+        DurationStats { count, sum_ms, max_ms, histogram, values, is_rounded }
+    })
 }
 
 fn metrics() -> impl Strategy<Value = Metrics> {

@@ -2,7 +2,8 @@
 //! Invariant: without a real difference, at most 5% of reports show one, however many variants and metrics they have.
 
 use super::settings::VARIANTS_MAX;
-use proto::peer::report::{DurationStats, Metrics};
+use proto::peer::durations::DurationStats;
+use proto::peer::report::Metrics;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -44,6 +45,14 @@ struct Estimate {
     count: u64,
     /// Set if the variant clearly differs from the control.
     difference: Option<Difference>,
+    /// Whether a median is only within 12.5%, because it includes coarse counts from before format version 7.
+    approximate: bool,
+}
+
+impl Estimate {
+    fn new(value: f64, low: f64, high: f64, count: u64) -> Estimate {
+        Estimate { value, low, high, count, difference: None, approximate: false }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -96,7 +105,7 @@ fn share(hits: u64, count: u64, z: f64) -> Option<Estimate> {
         let hits = (hits + sign / 2.0).clamp(0.0, n);
         ((hits + z * z / 2.0 + sign * z * (hits * (n - hits) / n + z * z / 4.0).sqrt()) / (n + z * z)).clamp(0.0, 1.0)
     };
-    (count > 0).then(|| Estimate { value: hits / n, low: bound(-1.0), high: bound(1.0), count, difference: None })
+    (count > 0).then(|| Estimate::new(hits / n, bound(-1.0), bound(1.0), count))
 }
 
 /// The normal interval. Its variance includes an extra 1 and an extra 5, so that a few equal ratings do not look
@@ -109,21 +118,15 @@ fn mean_rating(counts: &[i64], z: f64) -> Option<Estimate> {
     let value = sum(&|score| score) / n;
     let square = |score: f64| (score - value).powi(2);
     let margin = z * (sum(&square) + square(1.0) + square(5.0)).sqrt() / n;
-    Some(Estimate {
-        value,
-        low: (value - margin).max(1.0),
-        high: (value + margin).min(5.0),
-        count: n as u64,
-        difference: None,
-    })
+    Some(Estimate::new(value, (value - margin).max(1.0), (value + margin).min(5.0), n as u64))
 }
 
-/// The interval between two order statistics, widened to the bounds of their buckets.
+/// The interval between two order statistics, widened to their bounds if they are not exact.
 fn median(times: &DurationStats, z: f64) -> Option<Estimate> {
-    let (value, count) = (times.percentile_ms(50)? as f64, times.count);
+    let (value, count) = (times.median_ms()? as f64, times.count);
     let rank = (((count as f64 - z * (count as f64).sqrt()) / 2.0) as u64).max(1);
-    let (low, high) = (times.bucket_ms(rank)?.0 as f64, times.bucket_ms(count + 1 - rank)?.1 as f64);
-    Some(Estimate { value, low, high, count, difference: None })
+    let (low, high) = (times.bounds_ms(rank)?.0 as f64, times.bounds_ms(count + 1 - rank)?.1 as f64);
+    Some(Estimate { approximate: times.is_approximate(), ..Estimate::new(value, low, high, count) })
 }
 
 #[cfg(test)]

@@ -75,6 +75,9 @@ const COLUMNS: &[Column] = &[
     }),
 ];
 
+/// The header of the last column.
+const APPROXIMATE: Words = ("Medians and percentiles are approximate", "中位数和分位数为近似值");
+
 async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ReportQuery>) -> Result<HttpResponse, Problem> {
     let mut query = query.into_inner();
     // Unlike the JSON report, the file shows hours in local time, so it always needs the zone.
@@ -111,9 +114,13 @@ fn table(
         _ => ("Label", "标签"),
     });
     let keys: Vec<Words> = period.into_iter().chain(dimension).collect();
-    let metrics = |row: &RowView| COLUMNS.iter().map(|(_, cell)| cell(row)).collect::<Vec<_>>();
+    let metrics = |row: &RowView| {
+        let is_approximate = row.first_response.approximate || row.resolution.approximate;
+        let mark = if is_approximate { sheet.localize(("Yes", "是")) } else { String::new() };
+        COLUMNS.iter().map(|(_, cell)| cell(row)).chain([mark]).collect::<Vec<_>>()
+    };
     let first_headers = if keys.is_empty() { &[("Report", "报表")] } else { keys.as_slice() };
-    let headers = first_headers.iter().chain(COLUMNS.iter().map(|(header, _)| header));
+    let headers = first_headers.iter().chain(COLUMNS.iter().map(|(header, _)| header)).chain([&APPROXIMATE]);
     let mut table = vec![headers.map(|header| sheet.localize(*header)).collect()];
     for row in rows.iter().filter(|_| !keys.is_empty()) {
         let time = if groups.0 == Granularity::Hour { Some(sheet.time(row.from)) } else { row.time.clone() };
@@ -159,7 +166,7 @@ mod tests {
         let (zone, agents) = (TimeZone::get("Asia/Shanghai").unwrap(), [(AgentId(7), "=Lin".to_owned())].into());
         let sheet = Sheet { language: SheetLanguage::Chinese, zone, teams: [].into(), agents };
         let mut metrics = Metrics { opened: 65, closed: 3, ..Metrics::default() };
-        metrics.first_response.add(90_400);
+        metrics.first_response.add_coarse(90_400);
         let row = |kind| RowView::new(3_600_000, 7_200_000, None, kind, &metrics);
         let rows = [RowView { agent: Some(AgentId(7)), ..row(ReportKind::Agent) }];
         let table = table(&sheet, (Granularity::Hour, Some(ReportKind::Agent)), &rows, &[row(ReportKind::Site)]);
@@ -167,5 +174,7 @@ mod tests {
         assert_eq!(starts, ["时间,客服,新对话数,已结束", "1970-01-01 09:00:00,'=Lin,,3", "合计,,65,3"]);
         let column = table[0].iter().position(|header| header == "平均首次响应（秒）").unwrap();
         assert_eq!(table[2][column], "90");
+        let marks: Vec<&str> = table.iter().map(|row| row[table[0].len() - 1].as_str()).collect();
+        assert_eq!(marks, [APPROXIMATE.1, "是", "是"]);
     }
 }

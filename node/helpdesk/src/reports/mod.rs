@@ -269,7 +269,7 @@ pub async fn totals(
 pub async fn median_response_ms(app: &Data<App>, site: SiteId) -> Result<Option<u64>, Problem> {
     let (sums, missing) = Plan::new(app, site, ReportQuery::default()).await?.gather(app, ReportKind::Site).await?;
     require_all(&missing)?;
-    Ok(sums.into_values().next().and_then(|(_, metrics)| metrics.first_response.percentile_ms(50)))
+    Ok(sums.into_values().next().and_then(|(_, metrics)| metrics.first_response.median_ms()))
 }
 
 /// Sums by period and by the ID of the team, agent, label or channel.

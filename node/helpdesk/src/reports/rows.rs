@@ -6,7 +6,8 @@ use node_base::http::problem::Problem;
 use node_sockets::site::desk::ChannelName;
 use proto::client::SlaTarget;
 use proto::ids::{AgentId, ShardId, TeamId};
-use proto::peer::report::{DurationStats, Metrics, ReportKind};
+use proto::peer::durations::DurationStats;
+use proto::peer::report::{Metrics, ReportKind};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -106,18 +107,26 @@ pub struct MessagesView {
 pub struct TimesView {
     pub count: u64,
     pub mean: Option<u64>,
-    /// The median, accurate to within 12.5%.
+    /// The median: exact for up to 1,000 durations, and within 2% for more.
     pub p50: Option<u64>,
-    /// The 90th percentile.
+    /// The shortest duration that 90% do not exceed. It is as accurate as the median.
     pub p90: Option<u64>,
     pub max: Option<u64>,
+    /// Whether `p50` and `p90` are only within 12.5%, because the period has coarse counts from before format version 7.
+    pub approximate: bool,
 }
 
 impl TimesView {
     fn of(times: &DurationStats) -> TimesView {
         let max = (times.count > 0).then_some(times.max_ms);
-        let (p50, p90) = (times.percentile_ms(50), times.percentile_ms(90));
-        TimesView { count: times.count, mean: times.mean_ms(), p50, p90, max }
+        TimesView {
+            count: times.count,
+            mean: times.mean_ms(),
+            p50: times.median_ms(),
+            p90: times.percentile_ms(90),
+            max,
+            approximate: times.is_approximate(),
+        }
     }
 }
 
@@ -246,7 +255,7 @@ impl RowView {
             ("wait", &self.wait),
             ("abandonment", &self.abandonment),
         ];
-        for (name, TimesView { count, mean, p50, p90, max }) in times {
+        for (name, TimesView { count, mean, p50, p90, max, .. }) in times {
             let parts =
                 [("count", Some(*count)), ("mean_ms", *mean), ("p50_ms", *p50), ("p90_ms", *p90), ("max_ms", *max)];
             parts.into_iter().for_each(|(part, ms)| cell(&format!("{name}_{part}"), ms.map(|ms| ms.to_string())));
@@ -263,6 +272,7 @@ impl RowView {
         cell("away_ms", presence.map(|time| time.away.to_string()));
         cell("load_ms", presence.map(|time| time.load.to_string()));
         cell("load_max", presence.and_then(|time| time.load_max).map(|max| max.to_string()));
+        cell("approximate", Some(times.iter().any(|(_, times)| times.approximate).to_string()));
         // Only channel reports get this column, so that other reports keep their existing columns.
         cells.extend(self.channel.map(|channel| ("channel".to_owned(), channel.channel().name().to_owned())));
         cells.extend(self.mailbox.as_deref().map(|mailbox| ("mailbox".to_owned(), escape_formula(mailbox))));
@@ -328,6 +338,7 @@ mod tests {
             assert_eq!(read.trim_start_matches('\''), *label);
             assert!(!read.starts_with(['=', '＝', '+', '-', '@', '\t', '\r', '\n']), "{read:?}");
             assert_eq!((&row[column("opened")], &row[column("wait_mean_ms")]), ("3", "90000"));
+            assert_eq!((&row[column("wait_p50_ms")], &row[column("approximate")]), ("90000", "false"));
             assert_eq!((&row[column("csat_satisfied")], &row[column("csat_mean")]), ("75", "4"));
             assert_eq!((&row[column("response_p90_ms")], &row[column("online_ms")]), ("", ""));
         }
@@ -351,7 +362,7 @@ mod tests {
     fn empty_report_has_a_header_line() {
         for (for_excel, begins) in [(false, "from,to,time,team,"), (true, "\u{feff}from,to,time,team,")] {
             let text = String::from_utf8(csv_of(&view(Vec::new()), for_excel).unwrap()).unwrap();
-            assert!(text.starts_with(begins) && text.ends_with("load_max\r\n"), "{text}");
+            assert!(text.starts_with(begins) && text.ends_with("load_max,approximate\r\n"), "{text}");
             assert_eq!(text.lines().count(), 1);
         }
     }
