@@ -22,6 +22,7 @@ use crate::reports::sla::{self, Slas};
 use crate::session::Session;
 use crate::session::erase::Content;
 use crate::session::message::{SendContent, Sender};
+use crate::session::past_conversations::PastConversations;
 use crate::site::audit::Entries;
 use crate::site::resources::ItemKey;
 use crate::state::cache::Table;
@@ -79,6 +80,7 @@ pub struct Shard {
     pub(crate) rollups: Rollups,
     pub(crate) agent_times: Table<AgentId, Option<AgentTimeRow>>,
     pub(crate) drilldowns: Drilldowns,
+    pub(crate) past_conversations: PastConversations,
     /// Unreferenced archive objects. `None` marks an object that was deleted or is referenced again.
     pub(crate) objects: Objects,
     pub(crate) emails: Emails,
@@ -110,6 +112,7 @@ checkpointed!(Shard {
         attachments,
         rollups,
         drilldowns,
+        past_conversations,
         agent_times,
         objects,
         emails,
@@ -219,6 +222,7 @@ impl Shard {
             rollups: Table::new(),
             agent_times: Table::new(),
             drilldowns: Drilldowns::new(header.clock_ms),
+            past_conversations: Table::new(),
             objects: Table::new(),
             emails: Emails::new(),
             inbox: header.inbox.iter().copied().collect(),

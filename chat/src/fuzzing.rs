@@ -63,7 +63,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         crate::session::encrypted::EncryptedSessionRow,
         crate::session::expiry::LastUseRow, crate::session::identity::IdentityRow,
         crate::session::inherited::InheritedRow, crate::session::identity::KnownSenderRow,
-        crate::session::listed_last::ListedLastRow,
+        crate::session::listed_last::ListedLastRow, crate::session::past_conversations::PastConversationRow,
         crate::desk::numbers::NumberRow, crate::reports::sla::SiteSlaRow,
         crate::reports::drilldown::DrilldownRow, crate::inbox::entry::InboxEntry,
         crate::reports::tenure::TenureStatsRow, crate::directory::store::DirectoryRow,

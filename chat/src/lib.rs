@@ -68,6 +68,7 @@ pub use session::customer::Customer;
 pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
 pub use session::inherited::inherited_sources;
+pub use session::past_conversations::{PastConversationReader, PastConversationRow, PastPosition};
 pub use session::latest::LatestConversation;
 pub use session::marks::RESERVED_ATTRIBUTES;
 pub use session::notes::{

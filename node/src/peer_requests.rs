@@ -58,7 +58,7 @@ use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
 use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
-use node_sockets::reads::reports::{self, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest};
+use node_sockets::reads::reports::{self, ConversationNumbersRequest, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest, PastConversationsRequest};
 use node_sockets::reads::tickets::{self, TicketsRequest};
 use node_sockets::site::desk::{self, DeskRequest, TicketOwnersRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;
@@ -195,6 +195,8 @@ handlers! {
     PresenceRequest => |request| Ok(node_channels::mailer::on_this_node(hub, request.session)),
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
     ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
+    PastConversationsRequest => |request| read(node, move |node| reports::past_conversations(node, &request)).await,
+    ConversationNumbersRequest => |request| read(node, move |node| reports::conversation_numbers(node, &request)).await,
     DrilldownRequest => |request| reports::drilldown(node, request).await,
     ErasedCountsRequest => |request| reports::erased_counts(node, request).await,
     NoticeRecipientsRequest => |_| read(node, |node| Ok(notices::local_recipients(node))).await,

@@ -272,6 +272,8 @@ features! {
     DeskDefaults = 7,
     /// Reports keep each duration instead of a coarse histogram.
     ExactDurations = 7,
+    /// A conversation's summary and ticket number are kept when the session's next one begins.
+    PastConversations = 7,
 }
 
 /// The versions that a build supports, both ends included.

@@ -19,7 +19,7 @@ pub const SKIPPED_NUMBERS_DEFAULT: u32 = 100_000;
 
 pub(crate) type Numbers = Table<(SiteId, NumberKey), NumberRow>;
 
-/// The three keys under which a number is stored.
+/// The keys under which a number is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NumberKey {
     /// The site's highest number.
@@ -27,6 +27,8 @@ pub enum NumberKey {
     /// The session's newest number.
     Session(SessionId),
     Number(u64),
+    /// A conversation of the session, after a later one got a number. Added in version 7.
+    Earlier(SessionId, u64),
 }
 
 /// A conversation and its number. Added in version 5.
@@ -62,7 +64,42 @@ impl Shard {
         }
     }
 
-    /// Gives a new conversation the next number. While the counter is cached, this reads no row.
+    /// The number of any conversation of a session.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn number_of(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+    ) -> Result<Option<u64>, ApplyError> {
+        let row = match self.find_number(rows, site, NumberKey::Earlier(session, conversation))? {
+            None => self.find_number(rows, site, NumberKey::Session(session))?,
+            earlier => earlier,
+        };
+        Ok(row.filter(|row| row.conversation == conversation).map(|row| row.number))
+    }
+
+    /// Keeps the session's newest number before that of `conversation` replaces it.
+    fn keep_earlier_number(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        conversation: u64,
+    ) -> Result<(), ApplyError> {
+        if conversation > 1
+            && self.work.has(Feature::PastConversations)
+            && let Some(known) = self.find_number(rows, site, NumberKey::Session(session))?
+            && known.conversation < conversation
+        {
+            self.numbers.put((site, NumberKey::Earlier(session, known.conversation)), self.work.tick, known);
+        }
+        Ok(())
+    }
+
+    /// Gives a new conversation the next number. While the counter is cached, a session's first one reads no row.
     pub(super) fn issue_number(
         &mut self,
         rows: &dyn Rows,
@@ -73,6 +110,7 @@ impl Shard {
         if !self.work.has(Feature::Tickets) {
             return Ok(());
         }
+        self.keep_earlier_number(rows, site, session, conversation)?;
         let number = self.find_number(rows, site, NumberKey::Last)?.map_or(0, |last| last.number) + 1;
         let row = NumberRow { number, session, conversation };
         for key in row.keys() {
@@ -145,6 +183,7 @@ impl Shard {
         let Some(NumberRow { number, .. }) = known.filter(|known| known.conversation == new.from_conversation) else {
             return if new.has_bot { Ok(()) } else { self.issue_number(rows, site, session, conversation) };
         };
+        self.keep_earlier_number(rows, site, session, conversation)?;
         for key in [NumberKey::Session(session), NumberKey::Number(number)] {
             self.numbers.put((site, key), self.work.tick, NumberRow { number, session, conversation });
         }

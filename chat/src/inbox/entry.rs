@@ -70,7 +70,7 @@ impl Session {
         self.link.get().filter(|_| self.about.channel == Channel::EMAIL).map(|link| link.account.as_str())
     }
 
-    pub(super) fn entry_of(&self, row: InboxRow) -> InboxEntry {
+    pub(crate) fn entry_of(&self, row: InboxRow) -> InboxEntry {
         let is_waiting_for_customer = row.standing == Standing::Snoozed && self.has_status(WAITING);
         InboxEntry { row, mailbox: self.mailbox().map(str::to_owned), is_waiting_for_customer }
     }

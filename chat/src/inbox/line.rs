@@ -155,7 +155,7 @@ fn line(
         team: row.team.filter(|team| team.0 > 0),
         labels: row.labels,
         channel: row.channel.name().to_owned(),
-        name: session.customer_name().cloned().or_else(|| session.detail("name")),
+        name: session.listed_name(),
         email: session.detail("email"),
         identified: session.is_identified(),
         by: last.said_by(),
@@ -195,6 +195,10 @@ fn resolver(rows: &dyn Rows, id: SessionId, session: &Session) -> Result<Option<
 }
 
 impl Session {
+    pub(crate) fn listed_name(&self) -> Option<String> {
+        self.customer_name().cloned().or_else(|| self.detail("name"))
+    }
+
     /// Looks up a detail of the visitor. Attributes, which are verified or set by agents, take precedence over page
     /// facts.
     pub(crate) fn detail(&self, name: &str) -> Option<String> {

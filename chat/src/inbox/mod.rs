@@ -147,7 +147,7 @@ impl InboxFilter {
         has_terms(search_text, &self.search_terms)
     }
 
-    fn matches(&self, entry: &InboxEntry) -> bool {
+    pub(crate) fn matches(&self, entry: &InboxEntry) -> bool {
         (self.mailbox.is_none() || self.mailbox == entry.mailbox)
             && (!self.waiting_for_customer || entry.is_waiting_for_customer)
             && self.matches_row(&entry.row)

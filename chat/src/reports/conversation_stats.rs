@@ -143,6 +143,16 @@ impl Session {
             .by(self.id)
     }
 
+    /// The times of the open or last conversation, if they were counted.
+    pub(crate) fn times(&self) -> Option<ConversationTimes> {
+        let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } = self.stats.row;
+        let is_resolved = self.open.is_none() && waiting_since_ms == 0 && self.closed_ms >= opened_ms;
+        let resolved_ms = is_resolved.then_some(self.closed_ms);
+        let score = self.stats.row.rated.map(|rated| rated.score);
+        let times = ConversationTimes { opened_ms, resolved_ms, first_response_ms, from_visitors, from_agents, score };
+        (opened_ms > 0).then_some(times)
+    }
+
     pub(crate) fn assignee(&self) -> Option<AgentId> {
         self.open.and_then(|open| open.agent)
     }
@@ -431,16 +441,6 @@ impl Shard {
         site: SiteId,
         id: SessionId,
     ) -> Result<Option<ConversationTimes>, ApplyError> {
-        let times = |session: &Session| {
-            let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } =
-                session.stats.row;
-            let is_resolved = session.open.is_none() && waiting_since_ms == 0 && session.closed_ms >= opened_ms;
-            let resolved_ms = is_resolved.then_some(session.closed_ms);
-            let score = session.stats.row.rated.map(|rated| rated.score);
-            let times =
-                ConversationTimes { opened_ms, resolved_ms, first_response_ms, from_visitors, from_agents, score };
-            (session.site == site && opened_ms > 0).then_some(times)
-        };
-        Ok(self.with_session(rows, id, times)?.flatten())
+        Ok(self.with_session(rows, id, |session| session.times().filter(|_| session.site == site))?.flatten())
     }
 }

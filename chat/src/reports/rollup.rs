@@ -6,6 +6,7 @@
 use crate::apply::{Shard, Work};
 use crate::limits::{ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
+use crate::session::past_conversations::PastConversationRow;
 use crate::state::cache::{EntryGuard, MemorySize, Table};
 use crate::state::keys;
 use crate::state::rows::{self, DurationsRow, QuarterHoursRow, RollupRow, Rows, TimerRow, corrupt};
@@ -246,6 +247,8 @@ pub(crate) struct Tallies {
     /// The statistics of bots, knowledge base entries and variants, with the session if the figure lists it.
     keyed: Vec<(RollupKey, Option<SessionId>, Tally)>,
     dated: Vec<DatedTally>,
+    /// The conversations that left the inbox index. The seq and the time of their end are still unknown.
+    pub past: Vec<PastConversationRow>,
 }
 
 /// A tally for a given time, which may be in the past. Added in version 4.
@@ -311,6 +314,7 @@ impl Work {
 impl Shard {
     /// Adds everything that the command counted to the rollups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        self.store_past_conversations(rows)?;
         let version = self.work.version;
         while let Some((key, session, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };

@@ -292,6 +292,7 @@ impl Shard {
             self.emails.forget(rows, work, id)?;
             self.erase_delivery_reasons(rows, id)?;
         }
+        self.erase_past_conversations(rows, id, last)?;
         for object in objects {
             self.drop_object(id, object);
         }

@@ -93,6 +93,9 @@ impl Shard {
             return Ok(Vec::new());
         };
         let session = session.change();
+        if !is_open {
+            session.keep_last_conversation(work);
+        }
         let undelivered = session.undelivered().map(str::to_owned);
         let ticket = if carries_ticket { Some(session.hand_over(rows, work, &mut self.timers)?) } else { None };
         session.merged_into = Some(into);

@@ -315,7 +315,8 @@ impl Session {
     }
 
     /// Counts the next conversation, and forgets what belonged to the last one.
-    pub(super) fn start_conversation(&mut self, work: &Work) {
+    pub(super) fn start_conversation(&mut self, work: &mut Work) {
+        self.keep_last_conversation(work);
         self.conversations += 1;
         self.is_encrypted = false;
         self.labels.clear();

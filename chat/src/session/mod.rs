@@ -38,6 +38,7 @@ mod new_address;
 mod new_customer;
 pub(crate) mod notes;
 mod ownership;
+pub(crate) mod past_conversations;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
 pub(crate) mod replies;

@@ -316,7 +316,7 @@ impl Session {
     }
 
     /// Rules read only the events after this seq.
-    fn oldest_for_rules(&self) -> u64 {
+    pub(super) fn oldest_for_rules(&self) -> u64 {
         self.log.archived.last().max(self.erased).max(self.log.head().saturating_sub(PRECONDITION_SCAN_MAX))
     }
 

@@ -8,6 +8,7 @@ use crate::delivery::email::EmailKey;
 use crate::desk::numbers::NumberKey;
 use crate::reports::drilldown::DrilldownKey;
 use crate::reports::rollup::RollupKey;
+use crate::session::past_conversations::PastPosition;
 use crate::state::kinds::Kind;
 use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
 use proto::log::command::Party;
@@ -194,6 +195,30 @@ pub(crate) fn drilldowns(site: SiteId) -> Vec<u8> {
 
 pub(crate) fn read_drilldown(key: &[u8]) -> Option<DrilldownKey> {
     Some((site_of(key), Reverse(!u64::from_be_bytes(*key.get(5..)?.first_chunk()?)), last_session(key)?))
+}
+
+/// A conversation that has left the inbox index: `PastConversationRow`.
+pub(crate) fn past_conversation(session: SessionId, conversation: u64) -> Vec<u8> {
+    key(Kind::PastConversation, &[&[0], &session.0.to_be_bytes(), &conversation.to_be_bytes()])
+}
+
+/// The prefix of a session's `past_conversation` keys.
+pub(crate) fn past_conversations(session: SessionId) -> Vec<u8> {
+    key(Kind::PastConversation, &[&[0], &session.0.to_be_bytes()])
+}
+
+/// The same row in its site's list, newest first.
+pub(crate) fn past_by_time(site: SiteId, (Reverse(at_ms), session, conversation): PastPosition) -> Vec<u8> {
+    let mut key = past_of_site(site);
+    key.extend((!at_ms).to_be_bytes());
+    key.extend(session.0.to_be_bytes());
+    key.extend(conversation.to_be_bytes());
+    key
+}
+
+/// The prefix of a site's `past_by_time` keys.
+pub(crate) fn past_of_site(site: SiteId) -> Vec<u8> {
+    key(Kind::PastConversation, &[&[1], &site.0.to_be_bytes()])
 }
 
 /// An agent's current state, for the report of their time: `AgentTimeRow`.
@@ -479,6 +504,9 @@ pub(crate) fn number((site, by): (SiteId, NumberKey)) -> Vec<u8> {
         NumberKey::Last => key(Kind::Number, &[&site.0.to_be_bytes(), &[0]]),
         NumberKey::Session(session) => key(Kind::Number, &[&site.0.to_be_bytes(), &[1], &session.0.to_be_bytes()]),
         NumberKey::Number(number) => key(Kind::Number, &[&site.0.to_be_bytes(), &[2], &number.to_be_bytes()]),
+        NumberKey::Earlier(session, conversation) => {
+            key(Kind::Number, &[&site.0.to_be_bytes(), &[3], &session.0.to_be_bytes(), &conversation.to_be_bytes()])
+        }
     }
 }
 

@@ -67,6 +67,8 @@ crate::row_kinds! {
     Rollup = b'a': erase Never, restore Copied;
     /// Holds only IDs and counts, and expires with the rollups.
     Drilldown = b'z': erase Never, restore Copied;
+    /// Holds IDs, counts and labels, as the rollups do. It is deleted with its conversation's events.
+    PastConversation = b'p': erase Never, restore Copied;
     /// Time that was still accruing at the backup is not counted.
     AgentTime = b'b': erase Never, restore Rebuilt;
     Stats = b'c': erase Never, restore Copied;

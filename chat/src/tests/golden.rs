@@ -211,6 +211,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain([super::channels::thread_line()])
         .chain(super::reports_tenure::golden_lines())
         .chain(super::reports_drilldown::golden_lines())
+        .chain(super::past_conversations::golden_lines())
         .chain(super::ownership::golden_lines())
         .chain(super::customers::golden_lines())
         .chain(super::golden_side::former_email_key_lines())

@@ -41,6 +41,7 @@ mod merge;
 mod messages;
 mod notes;
 mod ownership;
+mod past_conversations;
 mod proactive;
 mod queue_position;
 mod reconcile;

@@ -2,8 +2,9 @@
 //! Invariant: adding figures up in any order gives the same sum; enums grow only at their end, structs never change.
 
 use crate::client::SlaTarget;
-use crate::ids::SiteId;
+use crate::ids::{AgentId, SessionId, SiteId, TeamId};
 use crate::peer::durations::{COUNT_MAX, DurationStats};
+use crate::peer::search::Standing;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -199,8 +200,8 @@ impl ReportKind {
     }
 }
 
-/// The times of a session's last conversation, for exports. Points in time are milliseconds since 1970.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The times of a conversation, for exports. Points in time are milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct ConversationTimes {
     /// When it was opened or last reopened.
     pub opened_ms: u64,
@@ -212,6 +213,26 @@ pub struct ConversationTimes {
     pub from_agents: u64,
     /// The rating of this conversation, not of an earlier one.
     pub score: Option<u8>,
+}
+
+/// What an export shows of one conversation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConversationSummary {
+    pub session: SessionId,
+    /// Counts the conversations of the session from 1.
+    pub conversation: u64,
+    pub state: Standing,
+    pub agent: Option<AgentId>,
+    pub team: Option<TeamId>,
+    pub labels: Vec<String>,
+    pub channel: String,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    /// The last activity, in milliseconds since 1970.
+    pub at_ms: u64,
+    pub times: Option<ConversationTimes>,
+    pub score: Option<u8>,
+    pub comment: Option<String>,
 }
 
 /// Asks a shard for sums of figures.

@@ -195,9 +195,14 @@ async fn exports_match_the_report_and_list_every_conversation() -> anyhow::Resul
     let rows = site.table("/v1/reports/export?group_by=channel&language=zh-CN").await?;
     ensure!(rows.len() == 2 && rows[0]["渠道"] == "网站" && rows[0]["新对话数"] == "206", "{rows:?}");
 
+    // The rated conversation keeps its row, although its visitor returns.
+    visitor.client.send(session, "one more question").await?;
     let rows = site.table("/v1/reports/conversations").await?;
-    let sessions: std::collections::BTreeSet<&String> = rows.iter().map(|row| &row["Session ID"]).collect();
-    ensure!(rows.len() == 206 && sessions.len() == 206, "{} rows", rows.len());
+    let keys: std::collections::BTreeSet<_> =
+        rows.iter().map(|row| (&row["Session ID"], &row["Conversation number"])).collect();
+    ensure!(rows.len() == 207 && keys.len() == 207, "{} rows", rows.len());
+    ensure!(rows[0]["Conversation number"] == "2" && rows[0]["Rating"].is_empty(), "{:?}", rows[0]);
+    ensure!(rows[206]["Rating"] == "4", "{:?}", rows[206]);
     let rows = site.table("/v1/reports/conversations?state=closed").await?;
     let [row] = rows.as_slice() else { anyhow::bail!("{rows:?}") };
     let cells =

@@ -22,7 +22,7 @@ use node_sockets::reads::inbox::{
 };
 use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
-use proto::ids::{SessionId, ShardId};
+use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::AgentRole;
 use proto::version::Feature;
 use serde::de::IntoDeserializer;
@@ -122,7 +122,12 @@ pub struct InboxView {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let (from_ms, to_ms) = time_range(&app, site, query.from, query.to, query.zone.clone()).await?;
+    Ok(Json(read_page(&app, &request_of(&app, site, &query).await?).await?))
+}
+
+/// Validates a query, and resolves its names.
+pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Result<InboxRequest, Problem> {
+    let (from_ms, to_ms) = time_range(app, site, query.from, query.to, query.zone.clone()).await?;
     // A node of an earlier release would ignore the filter, and reject the order.
     if query.mailbox.is_some() || query.sort == Some(Sort::Due) {
         app.cluster.require(Feature::Mailboxes).map_err(Problem::bad_request)?;
@@ -130,8 +135,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     let request = InboxRequest {
         site,
         states: states(query.state.as_deref())?,
-        agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
-        team: team_filter(&app, site, query.team.as_deref()).await?,
+        agent: agent_filter(app, Some(site), query.agent.as_deref())?,
+        team: team_filter(app, site, query.team.as_deref()).await?,
         label: query.label.clone(),
         channel: query.channel,
         mailbox: query.mailbox.clone(),
@@ -148,13 +153,17 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     if !(1..=LINES_MAX).contains(&request.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<PartialInboxPage> = ask_leaders(&app, &request).await?;
-    let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
+    Ok(request)
+}
+
+pub async fn read_page(app: &App, request: &InboxRequest) -> Result<InboxView, Problem> {
+    let found: Vec<PartialInboxPage> = ask_leaders(app, request).await?;
+    let partial = is_partial(app, found.iter().flat_map(|found| &found.shards));
     let has_closed = request.states.is_empty() || request.states.contains(&SessionState::Closed);
     let total = ((!has_closed || request.sla.is_some()) && !request.waiting_for_customer)
         .then(|| found.iter().map(|found| found.open).sum());
     let (lines, next) = merge(found, request.limit);
-    Ok(Json(InboxView { lines, next, total, partial }))
+    Ok(InboxView { lines, next, total, partial })
 }
 
 /// Merges the pages of all nodes into one.

@@ -1,13 +1,16 @@
-//! Exports the conversations of a period as CSV: one row for each session, with its latest conversation.
-//! Invariant: only one page of the inbox is in memory, and a file with missing rows never ends normally.
+//! Exports the conversations of a period as CSV: one row for each conversation. The inbox has the latest one of each
+//! session, and each shard lists its earlier ones.
+//! Invariant: only one page of each of these lists is in memory, and a file with missing rows never ends normally.
 
 use super as reports;
 use super::query::ReportQuery;
 use super::sheet::{self, BYTE_ORDER_MARK, Sheet, SheetLanguage, Words, number_cell, seconds_cell, text_cell};
-use crate::conversations::inbox::{self, InboxView};
+use crate::conversations::inbox::{self, InboxQuery};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Query};
+use chat::PastPosition;
+use futures_util::future::try_join_all;
 use futures_util::{StreamExt, stream};
 use node_base::http::problem::Problem;
 use node_services::app::App;
@@ -15,20 +18,20 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
 use node_services::http::stream_limits::StreamPermit;
-use node_sockets::calls::ask::ask_all;
-use node_sockets::calls::ticket_numbers::{self, Numbers};
-use node_sockets::reads::inbox::LINES_MAX;
-use node_sockets::reads::reports::ConversationTimesRequest;
+use node_sockets::calls::ask::{ask, ask_all, leader_of};
+use node_sockets::calls::ticket_numbers;
+use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, Place};
+use node_sockets::reads::reports::{ConversationNumbersRequest, ConversationTimesRequest, PastConversationsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, SiteId};
-use proto::log::command::AgentRole;
-use proto::peer::report::ConversationTimes;
+use proto::ids::{SessionId, ShardId};
+use proto::log::command::{AgentRole, Target};
+use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
 use proto::version::Feature;
 use serde::Deserialize;
-use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use serde_json::json;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use utoipa::IntoParams;
 
@@ -122,8 +125,13 @@ async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>)
         "from": from_ms.to_string(), "to": to.map(|_| to_ms.to_string()), "limit": LINES_MAX,
         "state": state, "team": team, "agent": agent, "label": label, "channel": channel, "mailbox": mailbox,
     });
-    let mut export = Export { app, site, sheet, query: Some(query), _permit: permit };
-    // The first page is read before the response begins, so that an invalid filter gets a proper status.
+    let query = InboxQuery::deserialize(&query).map_err(|error| Problem::bad_request(error.to_string()))?;
+    let request = inbox::request_of(&app, site, &query).await?;
+    let shards = app.cluster.router.shards().into_iter().filter(|_| app.cluster.has(Feature::PastConversations));
+    let cursors = std::iter::once(Cursor::Inbox(None)).chain(shards.map(|shard| Cursor::Past(shard, None)));
+    let lists = cursors.map(|cursor| List { rows: VecDeque::new(), next: Some(cursor) }).collect();
+    let mut export = Export { app, request, sheet, lists, _permit: permit };
+    // The first page is read before the response begins, so that an unavailable shard gets a proper status.
     let first = export.next_page().await?.unwrap_or_default();
     let rest = stream::try_unfold(export, |mut export| async move {
         Ok::<_, Problem>(export.next_page().await?.map(|page| (page, export)))
@@ -135,66 +143,139 @@ async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>)
 
 struct Export {
     app: Data<App>,
-    site: SiteId,
+    /// The filters of all lists.
+    request: InboxRequest,
     sheet: Sheet,
-    /// The inbox query for the next page; `None` after the last one.
-    query: Option<Value>,
+    lists: Vec<List>,
     _permit: StreamPermit,
 }
 
-struct Page {
-    view: InboxView,
-    times: BTreeMap<SessionId, ConversationTimes>,
-    numbers: Numbers,
+/// A part of the conversations, newest first.
+struct List {
+    /// The rows that were read but not sent, each with its ticket number.
+    rows: VecDeque<(ConversationSummary, Option<u64>)>,
+    /// `None` after the last page.
+    next: Option<Cursor>,
+}
+
+#[derive(Clone, Copy)]
+enum Cursor {
+    Inbox(Option<Place>),
+    Past(ShardId, Option<PastPosition>),
+}
+
+impl List {
+    /// The page that must be read before any further row can be sent.
+    fn awaited_page(&self) -> Option<Cursor> {
+        self.next.filter(|_| self.rows.is_empty())
+    }
 }
 
 impl Export {
+    /// Merges the lists until one of them needs its next page.
     async fn next_page(&mut self) -> Result<Option<Vec<u8>>, Problem> {
-        let Some(mut query) = self.query.take() else { return Ok(None) };
-        let mut retries = 0;
-        let Page { view, times, numbers } = loop {
-            match self.read(&query).await {
-                Err(problem) if problem.status == 503 && retries < RETRIES_MAX => retries += 1,
-                page => break page?,
+        while self.lists.iter().any(|list| list.awaited_page().is_some()) {
+            let awaited = self.lists.iter().enumerate().filter_map(|(at, list)| Some((at, list.awaited_page()?)));
+            let (app, request) = (&self.app, &self.request);
+            let reads = awaited.map(|(at, cursor)| async move {
+                Ok::<_, Problem>((at, read_with_retries(app, request, cursor).await?))
+            });
+            for (at, list) in try_join_all(reads).await? {
+                self.lists[at] = list;
             }
-            actix_web::rt::time::sleep(RETRY_AFTER).await;
-        };
-        if let Some(next) = view.next {
-            query["after"] = next.to_string().into();
-            self.query = Some(query);
         }
-        let rows = view.lines.iter().map(|line| {
-            let number = numbers.get(&(line.session, line.conversation)).copied();
-            row(&self.sheet, line, times.get(&line.session), number)
-        });
-        sheet::lines("", rows).map(Some)
+        let mut rows = Vec::new();
+        while let Some((conversation, number)) = take_newest(&mut self.lists) {
+            rows.push(row(&self.sheet, &conversation, number));
+        }
+        if rows.is_empty() { Ok(None) } else { sheet::lines("", rows).map(Some) }
     }
+}
 
-    async fn read(&self, query: &Value) -> Result<Page, Problem> {
-        let (app, site) = (&self.app, self.site);
-        let query = Deserialize::deserialize(query).map_err(|error| Problem::bad_request(error.to_string()))?;
-        let view = inbox::list(app.clone(), Tenant(site), Query(query)).await?.into_inner();
-        let mut is_complete = !view.partial;
-        let mut times = BTreeMap::new();
-        let sessions: Vec<SessionId> = view.lines.iter().map(|line| line.session).collect();
-        // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
-        if app.cluster.has(Feature::Sla) {
-            let request = ConversationTimesRequest { site, sessions: sessions.clone() };
-            let found = ask_all(app, &request);
-            let found: BTreeMap<_, _> = found.await.into_iter().flat_map(|(_, found)| found).collect();
-            is_complete &= found.len() == sessions.len();
-            times.extend(found.into_iter().filter_map(|(session, times)| Some((session, times?))));
+/// `None`: no row is left, or the newest may be on a page that was not read yet.
+fn take_newest(lists: &mut [List]) -> Option<(ConversationSummary, Option<u64>)> {
+    if lists.iter().any(|list| list.awaited_page().is_some()) {
+        return None;
+    }
+    lists.iter_mut().max_by_key(|list| list.rows.front().map(|(first, _)| first.at_ms))?.rows.pop_front()
+}
+
+async fn read_with_retries(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List, Problem> {
+    let mut retries = 0;
+    loop {
+        match Box::pin(read(app, request, cursor)).await {
+            Err(problem) if problem.status == 503 && retries < RETRIES_MAX => retries += 1,
+            list => return list,
         }
-        if !is_complete {
-            return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+        actix_web::rt::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List, Problem> {
+    let (conversations, next) = match cursor {
+        Cursor::Inbox(after) => read_inbox(app, &InboxRequest { after, ..request.clone() }).await?,
+        Cursor::Past(shard, after) => {
+            let request = PastConversationsRequest { shard, list: request.clone(), after };
+            let page = ask(app, leader_of(app, shard)?, &request).await?;
+            (page.conversations, page.next.map(|next| Cursor::Past(shard, Some(next))))
         }
-        let numbers = Box::pin(ticket_numbers::read_for_route(app, site, sessions)).await?;
-        Ok(Page { view, times, numbers })
+    };
+    let keys: Vec<(SessionId, u64)> = conversations.iter().map(|one| (one.session, one.conversation)).collect();
+    let site = request.site;
+    let numbers = if keys.is_empty() {
+        Vec::new()
+    } else if app.cluster.has(Feature::PastConversations) {
+        let desk = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+        ask(app, desk, &ConversationNumbersRequest { site, conversations: keys }).await?
+    } else {
+        let sessions = keys.iter().map(|(session, _)| *session).collect();
+        let newest = Box::pin(ticket_numbers::read_for_route(app, site, sessions)).await?;
+        keys.iter().map(|key| newest.get(key).copied()).collect()
+    };
+    Ok(List { rows: conversations.into_iter().zip(numbers).collect(), next })
+}
+
+async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<ConversationSummary>, Option<Cursor>), Problem> {
+    let view = inbox::read_page(app, request).await?;
+    let mut is_complete = !view.partial;
+    let mut times = BTreeMap::new();
+    // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
+    if app.cluster.has(Feature::Sla) {
+        let sessions = view.lines.iter().map(|line| line.session).collect();
+        let request = ConversationTimesRequest { site: request.site, sessions };
+        times.extend(ask_all(app, &request).await.into_iter().flat_map(|(_, found)| found));
+        is_complete &= times.len() == view.lines.len();
+    }
+    if !is_complete {
+        return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+    }
+    let summary = |line: InboxLine| summary_of(times.get(&line.session).copied().flatten(), line);
+    Ok((view.lines.into_iter().map(summary).collect(), view.next.map(|next| Cursor::Inbox(Some(next)))))
+}
+
+fn summary_of(times: Option<ConversationTimes>, line: InboxLine) -> ConversationSummary {
+    // The line has the visitor's last rating, which can be that of an earlier conversation.
+    let score = times.map_or(line.score, |times| times.score);
+    ConversationSummary {
+        session: line.session,
+        conversation: line.conversation,
+        state: line.state,
+        agent: line.agent,
+        team: line.team,
+        labels: line.labels,
+        channel: line.channel,
+        name: line.name,
+        email: line.email,
+        at_ms: line.at_ms,
+        times,
+        score,
+        comment: score.and(line.comment),
     }
 }
 
 /// The cells below [`HEADERS`].
-fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>, number: Option<u64>) -> Vec<String> {
+fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<String> {
+    let times = line.times;
     let text = |text: &Option<String>| text.as_deref().map(text_cell).unwrap_or_default();
     let time = |ms: Option<u64>| ms.map(|ms| sheet.time(ms)).unwrap_or_default();
     let status = match line.state {
@@ -221,8 +302,8 @@ fn row(sheet: &Sheet, line: &InboxLine, times: Option<&ConversationTimes>, numbe
         seconds_cell(times.and_then(|times| Some(times.resolved_ms?.saturating_sub(times.opened_ms)))),
         number_cell(times.map(|times| times.from_visitors)),
         number_cell(times.map(|times| times.from_agents)),
-        number_cell(times.map_or(line.score, |times| times.score)),
-        text(&line.comment.clone().filter(|_| times.is_none_or(|times| times.score.is_some()))),
+        number_cell(line.score),
+        text(&line.comment),
         number_cell(number),
     ]
 }

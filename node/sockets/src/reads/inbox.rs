@@ -134,7 +134,7 @@ impl InboxRequest {
 
     /// Returns the filters for unclosed and for closed conversations. A filter is `None` if the query excludes that
     /// kind.
-    fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
+    pub(super) fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
         let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
         let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot, Standing::Closed];
         let (closed, open): (Vec<_>, Vec<_>) = all

@@ -2,8 +2,9 @@
 //! Invariant: a response has a size limit, comes from the leader, and reflects every write that was acknowledged
 //! before.
 
-use super::inbox::{LINES_MAX, PartialInboxPage, Place};
+use super::inbox::{InboxRequest, LINES_MAX, PartialInboxPage, Place, peek};
 use crate::calls::shards::unreadable;
+use chat::PastPosition;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
@@ -12,7 +13,7 @@ use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::peer::ShardReply;
 use proto::peer::drilldown::DrilldownFilter;
-use proto::peer::report::{ConversationTimes, ReportRequest};
+use proto::peer::report::{ConversationSummary, ConversationTimes, ReportRequest};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -137,4 +138,75 @@ pub struct ConversationTimesRequest {
 impl PeerRequest for ConversationTimesRequest {
     const NAME: &str = "conversation_times";
     type Response = SessionTimes;
+}
+
+/// Requests one shard's page of the conversations that the inbox no longer lists. Version 7.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PastConversationsRequest {
+    pub shard: ShardId,
+    /// The filters and the size of the page.
+    pub list: InboxRequest,
+    pub after: Option<PastPosition>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct PastConversationsPage {
+    /// Newest first.
+    pub conversations: Vec<ConversationSummary>,
+    /// `None` on the last page.
+    pub next: Option<PastPosition>,
+}
+
+impl PeerRequest for PastConversationsRequest {
+    const NAME: &str = "past_conversations";
+    type Response = PastConversationsPage;
+}
+
+/// Reads the page, and loads each session once. It may wait for the disk.
+/// # Errors
+/// This node does not lead the shard, or rows cannot be read.
+pub fn past_conversations(
+    node: &ClusterNode,
+    request: &PastConversationsRequest,
+) -> Result<PastConversationsPage, Problem> {
+    let shard = led_shard(node, request.shard)?;
+    let (_, Some(filter)) = request.list.filters() else { return Ok(PastConversationsPage::default()) };
+    let (reader, rows) = shard.detach(|state| state.past_conversation_reader(filter.site));
+    let page = reader.page(&rows, &filter, request.after, request.list.limit.clamp(1, LINES_MAX));
+    let (found, next) = page.map_err(|error| unreadable(&shard, &error))?;
+    let mut conversations = Vec::new();
+    for past in &found {
+        conversations.extend(peek(&shard, |state, rows| state.describe_past_conversation(rows, past))?);
+    }
+    Ok(PastConversationsPage { conversations, next })
+}
+
+/// Asks a site's desk for the ticket numbers of these conversations, each given with its session. Version 7.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ConversationNumbersRequest {
+    pub site: SiteId,
+    pub conversations: Vec<(SessionId, u64)>,
+}
+
+impl PeerRequest for ConversationNumbersRequest {
+    const NAME: &str = "conversation_numbers";
+    /// In the order of the request.
+    type Response = Vec<Option<u64>>;
+}
+
+/// # Errors
+/// This node does not lead the desk's shard, or rows cannot be read.
+pub fn conversation_numbers(
+    node: &ClusterNode,
+    request: &ConversationNumbersRequest,
+) -> Result<Vec<Option<u64>>, Problem> {
+    let shard = led_shard(node, node.router.shard_of(Target::Desk(request.site)))?;
+    let number = |&(session, conversation): &(SessionId, u64)| {
+        peek(&shard, |state, rows| state.number_of(rows, request.site, session, conversation))
+    };
+    request.conversations.iter().take(LINES_MAX).map(number).collect()
+}
+
+fn led_shard(node: &ClusterNode, id: ShardId) -> Result<Arc<Shard>, Problem> {
+    node.router.led().find(|shard| shard.id == id).ok_or_else(not_leader)
 }

@@ -1,0 +1,186 @@
+//! Tests that a conversation stays listed after its visitor has returned or signed in.
+
+use super::reports::{act, agent, label};
+use super::world::*;
+use crate::inbox::entry::InboxEntry;
+use crate::state::keys;
+use crate::state::rows::InboxRow;
+use crate::{InboxFilter, NumberKey, PastConversationRow, Reply, RowKind};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{Command, Party};
+use proto::model::action::Act;
+use proto::model::desk::Channel;
+use proto::peer::report::{ConversationSummary, ConversationTimes};
+use proto::peer::search::Standing;
+use std::cmp::Reverse;
+
+const ANN: u64 = 4;
+const DAY_MS: u64 = 86_400_000;
+const TOKEN: [u8; 32] = [1; 32];
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let row = InboxRow {
+        last_ms: 9,
+        waiting_since_ms: 0,
+        standing: Standing::Closed,
+        agent: Some(AgentId(4)),
+        team: None,
+        labels: vec!["vip".into()],
+        channel: Channel(0),
+        score: 5,
+        search_text: String::new(),
+    };
+    let times = ConversationTimes {
+        opened_ms: 1,
+        resolved_ms: Some(8),
+        first_response_ms: Some(2),
+        from_visitors: 3,
+        from_agents: 4,
+        score: Some(5),
+    };
+    let past = PastConversationRow {
+        site: SiteId(7),
+        session: session(300),
+        conversation: 2,
+        last_seq: 6,
+        entry: InboxEntry { row, mailbox: None, is_waiting_for_customer: false },
+        times: Some(times),
+    };
+    vec![
+        ("past conversation key", keys::past_conversation(session(300), 2)),
+        ("past by time key", keys::past_by_time(SiteId(7), (Reverse(258), session(300), 2))),
+        ("past conversation", proto::codec::encode(&past)),
+        ("earlier number key", keys::number((SiteId(7), NumberKey::Earlier(session(300), 2)))),
+    ]
+}
+
+fn site(version: u16) -> World {
+    let mut world = World::single_shard();
+    let visitor = proto::ids::VisitorId(1);
+    let open = Command::OpenSession { session: session(1), site: SITE, visitor, token: TOKEN };
+    for command in [Command::SetShardVersion { version }, login(ANN), presence(ANN, true), open] {
+        world.at(1_000, command);
+    }
+    world
+}
+
+/// On day `n`, the visitor has their conversation `n`. Ann answers after 5 s, labels it and closes it after 20 s. The
+/// visitor rates it `n` after 30 s.
+fn chat_on_day(world: &mut World, n: u64) {
+    let rate = Act::Rate { conversation: n, score: n as u8, comment: format!("comment {n}") };
+    for (second, command) in [
+        (0, say(1, Party::Visitor, n, "hello")),
+        (5, say(1, agent(ANN), n, "good day")),
+        (6, act(1, agent(ANN), &format!("label {n}"), label(&format!("day {n}"), true))),
+        (20, close(1, agent(ANN))),
+        (30, act(1, Party::Visitor, &format!("rate {n}"), rate)),
+    ] {
+        let reply = world.at(n * DAY_MS + second * 1_000, command);
+        assert!(!matches!(reply, Reply::Rejected(_)), "{second}: {reply:?}");
+    }
+}
+
+/// Reads all pages, one conversation at a time.
+fn list(world: &World, filter: &InboxFilter) -> Vec<ConversationSummary> {
+    let mut found = Vec::new();
+    let mut after = None;
+    loop {
+        let (page, next) = world.shard.past_conversation_reader(SITE).page(&world.rows, filter, after, 1).unwrap();
+        found.extend(page.iter().filter_map(|row| world.shard.describe_past_conversation(&world.rows, row).unwrap()));
+        after = next;
+        if after.is_none() {
+            return found;
+        }
+    }
+}
+
+fn numbers(world: &World, filter: InboxFilter) -> Vec<u64> {
+    list(world, &filter).iter().map(|summary| summary.conversation).collect()
+}
+
+#[test]
+fn earlier_conversations_keep_their_period_rating_and_ticket_number() {
+    for last_stored_day in 0..=4 {
+        let mut world = site(7);
+        for day in 1..=4 {
+            chat_on_day(&mut world, day);
+            if day <= last_stored_day {
+                world.checkpoint_and_evict();
+            }
+        }
+        let all = InboxFilter::all(SITE);
+        assert_eq!(numbers(&world, all.clone()), [3, 2, 1]);
+        assert_eq!(numbers(&world, InboxFilter { label: Some("day 1".into()), ..all.clone() }), [1]);
+        assert!(numbers(&world, InboxFilter { agent: Some(AgentId(5)), ..all.clone() }).is_empty());
+
+        let second_day = list(&world, &InboxFilter { from_ms: Some(2 * DAY_MS), to_ms: Some(3 * DAY_MS), ..all });
+        let [past] = second_day.as_slice() else { panic!("{second_day:?}") };
+        assert_eq!((past.state, past.agent, past.at_ms), (Standing::Closed, Some(AgentId(ANN)), 2 * DAY_MS + 30_000));
+        assert_eq!((past.score, past.comment.as_deref()), (Some(2), Some("comment 2")));
+        let times = past.times.unwrap();
+        assert_eq!((times.opened_ms, times.first_response_ms), (2 * DAY_MS, Some(5_000)));
+        assert_eq!((times.resolved_ms, times.from_visitors, times.from_agents), (Some(2 * DAY_MS + 20_000), 1, 1));
+
+        let tickets = [1, 2, 3, 4, 5].map(|n| world.shard.number_of(&world.rows, SITE, session(1), n).unwrap());
+        assert_eq!(tickets, [Some(1), Some(2), Some(3), Some(4), None]);
+    }
+}
+
+#[test]
+fn unrated_conversation_does_not_take_an_earlier_rating() {
+    let mut world = site(7);
+    chat_on_day(&mut world, 1);
+    world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "again"));
+    world.at(2 * DAY_MS, close(1, Party::Visitor));
+    world.at(3 * DAY_MS, say(1, Party::Visitor, 3, "once more"));
+    let ratings: Vec<_> = list(&world, &InboxFilter::all(SITE)).into_iter().map(|one| (one.score, one.comment)).collect();
+    assert_eq!(ratings, [(None, None), (Some(1), Some("comment 1".to_owned()))]);
+}
+
+#[test]
+fn signing_in_keeps_a_closed_conversation_and_does_not_double_an_open_one() {
+    for is_open in [false, true] {
+        let mut world = site(7);
+        chat_on_day(&mut world, 1);
+        if is_open {
+            world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "again"));
+        }
+        world.at(2 * DAY_MS, open(2));
+        let reply = world.at(2 * DAY_MS, Command::Merge { session: session(1), token: TOKEN, into: session(2) });
+        assert_eq!(reply, Reply::Done);
+        assert_eq!(world.shard.inbox_summary(&world.rows, session(1)).unwrap(), None);
+        assert_eq!(numbers(&world, InboxFilter::all(SITE)), [1]);
+    }
+}
+
+#[test]
+fn summary_is_deleted_with_the_events_of_its_conversation() {
+    for is_stored in [false, true] {
+        let mut world = site(7);
+        chat_on_day(&mut world, 1);
+        let first_end = world.shard.session(&world.rows, session(1)).unwrap().unwrap().head;
+        (2..=3).for_each(|day| chat_on_day(&mut world, day));
+        if is_stored {
+            world.checkpoint_and_evict();
+        }
+        world.at(4 * DAY_MS, Command::Erase { session: session(1), upto: first_end, forget: false });
+        assert_eq!(numbers(&world, InboxFilter::all(SITE)), [2]);
+        world.at(4 * DAY_MS, Command::Erase { session: session(1), upto: u64::MAX, forget: false });
+        chat_on_day(&mut world, 4);
+        world.checkpoint_and_evict();
+        assert_eq!(world.rows.count(RowKind::PastConversation as u8), 0);
+    }
+}
+
+#[test]
+fn version_6_stores_no_summary_but_its_last_conversation_is_kept_after_the_upgrade() {
+    let mut world = site(6);
+    (1..=2).for_each(|day| chat_on_day(&mut world, day));
+    world.checkpoint_and_evict();
+    assert_eq!(world.rows.count(RowKind::PastConversation as u8), 0);
+    world.at(3 * DAY_MS, Command::SetShardVersion { version: 7 });
+    chat_on_day(&mut world, 3);
+    assert_eq!(numbers(&world, InboxFilter::all(SITE)), [2]);
+    let tickets = [1, 2, 3].map(|n| world.shard.number_of(&world.rows, SITE, session(1), n).unwrap());
+    assert_eq!(tickets, [None, Some(2), Some(3)]);
+}
