@@ -211,6 +211,40 @@ fn the_end_of_a_snooze_restarts_the_period_of_silence() {
 }
 
 #[test]
+fn rules_on_elapsed_time_wait_for_a_snooze_unless_they_name_it() {
+    let state = |name: &str| vec![Predicate::Is(vec![name.to_owned()])];
+    let conditions = [
+        Vec::new(),
+        vec![RuleCondition::none_of("state".into(), state("bot"))],
+        vec![RuleCondition::any_of("state".into(), state("snoozed"))],
+    ];
+    let matches = |world: &World, anchor| conditions.each_ref().map(|all| context(world, anchor).unwrap().matches(all));
+    for is_answered in [true, false] {
+        let mut world = answered();
+        if !is_answered {
+            run(&mut world, say(1, Party::Visitor, 2, "Order 7"));
+        }
+        let evaluated_before = rule(&world, None, resolve());
+        run(&mut world, super::reports::act(1, ANN, "later", Act::Snooze { conversation: 1, until_ms: 600_000 }));
+        assert_eq!(run(&mut world, evaluated_before), Reply::Rejected(Rejection::Changed));
+        assert_eq!(matches(&world, None), [false, false, true]);
+        assert_eq!(matches(&world, Some(1)), [true; 3], "rules on events still apply");
+        world.now_ms = 900_000;
+        run(&mut world, Command::Tick);
+        assert_eq!(matches(&world, None), [true, true, false]);
+    }
+}
+
+#[test]
+fn silence_counts_while_the_agent_waits_for_the_customer() {
+    let mut world = answered();
+    run_rule(&mut world, None, vec![RuleAction::Wait]);
+    let context = context(&world, None).unwrap();
+    assert_eq!(view(&world).standing, Standing::Snoozed);
+    assert!(context.matches(&[]) && context.due_ms(Trigger::VisitorSilent, 0).is_some());
+}
+
+#[test]
 fn a_recalled_reply_leaves_the_visitor_unanswered() {
     let mut world = answered();
     let (device, cid, act) = ("d".into(), "undo".into(), Act::Recall { seq: view(&world).head });

@@ -68,7 +68,7 @@ export const bodyOf = (draft: Draft) => ({
 })
 
 export function examples(t: (key: Parameters<RuleTranslator>[0]) => string): readonly Rule[] {
-  // In an open or snoozed conversation, the agent may have promised to write again.
+  // In an open conversation, the agent may have promised to write again.
   const when = [{ fact: 'state', is: ['waiting_for_customer'] }]
   return [
     {
