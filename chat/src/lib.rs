@@ -68,12 +68,12 @@ pub use session::customer::Customer;
 pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
 pub use session::inherited::inherited_sources;
-pub use session::past_conversations::{PastConversationReader, PastConversationRow, PastPosition};
 pub use session::latest::LatestConversation;
 pub use session::marks::RESERVED_ATTRIBUTES;
 pub use session::notes::{
     DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, refused_note_cid, trimmed_note_cid, trimmed_note_target,
 };
+pub use session::past_conversations::{PastConversationReader, PastConversationRow, PastPosition};
 pub use session::replies::{EmailWork, ReplyHeaders};
 pub use session::rule_context::{RuleContext, possible_triggers};
 pub use session::session_of;

@@ -58,7 +58,10 @@ use node_sockets::reads::filtered::{self, FilteredRequest};
 use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
 use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
-use node_sockets::reads::reports::{self, ConversationNumbersRequest, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest, PastConversationsRequest};
+use node_sockets::reads::reports::{
+    self, ConversationNumbersRequest, ConversationTimesRequest, DrilldownRequest, ErasedCountsRequest,
+    PastConversationsRequest,
+};
 use node_sockets::reads::tickets::{self, TicketsRequest};
 use node_sockets::site::desk::{self, DeskRequest, TicketOwnersRequest};
 use node_sockets::site::disk_guard::DiskFullRequest;

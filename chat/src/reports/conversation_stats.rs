@@ -145,7 +145,8 @@ impl Session {
 
     /// The times of the open or last conversation, if they were counted.
     pub(crate) fn times(&self) -> Option<ConversationTimes> {
-        let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } = self.stats.row;
+        let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } =
+            self.stats.row;
         let is_resolved = self.open.is_none() && waiting_since_ms == 0 && self.closed_ms >= opened_ms;
         let resolved_ms = is_resolved.then_some(self.closed_ms);
         let score = self.stats.row.rated.map(|rated| rated.score);

@@ -72,7 +72,8 @@ impl RuleContext {
     pub fn matches(&self, conditions: &[RuleCondition]) -> bool {
         // Only a rule that names the state applies to spam, or acts on elapsed time before a snooze has ended.
         let has_state = |state: &str| self.own_facts.iter().any(|(name, value)| *name == "state" && value == state);
-        let is_timed = |trigger| matches!(trigger, Trigger::VisitorSilent | Trigger::AgentSilent | Trigger::SlaBreached);
+        let is_timed =
+            |trigger| matches!(trigger, Trigger::VisitorSilent | Trigger::AgentSilent | Trigger::SlaBreached);
         let is_paused = has_state("snoozed") && self.triggers.iter().any(|(trigger, _)| is_timed(*trigger));
         if (has_state("spam") || is_paused) && conditions.iter().all(|one| one.fact != "state" || one.is_negated) {
             return false;

@@ -133,7 +133,8 @@ fn unrated_conversation_does_not_take_an_earlier_rating() {
     world.at(2 * DAY_MS, say(1, Party::Visitor, 2, "again"));
     world.at(2 * DAY_MS, close(1, Party::Visitor));
     world.at(3 * DAY_MS, say(1, Party::Visitor, 3, "once more"));
-    let ratings: Vec<_> = list(&world, &InboxFilter::all(SITE)).into_iter().map(|one| (one.score, one.comment)).collect();
+    let ratings: Vec<_> =
+        list(&world, &InboxFilter::all(SITE)).into_iter().map(|one| (one.score, one.comment)).collect();
     assert_eq!(ratings, [(None, None), (Some(1), Some("comment 1".to_owned()))]);
 }
 

@@ -1,6 +1,6 @@
 import type { Figure } from '../reports/figure.ts'
 import { FigureButton } from '../reports/figure-sheet.tsx'
-import { formatDuration, formatPercent } from '../reports/report.ts'
+import { formatPercent, formatPercentile } from '../reports/report.ts'
 import type { AdminTranslator } from '../words.ts'
 import { LISTS, type MetricName, type Report, variantQuery } from './experiment.ts'
 import { useExperimentWords } from './words.ts'
@@ -39,7 +39,7 @@ export function IntervalChart({ experiment, metric, variants, onOpen }: Props) {
                 <span class="numeric">
                   <b>
                     <FigureButton figure={figureOf(name, estimate)} onOpen={onOpen}>
-                      {format(estimate.value)}
+                      {formatMetric(metric, estimate.value, t, estimate.approximate)}
                     </FigureButton>
                   </b>{' '}
                   {estimate.difference && <span class="tag info">{t(`experiment.${estimate.difference}`)}</span>}
@@ -65,7 +65,9 @@ export function IntervalChart({ experiment, metric, variants, onOpen }: Props) {
   )
 }
 
-function formatMetric(metric: MetricName, value: number, t: AdminTranslator): string {
+function formatMetric(metric: MetricName, value: number, t: AdminTranslator, approximate = false): string {
   if (metric === 'rating') return new Intl.NumberFormat(t.locale, { maximumFractionDigits: 2 }).format(value)
-  return metric.endsWith('_ms') ? formatDuration(value, t) : formatPercent(value, t, { maximumFractionDigits: 1 })
+  return metric.endsWith('_ms')
+    ? formatPercentile(value, { approximate }, t)
+    : formatPercent(value, t, { maximumFractionDigits: 1 })
 }

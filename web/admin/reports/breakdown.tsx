@@ -7,8 +7,8 @@ import { countMetricOf, DIMENSIONS, type Dimension, useDimensions } from './dime
 import { type Figure, type Metric, NO_TEAM } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
 import {
-  formatDuration,
   formatPercent,
+  formatPercentile,
   type Query,
   type Report,
   type ReportMetrics,
@@ -125,8 +125,12 @@ function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], t: Admi
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
     [`reports.${count}`, row => formatNumber(row[count]), count],
-    ['reports.first_response', row => formatDuration(row.first_response.p50, t), 'first_response'],
-    ['reports.resolution', row => formatDuration(row.resolution.p50, t), 'resolution'],
+    [
+      'reports.first_response',
+      row => formatPercentile(row.first_response.p50, row.first_response, t),
+      'first_response',
+    ],
+    ['reports.resolution', row => formatPercentile(row.resolution.p50, row.resolution, t), 'resolution'],
     hasSla && ['reports.breaches', row => formatNumber(slaCount(row, 'breached')), 'breached'],
     dimension === 'team' && ['reports.left', row => formatNumber(row.left), 'left'],
     dimension === 'agent' && ['reports.peak', row => formatNumber(row.presence?.load_max ?? null)],

@@ -3,7 +3,7 @@ import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { AdminTranslator } from '../words.ts'
 import { periodOf, rangeOf } from './period.ts'
-import { axisTicks, countChats, formatDuration } from './report.ts'
+import { axisTicks, countChats, formatDuration, formatPercentile } from './report.ts'
 
 const t = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
 
@@ -15,6 +15,12 @@ it('durations are shown with their units', () => {
     '1 h 2 min',
     '2 days',
   ])
+})
+
+it('says "about" only for a percentile from coarse counts', () => {
+  expect(formatPercentile(30_000, { approximate: false }, t)).toBe('30 s')
+  expect(formatPercentile(26_000, { approximate: true }, t)).toBe('about 26 s')
+  expect(formatPercentile(null, { approximate: true }, t)).toBe('–')
 })
 
 it('counts only live chats as conversations whose visitor can leave', () => {

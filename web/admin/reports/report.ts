@@ -3,7 +3,7 @@ import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { isPlatform } from '../../ui/channels.ts'
 import type { AdminTranslator } from '../words.ts'
 
-export type DurationStats = SiteResponse<'TimesView', 'count' | 'p50' | 'p90'>
+export type DurationStats = SiteResponse<'TimesView', 'count' | 'p50' | 'p90' | 'approximate'>
 
 export type ReportMetrics = Override<
   SiteResponse<
@@ -60,6 +60,12 @@ export function formatDuration(ms: number | null, t: AdminTranslator): string {
   if (seconds < 3600) return t('reports.minutes', { min: minutes, s: seconds % 60 })
   if (seconds < 86_400) return t('reports.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
   return new Intl.NumberFormat(t.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
+}
+
+/** Formats a median or a percentile. One that comes from coarse counts reads `about 38 s`. */
+export function formatPercentile(ms: number | null, { approximate }: { approximate: boolean }, t: AdminTranslator) {
+  const time = formatDuration(ms, t)
+  return approximate && ms !== null ? t('reports.about', { time }) : time
 }
 
 /** `share` is from 0 to 1, or null if there is no data. */

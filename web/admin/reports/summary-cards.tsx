@@ -1,7 +1,7 @@
 import { useWords } from '../words.ts'
 import type { Figure, Metric } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
-import { formatDuration, formatPercent, type Query, type ReportMetrics, ratio, satisfaction } from './report.ts'
+import { formatPercent, formatPercentile, type Query, type ReportMetrics, ratio, satisfaction } from './report.ts'
 
 interface Props {
   total: ReportMetrics
@@ -29,12 +29,12 @@ export function SummaryCards({ total, previousTotal, chats, count, query, onOpen
   const numbers = new Intl.NumberFormat(t.locale)
   const change = previousTotal && previousTotal[count] > 0 ? total[count] / previousTotal[count] - 1 : null
   const { abandoned, abandonment, left, sla } = total
-  const duration = (name: string, { count, p50, p90 }: ReportMetrics['resolution'], metric: Metric) => ({
+  const duration = (name: string, times: ReportMetrics['resolution'], metric: Metric) => ({
     name,
     metric,
-    count,
-    value: formatDuration(p50, t),
-    detail: p90 === null ? '' : t('reports.p90_within', { time: formatDuration(p90, t) }),
+    count: times.count,
+    value: formatPercentile(times.p50, times, t),
+    detail: times.p90 === null ? '' : t('reports.p90_within', { time: formatPercentile(times.p90, times, t) }),
   })
   const cards: (Card | false)[] = [
     {
@@ -79,7 +79,7 @@ export function SummaryCards({ total, previousTotal, chats, count, query, onOpen
       count: abandoned,
       value: formatPercent(ratio(abandoned, total.closed), t),
       detail: abandoned
-        ? t('reports.abandoned_detail', { n: abandoned, time: formatDuration(abandonment.p50, t) })
+        ? t('reports.abandoned_detail', { n: abandoned, time: formatPercentile(abandonment.p50, abandonment, t) })
         : '',
     },
   ]

@@ -2,7 +2,7 @@ import { useWords } from '../words.ts'
 import { BarChart, LineChart } from './charts.tsx'
 import type { Figure } from './figure.ts'
 import { FigureButton } from './figure-sheet.tsx'
-import { formatDuration, type Query, type ReportMetrics } from './report.ts'
+import { type DurationStats, formatDuration, formatPercentile, type Query, type ReportMetrics } from './report.ts'
 
 export type Interval = 'hour' | 'day'
 
@@ -26,7 +26,7 @@ export function Trends({ rows, query, interval, count, onOpen }: Props) {
   const columns = rows.map(({ from }) => ({ key: String(from), label: short.format(from), title: long.format(from) }))
   const counts = rows.map(row => row[count])
   const medians = rows.map(row => row.first_response.p50)
-  const time = (ms: number | null) => formatDuration(ms, t)
+  const time = (times: DurationStats, name: 'p50' | 'p90') => formatPercentile(times[name], times, t)
   const volumeTitle = t(`reports.per_${interval}`, { name: t(`reports.${count}`) })
   const responseTitle = t(`reports.per_${interval}`, { name: t('reports.first_response') })
   const figureOf = (row: ReportMetrics, metric: typeof count | 'first_response' | 'resolution', value: string) => {
@@ -67,7 +67,7 @@ export function Trends({ rows, query, interval, count, onOpen }: Props) {
               { name: t('reports.median'), values: medians },
               { name: t('reports.p90'), values: rows.map(row => row.first_response.p90) },
             ]}
-            format={ms => (ms ? time(ms) : '0')}
+            format={ms => (ms ? formatDuration(ms, t) : '0')}
           />
         </section>
       )}
@@ -89,12 +89,12 @@ export function Trends({ rows, query, interval, count, onOpen }: Props) {
                 <tr key={row.from}>
                   <td>{long.format(row.from)}</td>
                   <td class="align-end numeric">{figureOf(row, count, numbers.format(row[count]))}</td>
-                  <td class="align-end numeric">{figureOf(row, 'first_response', time(row.first_response.p50))}</td>
+                  <td class="align-end numeric">{figureOf(row, 'first_response', time(row.first_response, 'p50'))}</td>
                   <td class="align-end numeric hide-on-phone">
-                    {figureOf(row, 'first_response', time(row.first_response.p90))}
+                    {figureOf(row, 'first_response', time(row.first_response, 'p90'))}
                   </td>
                   <td class="align-end numeric hide-on-phone">
-                    {figureOf(row, 'resolution', time(row.resolution.p50))}
+                    {figureOf(row, 'resolution', time(row.resolution, 'p50'))}
                   </td>
                 </tr>
               ))}

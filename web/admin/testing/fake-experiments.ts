@@ -21,6 +21,7 @@ const estimate = (value: number, margin: number, count: number) => ({
   high: value + margin,
   count,
   difference: null,
+  approximate: false,
 })
 const unmeasured = { resolved_by_bot: null, handed_off: null, rating: null, resolution_ms: null }
 

@@ -1,7 +1,14 @@
 // The metrics of a fake shop that is busier on weekdays.
 
 const DAY_MS = 86_400_000
-const times = (count: number, p50: number) => ({ count, p50, p90: Math.round(p50 * 3.6), mean: p50, max: p50 * 9 })
+const times = (count: number, p50: number) => ({
+  count,
+  p50,
+  p90: Math.round(p50 * 3.6),
+  mean: p50,
+  max: p50 * 9,
+  approximate: false,
+})
 
 const row = (from: number, opened: number, wait: number, more = {}) => ({
   from,

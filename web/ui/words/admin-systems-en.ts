@@ -209,6 +209,7 @@ export const adminSystemsEn = {
   'reports.change': '{share} vs. previous period',
   'reports.first_response': 'First response time',
   'reports.p90_within': '90% within {time}',
+  'reports.about': 'about {time}',
   'reports.seconds': '{s} s',
   'reports.minutes': '{min} min {s} s',
   'reports.hours': '{h} h {min} min',

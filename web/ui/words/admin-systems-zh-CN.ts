@@ -194,6 +194,7 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'reports.change': '环比 {share}',
   'reports.first_response': '首次响应时长',
   'reports.p90_within': '90% 在 {time} 内',
+  'reports.about': '约 {time}',
   'reports.seconds': '{s} 秒',
   'reports.minutes': '{min} 分 {s} 秒',
   'reports.hours': '{h} 小时 {min} 分',
