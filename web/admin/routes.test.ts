@@ -82,7 +82,7 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
   visitors: [
-    ...['GET /v1/customers', 'GET /v1/customers/{session}/export'],
+    ...['GET /v1/customers', 'GET /v1/customers/{session}/export/zip'],
     ...['GET /v1/customers/{session}/erasure', 'DELETE /v1/customers/{session}'],
   ],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
@@ -119,7 +119,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'other systems read the event stream': ['GET /v1/events'],
   'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
   'the page exports and erases the whole customer': [
-    'GET /v1/visitors/{visitor}/export',
+    'GET /v1/visitors/{visitor}/export*',
     'DELETE /v1/visitors/{visitor}',
   ],
   'erasing a visitor also signs them out, and only integrations sign them out separately': [

@@ -1,41 +1,14 @@
-import type { SiteSchema } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
 
-type ExportedEvent = SiteSchema<'SessionEvent'>
+/** What an export has besides what the customer sent or received. */
+export type ExportAddition = 'notes' | 'third_parties'
 
-/** Fetches all stored data of a customer page by page, and combines it into one JSON document. */
-export async function fetchCustomerExport(
-  api: Pick<SiteApi, 'get'>,
+/** Fetches the ZIP file with a customer's data and files. The node decides what it contains. */
+export function fetchCustomerExport(
+  api: Pick<SiteApi, 'getFile'>,
   session: string,
-  { hasNotes }: { hasNotes: boolean },
-): Promise<string> {
-  const events: ExportedEvent[] = []
-  const emails: object[] = []
-  // The pages of a very large customer each list only some of the sessions.
-  const sessions = new Map<string, object>()
-  for (let after = ''; ; ) {
-    const page: SiteSchema<'Export'> = await api.get(`customers/${session}/export${after && `?after=${after}`}`)
-    for (const event of page.events) events.push(event)
-    for (const email of page.emails ?? []) emails.push(email)
-    for (const other of page.earlier) sessions.set(other.session, other)
-    if (!page.next)
-      return JSON.stringify(
-        {
-          session: page.session,
-          earlier: [...sessions.values()],
-          events: hasNotes ? events : withoutNotes(events),
-          emails,
-        },
-        null,
-        2,
-      )
-    after = page.next
-  }
-}
-
-/** Removes private notes, and the events that refer to them, such as edits. */
-function withoutNotes(events: readonly ExportedEvent[]): ExportedEvent[] {
-  const isNote = ({ kind, encrypted }: ExportedEvent) => kind === 'note' || encrypted?.note === true
-  const notes = new Set(events.filter(isNote).map(({ session, seq }) => `${session} ${seq}`))
-  return events.filter(event => !isNote(event) && !notes.has(`${event.session} ${event.of}`))
+  additions: readonly ExportAddition[],
+): Promise<Blob> {
+  const query = additions.map(name => `${name}=true`).join('&')
+  return api.getFile(`customers/${session}/export/zip${query && `?${query}`}`)
 }

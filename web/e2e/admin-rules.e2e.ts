@@ -1,5 +1,5 @@
 // Tests the rule form's pickers and warnings.
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openAdminPage } from './browser.ts'
@@ -7,6 +7,12 @@ import { saveDialog, TestSite } from './test-site.ts'
 
 const site = new TestSite()
 let admin: Page
+
+/** Reads the data in an export. Python's ZIP reader shares no code with the node's writer. */
+function readExport(path: string): string {
+  const script = 'import sys, zipfile; sys.stdout.buffer.write(zipfile.ZipFile(sys.argv[1]).read("export.json"))'
+  return execFileSync('python3', ['-c', script, path], { encoding: 'utf8' })
+}
 
 beforeAll(async () => {
   await site.start(1)
@@ -89,7 +95,7 @@ test("a customer's export has private notes only on request", async () => {
     .toBe(1)
   const exported = async () => {
     const [file] = await Promise.all([admin.waitForEvent('download'), click('Export')])
-    return readFileSync(await file.path(), 'utf8')
+    return readExport(await file.path())
   }
   const withoutNotes = await exported()
   expect(withoutNotes).toContain('Hello')
@@ -109,7 +115,7 @@ test("the console's export has private notes only on request", async () => {
     const download = page.waitForEvent('download')
     await dialog.getByRole('button', { name: 'Export data' }).click()
     await dialog.waitFor({ state: 'detached' })
-    return readFileSync(await (await download).path(), 'utf8')
+    return readExport(await (await download).path())
   }
   expect(await exported(false)).not.toContain('Pays late')
   expect(await exported(true)).toContain('Pays late')

@@ -1,4 +1,4 @@
-//! Decides who gets a reply in an email thread, and who may see each of its emails.
+//! Decides who gets a reply in an email thread.
 //! Invariant: a reply to an email goes only to people who were on that email.
 
 use crate::apply::Work;
@@ -12,7 +12,7 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, HeadersEvent};
 use proto::testing::mutants::Mutant;
 use proto::version::Feature;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The recipients of a reply to all.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
@@ -94,35 +94,6 @@ pub fn customer_since(events: &[Event]) -> u64 {
         _ => false,
     };
     events.iter().rfind(is_change).map_or(0, |event| event.seq)
-}
-
-/// The seqs of the messages among `events` that a transcript for `reader` must omit. A reader who was on none of the
-/// emails, such as the customer at another address, sees what the customer would. That includes the emails of the
-/// customer's `former` addresses.
-pub fn hidden_messages(events: &[Event], reader: &str, customer: &str, former: &[String]) -> BTreeSet<u64> {
-    let mut emails = BTreeMap::new();
-    for event in events {
-        if let EventBody::Headers(email) = &event.body {
-            emails.extend((email.of..=email.last).map(|seq| (seq, &email.headers)));
-        }
-    }
-    let reader = reader.to_ascii_lowercase();
-    let reader = if emails.values().any(|email| is_on(email, &reader)) { &reader } else { customer };
-    let customer_since = customer_since(events);
-    let mut hidden = BTreeSet::new();
-    for event in events {
-        let EventBody::Message { reply_to, .. } = &event.body else { continue };
-        let is_visible = match emails.get(&event.seq).or_else(|| emails.get(&(*reply_to)?)) {
-            Some(email) => is_on(email, reader) || reader == customer && former.iter().any(|one| is_on(email, one)),
-            None if event.seq < customer_since => false,
-            // The audience of a quoted email is unknown if it is not among the events.
-            None => reader == customer && reply_to.is_none_or(|seq| seq >= events[0].seq && !hidden.contains(&seq)),
-        };
-        if !is_visible {
-            hidden.insert(event.seq);
-        }
-    }
-    hidden
 }
 
 /// Whether this address wrote or received the email.

@@ -13,6 +13,7 @@ mod channel_work;
 mod continuation;
 pub(crate) mod customer;
 pub(crate) mod dedup;
+pub(crate) mod disclosure;
 pub(crate) mod earlier_erasures;
 mod echo;
 pub(crate) mod encrypted;

@@ -22,6 +22,7 @@ pub fn routes() -> Vec<Route<Access>> {
         customers::changes::routes(),
         customers::attributes::routes(),
         customers::visitors::routes(),
+        customers::export::routes(),
         customers::online::routes(),
         customers::invitations::routes(),
         customers::blocklist::routes(),

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { fetchCustomerExport } from '../../api/customer-export.ts'
+import { type ExportAddition, fetchCustomerExport } from '../../api/customer-export.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { fetchErasureText } from '../../ui/erasure-text.ts'
 import { visitorName } from '../../ui/names.ts'
@@ -29,7 +29,7 @@ export function Visitors() {
   const [found, setFound] = useState<SearchResult | null>(null)
   const { act, problem } = useAction()
   const [hasErased, setHasErased] = useState(false)
-  const [hasNotes, setHasNotes] = useState(false)
+  const [additions, setAdditions] = useState<readonly ExportAddition[]>([])
   const search = async () => {
     setHasErased(false)
     setFound(await findCustomers(site.api, query))
@@ -51,13 +51,15 @@ export function Visitors() {
     if (found) setFound({ ...found, customers: found.customers.filter(each => each !== customer) })
   }
   const save = ({ session }: Customer) =>
-    act(async () =>
-      saveFile(
-        `customer-${session}.json`,
-        await fetchCustomerExport(site.api, session, { hasNotes }),
-        'application/json',
-      ),
-    )
+    act(async () => saveFile(`customer-${session}.zip`, await fetchCustomerExport(site.api, session, additions)))
+  const additionSwitch = (name: ExportAddition) => (
+    <Switch
+      label={t(`erase.with_${name}`)}
+      hint={t(`erase.with_${name}_hint`)}
+      isOn={additions.includes(name)}
+      onSwitch={isOn => setAdditions(isOn ? [...additions, name] : additions.filter(each => each !== name))}
+    />
+  )
   return (
     <>
       <SectionTitle text={t('tab.visitors')} />
@@ -81,12 +83,10 @@ export function Visitors() {
       {found?.partial && <Warning>{t('reports.partial')}</Warning>}
       {found?.customers.length === 0 && <EmptyState title={t('empty.no_results')} />}
       {found && found.customers.length > 0 && (
-        <Switch
-          label={t('erase.with_notes')}
-          hint={t('erase.with_notes_hint')}
-          isOn={hasNotes}
-          onSwitch={setHasNotes}
-        />
+        <>
+          {additionSwitch('notes')}
+          {additionSwitch('third_parties')}
+        </>
       )}
       <ul class="rows">
         {found?.customers.map(customer => (

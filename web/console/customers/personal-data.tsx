@@ -7,7 +7,7 @@ import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { useAction } from '../visitor/use-action.ts'
 import { useCustomerWords } from './words.ts'
 
-/** Exports all data of a customer, or erases it after a preview. */
+/** Exports the data of a customer, or erases it after a preview. */
 export function PersonalData({ session, name, onErased }: { session: string; name: string; onErased(): void }) {
   const t = useCustomerWords()
   const { desk } = useScreen()
@@ -15,8 +15,8 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
   const [preview, setPreview] = useState<string | null>(null)
   const [isExporting, setExporting] = useState(false)
   const save = async (data: FormData) => {
-    const text = await fetchCustomerExport(desk.api, session, { hasNotes: data.has('notes') })
-    saveFile(`customer-${session}.json`, text, 'application/json')
+    const additions = (['notes', 'third_parties'] as const).filter(name => data.has(name))
+    saveFile(`customer-${session}.zip`, await fetchCustomerExport(desk.api, session, additions))
   }
   const ask = async () => setPreview(await fetchErasureText(desk.api, session, t))
   const erase = async () => {
@@ -42,10 +42,15 @@ export function PersonalData({ session, name, onErased }: { session: string; nam
           onSubmit={save}
           onClose={() => setExporting(false)}
         >
+          <p>{t('data.export_hint')}</p>
           <label>
             <input type="checkbox" name="notes" /> {t('data.with_notes')}
           </label>
           <p class="hint">{t('data.with_notes_hint')}</p>
+          <label>
+            <input type="checkbox" name="third_parties" /> {t('data.with_third_parties')}
+          </label>
+          <p class="hint">{t('data.with_third_parties_hint')}</p>
         </FormDialog>
       )}
       {preview && (

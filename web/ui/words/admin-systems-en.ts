@@ -167,7 +167,11 @@ export const adminSystemsEn = {
   'erase.visitor_hint': 'Search by name, email address, or attribute.',
   'erase.export': 'Export',
   'erase.with_notes': 'Include private notes in exports',
-  'erase.with_notes_hint': 'Customers never see these notes, which include those of bots and rules.',
+  'erase.with_notes_hint':
+    'Customers never see these notes, which include those of bots and rules. This also adds labels, attributes, and close reasons.',
+  'erase.with_third_parties': "Include third parties' emails in exports",
+  'erase.with_third_parties_hint':
+    'Emails that the customer was not on, side conversations, and Bcc recipients. Check them before you pass the file on.',
   'erase.submit': 'Erase',
   'erase.confirm': 'Erase all data for {name}?',
 

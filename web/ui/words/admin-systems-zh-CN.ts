@@ -153,7 +153,9 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'erase.visitor_hint': '按称呼、邮箱或属性搜索',
   'erase.export': '导出',
   'erase.with_notes': '导出时包含内部备注',
-  'erase.with_notes_hint': '客户看不到这些备注，其中也包括机器人和规则添加的备注',
+  'erase.with_notes_hint': '客户看不到这些备注，其中也包括机器人和规则添加的备注。同时会加入标签、属性和结束原因',
+  'erase.with_third_parties': '导出时包含第三方邮件',
+  'erase.with_third_parties_hint': '客户未参与的邮件、协作对话和密送收件人。转交文件前请先检查',
   'erase.submit': '删除',
   'erase.confirm': '确定删除“{name}”的全部数据吗？',
 

@@ -51,8 +51,13 @@ export const customersEn = {
   'reach.no_address': 'No channel reaches this customer. Add an email address to write to them.',
   'data.title': 'Personal data',
   'data.export': 'Export data',
+  'data.export_hint': 'You get a ZIP file with the messages and files that the customer sent or received.',
   'data.with_notes': 'Include private notes',
-  'data.with_notes_hint': 'Customers never see these notes, which include those of bots and rules.',
+  'data.with_notes_hint':
+    'Customers never see these notes, which include those of bots and rules. This also adds labels, attributes, and close reasons.',
+  'data.with_third_parties': "Include third parties' emails",
+  'data.with_third_parties_hint':
+    'Emails that the customer was not on, side conversations, and Bcc recipients. Check them before you pass the file on.',
   'data.erase': 'Erase',
   'data.confirm': 'Erase all data for {name}?',
   'data.erasing': 'This customer is being erased.',

@@ -68,7 +68,7 @@ impl Desk {
         for path in [
             format!("/v1/conversations/{session}/events?limit=200"),
             format!("/v1/conversations/{session}/transcript?notes=true"),
-            format!("/v1/visitors/{visitor}/export"),
+            format!("/v1/visitors/{visitor}/export?notes=true&third_parties=true"),
             format!("/v1/search?q=secret{nth}"),
         ] {
             let response = call(&self.cluster.node(node).client, &self.owner, "GET", &path, None).await?;

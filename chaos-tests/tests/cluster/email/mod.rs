@@ -4,6 +4,7 @@
 /// Single sign-on, account resets, and notifications of account changes.
 mod account_access;
 mod chat_bounces;
+mod exports;
 pub mod imap;
 pub mod inbound_mail;
 /// Emails that start a conversation.

@@ -91,7 +91,7 @@ async fn erasing_a_merged_customer_erases_their_later_emails_in_the_target() -> 
     mail.call_ok("DELETE", &format!("/v1/customers/{source}"), None).await?;
     let is_erased = async || (!is_found("zelda").await? && !is_found("zebra").await?).then_some(());
     wait::until("search has lost the email", DEFAULT_TIMEOUT, is_erased).await?;
-    let left = get(format!("/v1/customers/{target}/export")).await?.to_string();
+    let left = get(format!("/v1/customers/{target}/export?notes=true&third_parties=true")).await?.to_string();
     ensure!(left.contains("My door") && !left.contains("Zebra") && !left.contains("noa@"), "{left}");
     ensure!(get(format!("/v1/conversations/{target}/emails")).await?["emails"].as_array().map(Vec::len) == Some(1));
     Ok(())

@@ -64,7 +64,7 @@ impl Desk {
             format!("/v1/conversations/{session}"),
             format!("/v1/conversations/{session}/events?limit=200"),
             format!("/v1/conversations/{session}/transcript?notes=true"),
-            format!("/v1/visitors/{visitor}/export"),
+            format!("/v1/visitors/{visitor}/export?notes=true&third_parties=true"),
             "/v1/events".to_owned(),
         ] {
             let response = self.call(&self.owner, "GET", &path, None).await?;

@@ -315,7 +315,12 @@ fn exchange_with_finance_stays_out_of_transcripts_and_default_replies() {
         let answer = site.send(session, party(ANN), "We are checking", None).unwrap();
         let recipients: Vec<_> = site.sent().into_iter().map(|one| one.recipients).collect();
         assert_eq!(recipients, [vec![finance], vec![MIA, NOA]]);
-        let hidden = |reader| Vec::from_iter(chat::hidden_messages(&site.shards.events(session), reader, MIA, &[]));
+        let events = site.shards.events(session);
+        let hidden = |reader: &str| -> Vec<u64> {
+            let disclosure = chat::Disclosure::for_address(&events, reader, MIA, &[]);
+            let messages = events.iter().filter(|event| event.body.message_author().is_some());
+            messages.filter(|event| disclosure.privacy(event).is_some()).map(|event| event.seq).collect()
+        };
         assert_eq!([MIA, "mia@home.example"].map(hidden), [[question, verdict, thanks]; 2]);
         assert_eq!(hidden(finance), [1, answer]);
     });

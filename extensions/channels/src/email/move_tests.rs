@@ -78,6 +78,13 @@ impl Desk {
     }
 }
 
+/// The seqs of the messages that the customer's transcript omits.
+fn hidden_messages(events: &[Event], customer: &str, former: &[String]) -> Vec<u64> {
+    let disclosure = chat::Disclosure::for_address(events, customer, customer, former);
+    let messages = events.iter().filter(|event| event.body.message_author().is_some());
+    messages.filter(|event| disclosure.privacy(event).is_some()).map(|event| event.seq).collect()
+}
+
 #[test]
 fn merge_closes_the_source_silently_and_gives_the_target_its_wait_and_priority() {
     let desk = Desk::with_moves();
@@ -318,7 +325,7 @@ fn queued_reply_is_not_sent_to_the_new_customer() {
         |event: &Event| matches!(&event.body, EventBody::Delivery(one) if one.detail.contains("was changed"));
     let events = desk.host.events(session);
     assert!(events.iter().any(is_failure));
-    let seq = *chat::hidden_messages(&events, MIA, MIA, &[]).last().unwrap();
+    let seq = *hidden_messages(&events, MIA, &[]).last().unwrap();
     ready(inbound::change(&desk.host, &desk.account, session, ChannelChange::Resend { seq })).unwrap();
     let work = desk.host.read(|shard, rows| shard.channel_work(rows, session)).unwrap().unwrap();
     assert_eq!(work.email.unwrap().headers[0].to, [BOSS]);
@@ -429,7 +436,7 @@ fn user_with_a_new_address_stays_the_customer_of_their_earlier_emails() {
     });
     let audience = chat::Audience::of(request.unwrap(), state.thread.as_ref().unwrap(), &state.former_addresses);
     assert_eq!(audience.to, [NOA]);
-    assert!(chat::hidden_messages(&events, NOA, NOA, &state.former_addresses).is_empty());
+    assert!(hidden_messages(&events, NOA, &state.former_addresses).is_empty());
     assert_eq!(desk.receive(email(MIA, 1, &format!("In-Reply-To: <{id}>\r\n"), "Thanks")), ticket);
     assert!(desk.is_owed(ticket) && desk.ticket_of(ticket).awaiting.is_empty());
     assert_eq!(desk.reply(ticket, "again").1, [NOA]);

@@ -498,8 +498,8 @@ impl EmailWorker {
         }
         if let Some(link) = view.link.as_ref().filter(|_| view.channel == Channel::EMAIL) {
             let former = self.shard.peek(|state, rows| state.former_addresses(rows, email.session))?;
-            let hidden = chat::hidden_messages(&events, &email.to, &link.to.address, &former);
-            events.retain(|event| !hidden.contains(&event.seq));
+            let disclosure = chat::Disclosure::for_address(&events, &email.to, &link.to.address, &former);
+            events.retain(|event| disclosure.privacy(event).is_none());
         }
         // A visitor who replies has read the earlier messages, even if their page closed before it reported that.
         let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);

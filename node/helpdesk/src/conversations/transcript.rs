@@ -1,9 +1,12 @@
 //! The route that returns a session's transcript.
+//! Invariant: it has only what the customer sent or received. Anything else is added on request, and marked.
 
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse};
+use chat::{Disclosure, Privacy};
 use node_base::http::problem::Problem;
+use node_channels::email::filtered::email_state;
 use node_channels::mailer::site_email_settings;
 use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
@@ -11,10 +14,12 @@ use node_services::http::route::Route;
 use node_services::transcript::reader::{Reader, clock_and_names, visitor_name};
 use node_services::transcript::{Earlier, Format, Transcript, answer, lines, newest_with_earlier};
 use node_sockets::calls::meta::read_meta;
-use node_sockets::calls::sessions::{SessionPath, read_site_session};
+use node_sockets::calls::sessions::{SessionPath, SessionView, read_site_session};
 use node_sockets::compression::compressed;
-use proto::log::command::{AgentRole, Party};
+use node_sockets::site::desk::ChannelName;
+use proto::log::command::{AgentRole, Event, EventBody, Party};
 use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
 use utoipa::IntoParams;
 
 pub fn routes() -> Vec<Route<Access>> {
@@ -40,6 +45,9 @@ pub struct TranscriptQuery {
     /// Set to true to include private notes.
     #[param(nullable = false)]
     notes: Option<bool>,
+    /// Set to true to include the emails that the customer was not on.
+    #[param(nullable = false)]
+    third_parties: Option<bool>,
     /// The language of the page, such as `de` or `zh-TW`. Default: the site's email language.
     #[param(nullable = false)]
     language: Option<String>,
@@ -56,7 +64,18 @@ async fn transcript(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let view = read_site_session(&app, site, &path.session).await?;
-    let (events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
+    let (mut events, cut) = newest_with_earlier(&app, &view, Earlier::All).await?;
+    let notes = query.notes.unwrap_or(false);
+    let third_parties = query.third_parties.unwrap_or(false);
+    let (customer, former) = Box::pin(customer_addresses(&app, &view)).await?;
+    let disclosure = match view.channel {
+        ChannelName::Email => Disclosure::for_address(&events, &customer, &customer, &former),
+        _ => Disclosure::new(true),
+    };
+    let authors = other_authors(&events, |address| address == customer || former.iter().any(|one| one == address));
+    events.retain(|event| disclosure.privacy(event).is_none_or(|privacy| privacy.is_requested(notes, third_parties)));
+    let foreign = events.iter().filter(|event| disclosure.privacy(event) == Some(Privacy::ThirdParty));
+    let foreign: BTreeSet<u64> = foreign.map(|event| event.seq).collect();
     let (clock, names) = clock_and_names(&app, site, &events).await;
     let (site, rules) = site_email_settings(&app, site)?;
     let reader = Reader::new(query.language.as_deref(), query.zone.as_deref(), rules.language);
@@ -66,10 +85,42 @@ async fn transcript(
             Party::System | Party::Bot(_) => "system".to_owned(),
             Party::Agent(agent) => state.agents.get(&agent).map_or(agent.to_string(), |row| row.name.clone()),
         };
-        lines(&events, query.notes.unwrap_or(false), name)
+        lines(&events, notes, name)
     })?;
     names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
+    for line in &mut lines {
+        line.third_party = foreign.contains(&line.seq);
+        if let Some(author) = authors.get(&line.seq) {
+            line.name.clone_from(author);
+        }
+    }
     let name = names.site.unwrap_or_else(|| site.clone());
     let transcript = Transcript { site, name, session: view.session, cut, lines };
     Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
+}
+
+/// The current address of an email session's customer, and their former ones.
+async fn customer_addresses(app: &Data<App>, view: &SessionView) -> Result<(String, Vec<String>), Problem> {
+    let is_email = view.channel == ChannelName::Email;
+    let state = if is_email { email_state(app, view.site, view.session).await? } else { None };
+    Ok(match state {
+        Some(state) => (state.contact, state.former_addresses),
+        // An imported thread may have no mailbox.
+        None => (view.visitor_value("email").unwrap_or_default().to_ascii_lowercase(), Vec::new()),
+    })
+}
+
+/// The authors of the received emails that the customer did not write, by the seq of each message.
+fn other_authors(events: &[Event], is_customer: impl Fn(&str) -> bool) -> BTreeMap<u64, String> {
+    let mut authors = BTreeMap::new();
+    for event in events {
+        if let EventBody::Headers(email) = &event.body
+            && email.from == Party::Visitor
+            && !email.headers.author.is_empty()
+            && !is_customer(&email.headers.author)
+        {
+            authors.extend((email.of..=email.last).map(|seq| (seq, email.headers.author.clone())));
+        }
+    }
+    authors
 }

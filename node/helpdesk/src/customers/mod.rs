@@ -6,6 +6,7 @@ pub mod blocklist;
 pub(crate) mod changes;
 mod details;
 pub mod directory;
+pub mod export;
 pub mod invitations;
 pub mod online;
 mod search_warm_up;

@@ -1,10 +1,9 @@
-//! The routes that block, log out, export and erase a visitor.
+//! The routes that block, log out and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
-use super::directory::person::{Seal, erase_visitor, is_lifted, visitor_sessions};
+use super::directory::person::{Seal, erase_visitor, is_lifted};
 use super::directory::scan::wait_for_links;
 use super::directory::{if_exists, links, panel};
-use crate::conversations::emails::headers::{EmailHeadersView, emails_among};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -12,14 +11,12 @@ use channels::email::erased_thread_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::shard::now_ms;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_channels::email::filtered::email_state;
 use node_services::app::App;
 use node_services::audit::new_action_id;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::auth::restore_record::record_for_restore;
-use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::conversation_for;
 use node_services::http::route::Route;
@@ -27,19 +24,15 @@ use node_sockets::calls::inbound::{self, InboundRequest};
 use node_sockets::calls::meta::propose;
 use node_sockets::calls::sessions::{Conversation, SessionPath, SessionView, read_session, read_site_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
-use node_sockets::connection::client_event;
-use proto::client;
-use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Party, Target};
 use proto::model::audit::AuditAction;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
-use proto::peer::{Page, Refused, ShardCall, ShardReply};
+use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use std::ops::Range;
 use utoipa::ToSchema;
 
 /// Maximum number of visitors in one request.
@@ -48,13 +41,6 @@ const ERASE_MAX: usize = 100;
 const CLOSE_TRIES: usize = 5;
 /// Maximum length of a temporary block, in seconds (ten years).
 const BLOCK_S_MAX: u64 = 315_360_000;
-/// Maximum number of events per page of an export.
-const EXPORT_EVENTS_MAX: usize = 10_000;
-/// Up to this many other sessions are listed on every page of an export.
-const EXPORT_LISTED_MAX: usize = 10_000;
-/// How many of them a page covers if there are more.
-const EXPORT_PAGE_SESSIONS_MAX: usize = 1_000;
-const EXPORT_READS_IN_FLIGHT: usize = 32;
 /// The warning of an erasure that ran before the directory was known to have all sessions.
 const REVIEW_WARNING: &str = "review list may be incomplete, because customers were still being linked or a shard was \
     unavailable: in a few minutes, search the customers for each erased address and number";
@@ -77,13 +63,6 @@ pub fn routes() -> Vec<Route<Access>> {
             unblock,
         )
         .audited(),
-        Route::get(
-            "/v1/visitors/{visitor}/export",
-            Access::new(AgentRole::Admin, Scope::ReadConversations),
-            "visitors export",
-            "Export a visitor's data",
-            export,
-        ),
         Route::delete(
             "/v1/visitors/{visitor}/logins",
             Access::new(AgentRole::Supervisor, Scope::WriteConversations),
@@ -170,7 +149,7 @@ async fn unblock(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath
 /// The path parameter that identifies a visitor.
 #[derive(Debug, Deserialize)]
 pub struct VisitorPath {
-    visitor: String,
+    pub(super) visitor: String,
 }
 
 /// The session of a visitor of this site.
@@ -179,7 +158,7 @@ fn visitor_session(site: SiteId, visitor: &str) -> Result<SessionId, Problem> {
     Ok(session_of(site, visitor))
 }
 
-async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
+pub(super) async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, Problem> {
     let view = read_session(app, visitor_session(site, visitor)?).await.map_err(|problem| match problem.status {
         404 => Problem::not_found("no such visitor"),
         _ => problem,
@@ -202,112 +181,6 @@ pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Ve
     }
     found.reverse();
     Ok(found)
-}
-
-/// Everything that is stored about a visitor.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Export {
-    pub session: Conversation,
-    /// The other sessions: merged ones, oldest first, and email threads and linked sessions. If there are more than
-    /// 10,000, each page lists up to 1,000 that include those of its events: combine the pages by `session`.
-    pub earlier: Vec<Conversation>,
-    /// All events, oldest first: those of `earlier`, then those of `session`.
-    #[schema(value_type = Vec<SessionEvent>)]
-    pub events: Vec<client::Event<'static>>,
-    /// The headers of the emails among `events`. Omitted if there are none.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(required = false)]
-    pub emails: Vec<EmailHeadersView>,
-    /// Pass this as `after` to get the next page. Null on the last page.
-    pub next: Option<String>,
-}
-
-#[derive(Debug, Deserialize, utoipa::IntoParams)]
-#[serde(deny_unknown_fields)]
-pub struct ExportQuery {
-    /// The pagination cursor: the `next` value of the previous page.
-    #[param(pattern = "^(0|[1-9][0-9]{0,8})-(0|[1-9][0-9]{0,18})(-[0-9a-f]{32})?$", nullable = false)]
-    after: Option<String>,
-}
-
-/// Returns the position in `sessions` and the `seq` at which a cursor continues. From version 5, a cursor ends with the
-/// session's ID, because email threads come and go between two pages, which moves the other sessions.
-fn parse_cursor(text: &str, mut sessions: impl Iterator<Item = SessionId>) -> Result<(usize, u64), Problem> {
-    let invalid = || Problem::bad_request("after: must be the `next` value of an export");
-    let mut parts = text.splitn(3, '-');
-    let number: usize = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
-    let seq: u64 = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
-    let Some(id) = parts.next() else { return Ok((number, seq)) };
-    let id: SessionId = id.parse().map_err(|_| invalid())?;
-    let gone = || Problem::bad_request("after: this session no longer belongs to the customer: start the export again");
-    Ok((sessions.position(|session| session == id).ok_or_else(gone)?, seq))
-}
-
-async fn export(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<VisitorPath>,
-    query: actix_web::web::Query<ExportQuery>,
-) -> Answer<Export> {
-    let view = view_of(&app, site, &path.visitor).await?;
-    let sessions = visitor_sessions(&app, &view).await?;
-    export_sessions(&app, view, sessions, &query).await
-}
-
-/// The positions of the other sessions that a page lists, if it starts at `first`.
-fn listed_range(others: usize, first: usize) -> Range<usize> {
-    if others <= EXPORT_LISTED_MAX {
-        return 0..others;
-    }
-    first.min(others)..first.saturating_add(EXPORT_PAGE_SESSIONS_MAX).min(others)
-}
-
-/// Returns a page of the events of `sessions`. Those of `main` come last.
-pub(super) async fn export_sessions(
-    app: &Data<App>,
-    main: SessionView,
-    mut sessions: Vec<SessionId>,
-    query: &ExportQuery,
-) -> Answer<Export> {
-    let site = main.site;
-    sessions.retain(|session| *session != main.session);
-    let others = sessions.len();
-    sessions.push(main.session);
-    let (mut number, mut after) = match &query.after {
-        Some(text) => parse_cursor(text, sessions.iter().copied())?,
-        None => (0, 0),
-    };
-    let listed = listed_range(others, number);
-    let read = |session| async move { if_exists(read_session(app, session).await.map(|view| view.shown)) };
-    let reads = stream::iter(sessions[listed.clone()].to_vec()).map(read).buffered(EXPORT_READS_IN_FLIGHT);
-    let earlier: Vec<Option<Conversation>> = reads.try_collect().await?;
-    let end = if listed.end == others { sessions.len() } else { listed.end };
-    let mut events: Vec<client::Event<'static>> = Vec::new();
-    let mut emails = Vec::new();
-    while number < end && events.len() < EXPORT_EVENTS_MAX {
-        let shown = earlier.get(number - listed.start).map_or(Some(&main.shown), Option::as_ref);
-        let Some(&Conversation { session, visitor, head, .. }) = shown else {
-            (number, after) = (number + 1, 0);
-            continue;
-        };
-        let call =
-            ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
-        let ShardReply::History { events: found, .. } = call_session(app, session, call).await? else {
-            return Err(node_sockets::calls::meta::unexpected());
-        };
-        match found.last() {
-            Some(last) if last.seq < head => after = last.seq,
-            _ => (number, after) = (number + 1, 0),
-        }
-        emails.extend(Box::pin(emails_among(app, site, session, &found, false)).await?);
-        events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
-    }
-    let next = sessions.get(number).map(|session| match app.cluster.has(Feature::Threads) {
-        true => format!("{number}-{after}-{session}"),
-        false => format!("{number}-{after}"),
-    });
-    let earlier = earlier.into_iter().flatten().collect();
-    Ok(Json(Export { session: main.shown, earlier, events, emails, next }))
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
@@ -480,34 +353,6 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
             ShardReply::Done if seal.is_some() => return Ok(()),
             ShardReply::Sent { seq, .. } if seal.is_none() && seq >= upto => return Ok(()),
             other => drop(done(other)?),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn export_lists_all_sessions_on_each_page_only_up_to_the_limit() {
-        assert_eq!(listed_range(10_000, 9_000), 0..10_000);
-        let pages = [0, 9_500, 10_001, usize::MAX].map(|first| listed_range(10_001, first));
-        assert_eq!(pages, [0..1_000, 9_500..10_001, 10_001..10_001, 10_001..10_001]);
-    }
-
-    #[test]
-    fn export_continues_in_the_same_session_when_threads_come_and_go() {
-        let read = |text: &str, ids: &[u128]| {
-            parse_cursor(text, ids.iter().copied().map(SessionId)).map_err(|problem| problem.status)
-        };
-        let cursor = format!("1-200-{}", SessionId(5));
-        assert_eq!(read(&cursor, &[3, 5, 9]), Ok((1, 200)));
-        assert_eq!(read(&cursor, &[3, 4, 5, 9]), Ok((2, 200)));
-        assert_eq!(read(&cursor, &[5, 9]), Ok((0, 200)));
-        assert_eq!(read(&cursor, &[3, 9]), Err(400));
-        assert_eq!(read("1-200", &[3, 5, 9]), Ok((1, 200)));
-        for invalid in ["", "1", "1-x", "1-200-", "1-200-x"] {
-            assert_eq!(read(invalid, &[3, 5, 9]), Err(400), "{invalid}");
         }
     }
 }

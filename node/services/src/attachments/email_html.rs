@@ -14,6 +14,7 @@ use host::Host;
 use node_base::http::problem::Problem;
 use node_sockets::attachment_urls;
 use proto::ids::{AttachmentId, SessionId};
+use proto::model::attachment::Attachment;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use utoipa::IntoParams;
@@ -50,22 +51,34 @@ pub async fn show(
     let file = find_attachment(&app, session, id, None).await?.map(|state| state.attachment);
     let file = file.filter(|file| attachment_urls::is_valid(file.secret, &signed_path, signature, now_ms));
     let file = file.ok_or_else(unauthorized)?;
-    let html = String::from_utf8_lossy(&Box::pin(read_file(&app, session, &file)).await?).into_owned();
-    let (mut inline, mut room) = (BTreeMap::new(), INLINE_IMAGES_BYTES_MAX);
-    for id in inline_images(&html).into_iter().take(INLINE_IMAGES_MAX) {
-        let image = find_attachment(&app, session, id, None).await?.map(|state| state.attachment);
-        if let Some(image) = image.filter(|image| image.is_image() && image.bytes <= room) {
-            room -= image.bytes;
-            let bytes = Box::pin(read_file(&app, session, &image)).await?;
-            inline.insert(id, format!("data:{};base64,{}", image.media, Base64::encode_string(&bytes)));
-        }
-    }
     let has_remote = query.images == Some(true);
-    let page = NodeHost(app.clone()).parse(move || sanitize(&html, &inline, has_remote)).await?;
+    let page = Box::pin(read_email_html(&app, session, &file, has_remote)).await?;
     let policy = if has_remote { format!("{POLICY} https:") } else { POLICY.to_owned() };
     Ok(HttpResponse::Ok()
         .content_type("text/html; charset=utf-8")
         .insert_header((header::CONTENT_SECURITY_POLICY, policy))
         .insert_header((header::X_DNS_PREFETCH_CONTROL, "off"))
         .body(page))
+}
+
+/// Reads an email's HTML as a sanitized page with its inline images, for a caller who may read the session.
+/// # Errors
+/// It was deleted, or cannot be read now.
+pub async fn read_email_html(
+    app: &Data<App>,
+    session: SessionId,
+    file: &Attachment,
+    has_remote: bool,
+) -> Result<String, Problem> {
+    let html = String::from_utf8_lossy(&Box::pin(read_file(app, session, file)).await?).into_owned();
+    let (mut inline, mut room) = (BTreeMap::new(), INLINE_IMAGES_BYTES_MAX);
+    for id in inline_images(&html).into_iter().take(INLINE_IMAGES_MAX) {
+        let image = find_attachment(app, session, id, None).await?.map(|state| state.attachment);
+        if let Some(image) = image.filter(|image| image.is_image() && image.bytes <= room) {
+            room -= image.bytes;
+            let bytes = Box::pin(read_file(app, session, &image)).await?;
+            inline.insert(id, format!("data:{};base64,{}", image.media, Base64::encode_string(&bytes)));
+        }
+    }
+    Ok(NodeHost(app.clone()).parse(move || sanitize(&html, &inline, has_remote)).await?)
 }

@@ -18,9 +18,10 @@ mod serve;
 
 pub use admission::{Sender, Uploads};
 pub use body::file_bytes_max;
+pub use email_html::read_email_html;
 pub use form::is_form;
 pub use portrait::{article_image, logo, portrait, read_picture};
-pub use serve::{read_file, read_preview};
+pub use serve::{read_file, read_preview, stream_file};
 pub use upload::{UploadQuery, Uploaded, agent_routes, from_channel, moderate};
 
 use crate::app::App;

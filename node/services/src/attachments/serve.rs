@@ -12,7 +12,8 @@ use crate::http::request_budget::{Pool, set_pool};
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError};
-use futures_util::stream;
+use futures_util::TryStreamExt;
+use futures_util::stream::{self, LocalBoxStream};
 use node_backup::archive::ArchiveError;
 use node_base::http::problem::Problem;
 use node_media::{file_type, name, picture};
@@ -128,7 +129,7 @@ async fn serve(
     // Read the first part before the response begins, because the archive may not be available.
     let first = reader.next().await?;
     metrics::counter!("chat_attachments_read_total").increment(1);
-    Ok(response.no_chunking(range.end - range.start).streaming(parts(first, reader)))
+    Ok(response.no_chunking(range.end - range.start).streaming(parts(first, reader).map_err(actix_web::Error::from)))
 }
 
 fn range_not_satisfiable(bytes: u64) -> HttpResponse {
@@ -165,6 +166,20 @@ pub async fn read_preview<'a>(
 pub async fn read_file(app: &Data<App>, session: SessionId, file: &Attachment) -> Result<Vec<u8>, Problem> {
     read_all(app, AttachmentRequest { session, id: file.id, as_image: false, variant: Variant::Whole }, file.bytes)
         .await
+}
+
+/// Like [`read_file`], but reads each part after the previous one was taken.
+/// # Errors
+/// It was deleted, or its first part cannot be read now.
+pub async fn stream_file(
+    app: &Data<App>,
+    session: SessionId,
+    file: &Attachment,
+) -> Result<LocalBoxStream<'static, Result<Bytes, Problem>>, Problem> {
+    let wanted = AttachmentRequest { session, id: file.id, as_image: false, variant: Variant::Whole };
+    let mut reader = Reader { app: app.clone(), wanted, end: file.bytes, at: 0, objects: Vec::new() };
+    let first = reader.next().await?;
+    Ok(Box::pin(parts(first, reader)))
 }
 
 async fn read_all(app: &Data<App>, wanted: AttachmentRequest, end: u64) -> Result<Vec<u8>, Problem> {
@@ -233,11 +248,11 @@ fn set_headers(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, s
 
 /// Streams the parts, reading each after the previous one was sent. If a part is missing, the stream ends with an
 /// error, and the client notices that the body is shorter than announced.
-fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Bytes, actix_web::Error>> {
+fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Bytes, Problem>> {
     stream::try_unfold((Some(first), reader), async |(first, mut reader)| match first {
         Some(first) => Ok(Some((first, (None, reader)))),
         None if reader.at == reader.end => Ok(None),
-        None => Ok::<_, actix_web::Error>(Some((reader.next().await?, (None, reader)))),
+        None => Ok::<_, Problem>(Some((reader.next().await?, (None, reader)))),
     })
 }
 

@@ -74,6 +74,9 @@ pub struct Line {
     pub files: Vec<String>,
     /// Whether this is a private note.
     pub note: bool,
+    /// Whether the customer was not on this email. Omitted if they were.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub third_party: bool,
     /// The name of the bot that wrote the message. Its text is Markdown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bot: Option<String>,
@@ -138,7 +141,20 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         let bot = event.body.sent_by().filter(|_| matches!(party, Party::Bot(_))).map(|(_, name, _)| name.to_owned());
         let (from, markdown) = (name(party), matches!(party, Party::Agent(_)) || bot.is_some() && !note);
         let name = bot.clone().or(shown_as).unwrap_or_else(|| from.clone());
-        Some(Line { seq: event.seq, at, from, name, text, files, note, bot, markdown, party, attachments })
+        Some(Line {
+            seq: event.seq,
+            at,
+            from,
+            name,
+            text,
+            files,
+            note,
+            third_party: false,
+            bot,
+            markdown,
+            party,
+            attachments,
+        })
     };
     events.iter().filter_map(line).collect()
 }

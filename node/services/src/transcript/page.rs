@@ -59,7 +59,10 @@ async fn read_pictures(app: &Data<App>, transcript: &Transcript, pictures: &mut 
 fn render(transcript: &Transcript, reader: &Reader, clock: &SiteClock, pictures: &Pictures) -> String {
     let texts = reader.texts;
     let line = |line: &Line| {
-        let class = if line.note { " class=\"note\"" } else { "" };
+        let (class, mark) = match line.note || line.third_party {
+            true => (" class=\"note\"", format!("<p><i>{}</i></p>", escape(texts.private))),
+            false => ("", String::new()),
+        };
         let text = line.markdown_html().unwrap_or_else(|| match &line.text {
             Some(text) => format!("<p dir=\"auto\">{}</p>", escape(text)),
             None => format!("<p><i>{}</i></p>", escape(texts.recalled)),
@@ -70,7 +73,7 @@ fn render(transcript: &Transcript, reader: &Reader, clock: &SiteClock, pictures:
             files.push_str(&format!("<p dir=\"auto\" class=\"file\">[{}]</p>", escape(&file.name)));
         }
         let (name, at, time) = (escape(&line.name), escape(&line.at), escape(&reader.time(line, clock)));
-        format!("<li{class}><b><bdi>{name}</bdi></b><time datetime=\"{at}\">{time}</time>{text}{files}</li>\n")
+        format!("<li{class}><b><bdi>{name}</bdi></b><time datetime=\"{at}\">{time}</time>{mark}{text}{files}</li>\n")
     };
     let title = escape(&format!("{} {}", texts.transcript, transcript.name));
     let lines: String = transcript.lines.iter().map(line).collect();

@@ -30,6 +30,8 @@ pub struct Texts {
     pub time_format: &'static str,
     pub cut: &'static str,
     pub recalled: &'static str,
+    /// Marks a note or a third party's email in a transcript.
+    pub private: &'static str,
 }
 
 /// Sentences in the emails of earlier releases. Replies can still quote them.
@@ -57,6 +59,7 @@ const ENGLISH: Texts = Texts {
     time_format: "%-d %B %Y, %H:%M",
     cut: "Some messages are not shown.",
     recalled: "(unsent)",
+    private: "Not shared with the customer",
 };
 
 const CHINESE: Texts = Texts {
@@ -77,6 +80,7 @@ const CHINESE: Texts = Texts {
     time_format: "%Y年%-m月%-d日 %H:%M",
     cut: "还有更多内容未显示。",
     recalled: "（已撤回）",
+    private: "未与客户共享",
 };
 
 pub const ALL: [&Texts; 11] = [

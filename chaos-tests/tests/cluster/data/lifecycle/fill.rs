@@ -90,7 +90,7 @@ impl Filled {
             self.shop.post(&format!("{path}/close"), json!({})).await?;
         }
         let visitor = text(&conversation["visitor"])?;
-        self.show(format!("/v1/visitors/{visitor}/export"));
+        self.show(format!("/v1/visitors/{visitor}/export?notes=true&third_parties=true"));
         self.show(format!("{path}/events?limit=200"));
         self.show(format!("/v1/tickets?sessions={session}"));
         self.visitors.push(visitor);

@@ -243,7 +243,8 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
     let mut site = Filled::start(&["--archive", &archive.display().to_string()]).await?;
     let mut exports = String::new();
     for visitor in &site.visitors {
-        exports += &site.shop.get(&format!("/v1/visitors/{visitor}/export")).await?.to_string();
+        exports +=
+            &site.shop.get(&format!("/v1/visitors/{visitor}/export?notes=true&third_parties=true")).await?.to_string();
     }
     Column::Export.compare("the exports", &markers_in(exports.as_bytes()), &all_markers())?;
 

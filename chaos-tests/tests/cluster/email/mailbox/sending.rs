@@ -70,7 +70,10 @@ async fn composed_email_handles_undo_a_refused_cc_and_leader_changes() -> anyhow
     let emails = listed["emails"].as_array().cloned().unwrap_or_default();
     ensure!(emails.iter().any(|email| email["bcc"][0]["address"] == bcc[0]), "{listed}");
     ensure!(emails.iter().all(|email| email["of"] != mistake["seq"]), "an undone email is listed: {listed}");
-    let export = mail.call_ok("GET", &format!("/v1/customers/{slow}/export"), None).await?.to_string();
+    let export = mail
+        .call_ok("GET", &format!("/v1/customers/{slow}/export?notes=true&third_parties=true"), None)
+        .await?
+        .to_string();
     ensure!(export.contains(bcc[0]) && !export.contains("blunder"), "an undone email is exported: {export}");
     let search = async || {
         let found = mail.call_ok("GET", "/v1/search?q=parcel", None).await.ok()?.to_string();

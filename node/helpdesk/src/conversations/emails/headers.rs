@@ -74,13 +74,13 @@ pub struct EmailHeadersView {
     #[schema(value_type = String)]
     session: SessionId,
     /// The sequence number of the email's first message. Null for a filtered email.
-    of: Option<u64>,
+    pub(crate) of: Option<u64>,
     /// The sequence number of its last message. A long email, or one with many files, has several.
     last: Option<u64>,
     /// When it was stored, in milliseconds since 1970.
     at_ms: u64,
     /// The address of the person who wrote it. It differs from `from` if a group or a form sent the email.
-    author: String,
+    pub(crate) author: String,
     /// Whether DMARC confirms `author`.
     verified: bool,
     verification: EmailVerification,
@@ -88,7 +88,7 @@ pub struct EmailHeadersView {
     reply_to: Vec<EmailAddressView>,
     to: Vec<EmailAddressView>,
     cc: Vec<EmailAddressView>,
-    bcc: Vec<EmailAddressView>,
+    pub(crate) bcc: Vec<EmailAddressView>,
     subject: String,
     /// Whether the mailbox's signature was added to it.
     has_signature: bool,
@@ -96,7 +96,7 @@ pub struct EmailHeadersView {
     message_id: String,
     references: Vec<String>,
     /// A signed URL of the sanitized HTML, for a sandboxed frame. It is valid for at least an hour.
-    html_url: Option<String>,
+    pub(crate) html_url: Option<String>,
     /// The start of a filtered email's text.
     preview: String,
     /// Signed URLs of the consecutive parts of a filtered email's original.
@@ -116,7 +116,7 @@ pub enum EmailVerification {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct EmailAddressView {
-    address: String,
+    pub(crate) address: String,
     /// May be empty.
     name: String,
 }

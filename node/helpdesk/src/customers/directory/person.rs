@@ -1,17 +1,13 @@
-//! The routes that export and erase all sessions of a customer, and the lookup of the sessions that the visitor routes
-//! apply to.
+//! The routes that erase all sessions of a customer, and the lookup of the sessions that an export or erasure covers.
 //! Invariant: once an erasure has locked (sealed) a customer, it is always completed, either by the request or by the
 //! desk's leader.
 
 use super::scan::wait_for_links;
 use super::{change, if_exists, names, sessions, tree, view};
 use crate::conversations::tickets;
-use crate::customers::visitors::{
-    Erased, Export, ExportQuery, earlier_sessions, erase_all_sessions, erase_sessions_under, export_sessions,
-    record_erasures,
-};
+use crate::customers::visitors::{Erased, earlier_sessions, erase_all_sessions, erase_sessions_under, record_erasures};
 use crate::tenant::Tenant;
-use actix_web::web::{Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path};
 use channels::email::erased_address_id;
 use chat::limits::DIRECTORY_PAGE_MAX;
 use node_base::http::problem::Problem;
@@ -34,13 +30,6 @@ use utoipa::ToSchema;
 
 pub fn routes() -> Vec<Route<Access>> {
     vec![
-        Route::get(
-            "/v1/customers/{session}/export",
-            Access::new(AgentRole::Admin, Scope::ReadConversations),
-            "customers export",
-            "Export a customer's data",
-            export,
-        ),
         Route::get(
             "/v1/customers/{session}/erasure",
             Access::new(AgentRole::Admin, Scope::ReadConversations),
@@ -125,26 +114,62 @@ pub(super) fn members_of(tree: &Tree) -> Vec<SessionId> {
 }
 
 /// The members that the visitor routes cover: the session or a thread's parent, and those that supervisors put under it.
-async fn visitor_members(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
-    let tree = tree(app, view.site, view.session).await?;
-    let mut members = vec![tree.thread_of.unwrap_or(view.session)];
+fn visitor_members(tree: &Tree, session: SessionId) -> Vec<SessionId> {
+    let mut members = vec![tree.thread_of.unwrap_or(session)];
     for member in &tree.members {
         if matches!(member.parent, Some((parent, LinkKind::Staff)) if members.contains(&parent)) {
             members.push(member.session);
         }
     }
-    Ok(members)
+    members
 }
 
-/// The sessions in a visitor's export.
-pub async fn visitor_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
-    sessions_of(app, view.site, &visitor_members(app, view).await?).await
+/// The hashes of the addresses that are known to be these members'. One that a visitor typed may be someone else's.
+fn trusted_addresses(tree: &Tree, members: &[SessionId]) -> Vec<u128> {
+    let members = tree.members.iter().filter(|member| members.contains(&member.session));
+    let identifiers = members.flat_map(|member| &member.identifiers.list);
+    identifiers.filter(|one| one.is_trusted && one.kind == IdentifierKind::Email).map(|one| one.hash).collect()
+}
+
+/// The person whose data an export has.
+pub(crate) struct Person {
+    pub site: SiteId,
+    /// Never empty. The main session is last.
+    pub sessions: Vec<SessionId>,
+    addresses: Vec<u128>,
+}
+
+impl Person {
+    async fn of(app: &App, site: SiteId, tree: &Tree, members: &[SessionId], main: SessionId) -> Result<Self, Problem> {
+        let mut sessions = sessions_of(app, site, members).await?;
+        sessions.retain(|session| *session != main);
+        sessions.push(main);
+        Ok(Person { site, sessions, addresses: trusted_addresses(tree, members) })
+    }
+
+    pub fn has_address(&self, address: &str) -> bool {
+        let hash = chat::identifier_hash(self.site, IdentifierKind::Email, address);
+        hash.is_some_and(|hash| self.addresses.contains(&hash))
+    }
+}
+
+/// The whole customer that the session belongs to.
+pub(crate) async fn customer_person(app: &App, site: SiteId, session: SessionId) -> Result<Person, Problem> {
+    wait_for_links(app).await?;
+    let (root, tree) = view::root(app, site, session).await?;
+    Person::of(app, site, &tree, &members_of(&tree), root.session).await
+}
+
+/// The part of a customer that the visitor routes cover.
+pub(crate) async fn visitor_person(app: &App, view: &SessionView) -> Result<Person, Problem> {
+    let tree = tree(app, view.site, view.session).await?;
+    Person::of(app, view.site, &tree, &visitor_members(&tree, view.session), view.session).await
 }
 
 /// Erases the sessions in a visitor's export. The visitor's own is last, so that a retry still finds the others.
 pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem> {
-    let members = visitor_members(app, view).await?;
     let tree = tree(app, view.site, view.session).await?;
+    let members = visitor_members(&tree, view.session);
     // Most visitors have no identifiers, and none has before version 5.
     if tree.members.iter().any(|member| !member.identifiers.list.is_empty()) {
         change(app, view.site, DirectoryChange::Review { sessions: members.clone() }).await?;
@@ -166,18 +191,6 @@ pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem>
     Box::pin(erase_all_sessions(app, view)).await?;
     // They may have copied the name from an erased session.
     Box::pin(names::refresh_members(app, view.site, &remaining)).await
-}
-
-async fn export(
-    app: Data<App>,
-    Tenant(site): Tenant,
-    path: Path<SessionPath>,
-    query: Query<ExportQuery>,
-) -> Answer<Export> {
-    wait_for_links(&app).await?;
-    let (root, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
-    let sessions = sessions_of(&app, site, &members_of(&tree)).await?;
-    export_sessions(&app, read_session(&app, root.session).await?, sessions, &query).await
 }
 
 async fn preview(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<ErasurePreview> {
@@ -236,16 +249,9 @@ pub(super) async fn erase_sealed(app: &App, site: SiteId, root: SessionId) -> Re
 }
 
 /// Stops the emails that other customers' threads would send to these members. Call it while they still have their
-/// identifiers. An address that a visitor typed may be someone else's, so it does not count.
+/// identifiers.
 async fn record_addresses(app: &App, tree: &Tree, members: &[SessionId], seal: Option<Seal>) -> Result<(), Problem> {
-    let ids: Vec<SessionId> = tree
-        .members
-        .iter()
-        .filter(|member| members.contains(&member.session))
-        .flat_map(|member| &member.identifiers.list)
-        .filter(|one| one.is_trusted && one.kind == IdentifierKind::Email)
-        .map(|one| erased_address_id(one.hash))
-        .collect();
+    let ids: Vec<SessionId> = trusted_addresses(tree, members).into_iter().map(erased_address_id).collect();
     if ids.is_empty() { Ok(()) } else { Box::pin(record_erasures(app, ids, seal)).await }
 }
 

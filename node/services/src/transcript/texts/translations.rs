@@ -20,6 +20,7 @@ pub(super) const TRADITIONAL_CHINESE: Texts = Texts {
     time_format: "%Y年%-m月%-d日 %H:%M",
     cut: "部分訊息未顯示。",
     recalled: "（已收回）",
+    private: "未與客戶共用",
 };
 
 pub(super) const JAPANESE: Texts = Texts {
@@ -40,6 +41,7 @@ pub(super) const JAPANESE: Texts = Texts {
     time_format: "%Y年%-m月%-d日 %H:%M",
     cut: "一部のメッセージは表示されていません。",
     recalled: "（送信取消済み）",
+    private: "お客様には共有されていません",
 };
 
 pub(super) const KOREAN: Texts = Texts {
@@ -60,6 +62,7 @@ pub(super) const KOREAN: Texts = Texts {
     time_format: "%Y년 %-m월 %-d일 %H:%M",
     cut: "일부 메시지는 표시되지 않습니다.",
     recalled: "(전송 취소됨)",
+    private: "고객에게 공유되지 않음",
 };
 
 pub(super) const SPANISH: Texts = Texts {
@@ -80,6 +83,7 @@ pub(super) const SPANISH: Texts = Texts {
     time_format: "%d/%m/%Y, %H:%M",
     cut: "Algunos mensajes no se muestran.",
     recalled: "(envío anulado)",
+    private: "No compartido con el cliente",
 };
 
 pub(super) const PORTUGUESE: Texts = Texts {
@@ -100,6 +104,7 @@ pub(super) const PORTUGUESE: Texts = Texts {
     time_format: "%d/%m/%Y, %H:%M",
     cut: "Algumas mensagens não são exibidas.",
     recalled: "(envio cancelado)",
+    private: "Não compartilhado com o cliente",
 };
 
 pub(super) const FRENCH: Texts = Texts {
@@ -120,6 +125,7 @@ pub(super) const FRENCH: Texts = Texts {
     time_format: "%d/%m/%Y, %H:%M",
     cut: "Certains messages ne sont pas affichés.",
     recalled: "(envoi annulé)",
+    private: "Non partagé avec le client",
 };
 
 pub(super) const GERMAN: Texts = Texts {
@@ -140,6 +146,7 @@ pub(super) const GERMAN: Texts = Texts {
     time_format: "%d.%m.%Y, %H:%M",
     cut: "Einige Nachrichten werden nicht angezeigt.",
     recalled: "(zurückgezogen)",
+    private: "Nicht mit dem Kunden geteilt",
 };
 
 pub(super) const RUSSIAN: Texts = Texts {
@@ -160,6 +167,7 @@ pub(super) const RUSSIAN: Texts = Texts {
     time_format: "%d.%m.%Y, %H:%M",
     cut: "Некоторые сообщения не показаны.",
     recalled: "(отправка отменена)",
+    private: "Не видно клиенту",
 };
 
 pub(super) const ARABIC: Texts = Texts {
@@ -180,4 +188,5 @@ pub(super) const ARABIC: Texts = Texts {
     time_format: "%Y/%m/%d %H:%M",
     cut: "بعض الرسائل غير معروضة.",
     recalled: "(تم إلغاء الإرسال)",
+    private: "لم تتم مشاركته مع العميل",
 };
