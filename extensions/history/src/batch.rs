@@ -18,8 +18,9 @@ pub struct Batch {
     /// The channel account that continues email conversations.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mailbox: Option<String>,
+    /// Whether unresolved email conversations are queued, or closed. Without a choice, unresolved ones are rejected.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub reopen: bool,
+    pub reopen: Option<bool>,
     /// Whether a conversation with a rejected message waits. A later run cannot insert that message before others.
     #[serde(default, skip_serializing_if = "is_default")]
     pub avoids_gaps: bool,

@@ -78,13 +78,23 @@ pub(crate) struct Options {
     /// conversation that has the address of one of the site's mailboxes continues in that one.
     #[arg(long, value_name = "NAME")]
     pub mailbox: Option<String>,
-    /// Queue the unresolved email conversations that have a mailbox. Default: every conversation is closed.
+    /// Queue the unresolved email conversations. A history with unresolved conversations needs this or --archive.
     #[arg(long)]
     pub reopen: bool,
+    /// Close every conversation, even if its customer still waits for an answer.
+    #[arg(long, conflicts_with = "reopen")]
+    pub archive: bool,
     /// Import a conversation without its rejected messages. A later run cannot insert them before imported ones.
     /// Default: the conversation waits until its lines are corrected.
     #[arg(long)]
     pub allow_gaps: bool,
+}
+
+impl Options {
+    /// Whether unresolved email conversations are queued. `None`: the user has not chosen.
+    pub fn reopens(&self) -> Option<bool> {
+        (self.reopen || self.archive).then_some(self.reopen)
+    }
 }
 
 impl SiteArgs {

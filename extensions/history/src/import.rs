@@ -50,6 +50,7 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     let check_file = |file: &File| files::open(&dir, file).map(drop);
     let index = Index::read(&mut lines, now_ms, check_file, |line, name, cause| report.reject(line, name, cause))?;
     preflight::check_mailbox(api, &index.source, options)?;
+    preflight::check_unresolved(&index, &dir, options)?;
     preflight::warn(api, &index, options, now_ms)?;
     let mut threads = index.threads();
     threads.retain(|messages| options.allow_gaps || !index.gaps.contains_key(&messages[0].conversation));
@@ -57,7 +58,7 @@ pub fn run(api: &Api, dir: &Path, options: &Options) -> anyhow::Result<()> {
     let settings = Batch {
         source: index.source.clone(),
         mailbox: options.mailbox.clone(),
-        reopen: options.reopen,
+        reopen: options.reopens(),
         avoids_gaps: !options.allow_gaps,
         number_max: index.number_max,
         ..Batch::default()

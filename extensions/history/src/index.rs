@@ -28,6 +28,8 @@ pub struct Index {
     pub mailboxes: BTreeMap<String, u64>,
     /// The number of unresolved email conversations, by the ID of their agent.
     pub open_emails: BTreeMap<String, u64>,
+    /// The number of unresolved conversations on other channels.
+    pub open_others: u64,
     /// A rejected message's line for each conversation that has one, by the position in `conversations`.
     pub gaps: HashMap<usize, u64>,
     /// Positions in the lists above, by the hash of the ID.
@@ -136,8 +138,10 @@ impl Index {
                 if one.channel == "email" && !one.mailbox.is_empty() {
                     *self.mailboxes.entry(one.mailbox.to_ascii_lowercase()).or_default() += 1;
                 }
-                if one.channel == "email" && one.state == State::Open {
-                    *self.open_emails.entry(one.agent).or_default() += 1;
+                match one.state {
+                    State::Open if one.channel == "email" => *self.open_emails.entry(one.agent).or_default() += 1,
+                    State::Open => self.open_others += 1,
+                    State::Closed => {}
                 }
                 self.conversation_ids.insert(id, self.conversations.len());
                 self.conversations.push((place, customer));

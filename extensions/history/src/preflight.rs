@@ -5,7 +5,8 @@ use crate::batch::{Batch, Stored};
 use crate::cli::Options;
 use crate::index::{Index, IndexedMessage};
 use crate::send::try_post;
-use anyhow::bail;
+use anyhow::{bail, ensure};
+use std::path::Path;
 
 const DAY_MS: u64 = 86_400_000;
 const OWNERS_PER_REQUEST: usize = 100;
@@ -17,6 +18,18 @@ pub fn check_mailbox(api: &Api, source: &str, options: &Options) -> anyhow::Resu
     if batch.mailbox.is_some() { ask(api, &batch, options) } else { Ok(()) }
 }
 
+/// Fails if the history has unresolved conversations, and the user has not chosen what becomes of them.
+pub fn check_unresolved(index: &Index, dir: &Path, options: &Options) -> anyhow::Result<()> {
+    let count = index.open_emails.values().sum::<u64>() + index.open_others;
+    ensure!(
+        count == 0 || options.reopens().is_some(),
+        "nothing was imported, because the history has unresolved conversations ({count}): run `everdesk import {}` \
+        with --reopen to queue the emails among them, or with --archive to close them all",
+        dir.display()
+    );
+    Ok(())
+}
+
 pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow::Result<()> {
     let retention_days = api.get("/v1/settings")?["retention_days"].as_u64().unwrap_or(0);
     let is_expired = |message: &&IndexedMessage| message.at_ms + retention_days * DAY_MS < now_ms;
@@ -26,6 +39,10 @@ pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow:
     }
     if index.has_emails && options.mailbox.is_none() {
         eprintln!("warning: without --mailbox, email conversations cannot be continued: a later run can add it");
+    }
+    if options.reopen && index.open_others > 0 {
+        let count = index.open_others;
+        eprintln!("warning: unresolved conversations on other channels ({count}) are closed: only emails can be queued");
     }
     let addresses: Vec<_> = index.mailboxes.clone().into_iter().collect();
     for addresses in addresses.chunks(ADDRESSES_PER_REQUEST) {

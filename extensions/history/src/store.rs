@@ -25,6 +25,8 @@ use std::collections::HashMap;
 const ITEMS_IN_FLIGHT: usize = 128;
 /// How many Message-IDs the next reply refers to.
 const REFERENCES_MAX: usize = 10;
+const NOT_QUEUED_TEXT: &str = "the unresolved email needs a mailbox and a customer's address: \
+    add its mailbox or --mailbox, or close it in a later run with --archive";
 
 /// The site that receives a batch.
 pub struct Destination<'a, H> {
@@ -169,6 +171,7 @@ impl<H: Host> Destination<'_, H> {
             return parent.map(|session| (session, Vec::new())).ok_or_else(|| invalid("the customer has no details"));
         };
         check::conversation(conversation).map_err(invalid)?;
+        self.check_unresolved(batch, item, conversation)?;
         let visitor = self.visitor(batch, "conversation", &conversation.id);
         let (mut lines, mut messages, mut rejected) = (Vec::new(), Vec::new(), Vec::new());
         for piece in &item.messages {
@@ -203,6 +206,18 @@ impl<H: Host> Destination<'_, H> {
         let waiting_line = batch.avoids_gaps.then_some(item.line);
         rejected.extend(self.append(visitor.session, part, lines, waiting_line).await?);
         Ok((visitor.session, rejected))
+    }
+
+    /// Refuses an unresolved conversation that would be closed against the user's choice, or without one.
+    fn check_unresolved(&self, batch: &Batch, item: &Item, conversation: &Conversation) -> Result<(), Error> {
+        match batch.reopen {
+            _ if conversation.state == State::Closed => Ok(()),
+            None => Err(invalid("the conversation is unresolved: choose --reopen or --archive")),
+            Some(true) if conversation.channel == "email" && self.thread(batch, item, None, "", &[]).is_none() => {
+                Err(invalid(NOT_QUEUED_TEXT))
+            }
+            Some(_) => Ok(()),
+        }
     }
 
     /// If the session refuses the part, stores the messages one by one, so that only those at fault are rejected.
@@ -326,7 +341,7 @@ impl<H: Host> Destination<'_, H> {
             attributes,
             agent: item.agent.as_ref().and_then(|agent| self.agent(agent)),
             rating: conversation.rating.clone().map(|rating| (rating.score, rating.comment)),
-            reopen: batch.reopen && conversation.state == State::Open,
+            reopen: batch.reopen == Some(true) && conversation.state == State::Open,
         }
     }
 
@@ -529,6 +544,25 @@ mod tests {
             }
             let [warning] = destination.address_warnings(&batch).try_into().unwrap();
             assert!(warning.contains("sales@") && warning.contains(outcome), "{warning}");
+        }
+    }
+
+    #[test]
+    fn unresolved_conversation_is_closed_only_by_choice() {
+        let host = FakeHost::default();
+        for (state, channel, reopen, cause) in [
+            (State::Closed, "email", None, None),
+            (State::Open, "email", None, Some("choose --reopen or --archive")),
+            (State::Open, "web", None, Some("choose --reopen or --archive")),
+            (State::Open, "email", Some(true), Some("needs a mailbox")),
+            (State::Open, "email", Some(false), None),
+        ] {
+            let one = Conversation { id: "1".into(), channel: channel.into(), state, ..Conversation::default() };
+            let items = vec![Item { conversation: Some(one), is_last: true, ..Item::default() }];
+            let batch = Batch { source: "crm".into(), reopen, items, ..Batch::default() };
+            let stored = destination(&host).store(&batch).now_or_never().unwrap().unwrap();
+            assert_eq!(stored.sessions[0].is_none(), cause.is_some(), "{stored:?}");
+            assert!(cause.is_none_or(|cause| stored.rejected[0].cause.contains(cause)), "{stored:?}");
         }
     }
 

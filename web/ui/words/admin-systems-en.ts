@@ -7,10 +7,10 @@ export const adminSystemsEn = {
     'Bring your customers and conversations from another system. Nothing is sent to anyone. Run these commands on any computer with the everdesk program.',
   'imports.directory': 'Import a directory',
   'imports.directory_hint':
-    'Use an API key with the scopes imports:write, messages:write, desk:read and desk:write. Add --dry-run to check the directory first.',
+    'Use an API key with the scopes imports:write, messages:write, desk:read and desk:write. Add --dry-run to check the directory first. If conversations are unresolved, add --reopen to queue the emails, or --archive to close them all.',
   'imports.chatwoot': 'Import from Chatwoot',
   'imports.chatwoot_hint':
-    'Use the same key, and the access token of a Chatwoot administrator. Labels and canned replies are imported too.',
+    'Use the same key and options, and the access token of a Chatwoot administrator. Labels and canned replies are imported too.',
   'imports.export': 'Export this site',
   'imports.export_hint': 'Use an API key with the scopes conversations:read, people:read and desk:read.',
   'imports.running': 'Importing: {done} of {total} messages.',

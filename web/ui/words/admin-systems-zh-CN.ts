@@ -7,9 +7,9 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
     '从其他系统导入客户和对话，不会向任何人发送消息。可在任何装有 everdesk 程序的电脑上运行以下命令。',
   'imports.directory': '导入目录',
   'imports.directory_hint':
-    '请使用具有 imports:write、messages:write、desk:read 和 desk:write 权限的 API 密钥。加上 --dry-run 可先检查目录。',
+    '请使用具有 imports:write、messages:write、desk:read 和 desk:write 权限的 API 密钥。加上 --dry-run 可先检查目录。如有未解决的对话，请加上 --reopen 把邮件放入队列，或加上 --archive 全部关闭。',
   'imports.chatwoot': '从 Chatwoot 导入',
-  'imports.chatwoot_hint': '请使用同一密钥和 Chatwoot 管理员的访问令牌。标签和快捷回复也会导入。',
+  'imports.chatwoot_hint': '请使用相同的密钥和选项，以及 Chatwoot 管理员的访问令牌。标签和快捷回复也会导入。',
   'imports.export': '导出本站点',
   'imports.export_hint': '请使用具有 conversations:read、people:read 和 desk:read 权限的 API 密钥。',
   'imports.running': '正在导入：{done} / {total} 条消息。',

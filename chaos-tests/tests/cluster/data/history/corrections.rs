@@ -89,14 +89,19 @@ async fn email_imported_without_a_mailbox_is_known_and_a_later_run_connects_it()
             "headers": headers }),
     ];
     write_lines(dir.path(), &lines)?;
-    site.succeed(&["import"], dir.path()).await?;
+    for (args, advice) in [(&["import"][..], "with --archive to close"), (&["import", "--dry-run"][..], "--reopen")] {
+        let output = site.run(args, dir.path()).await?;
+        ensure!(!output.status.success() && String::from_utf8(output.stderr)?.contains(advice), "{args:?}");
+    }
+    ensure!(site.sessions().await == Some(0));
+    site.succeed(&["import", "--archive"], dir.path()).await?;
     let bearer = add_mailbox(&cluster, &site.admin, json!({ "address": MAILBOX })).await?;
     let head = format!("From: mia@home.example\r\nTo: {MAILBOX}\r\nSubject: Parcel");
     let email = format!("{head}\r\nMessage-ID: <1@home.example>\r\n\r\nzebra\r\n");
     let known = json_of(&deliver(&cluster, &bearer, &email).await?)?;
     ensure!(site.sessions().await == Some(2), "the email was stored again: {known}");
 
-    let mistyped = site.run(&["import", "--dry-run", "--mailbox", "suport"], dir.path()).await?;
+    let mistyped = site.run(&["import", "--dry-run", "--archive", "--mailbox", "suport"], dir.path()).await?;
     ensure!(!mistyped.status.success() && String::from_utf8(mistyped.stderr)?.contains("no such mailbox"));
     let connected = site.run(&["import", "--mailbox", "support", "--reopen"], dir.path()).await?;
     let errors = String::from_utf8(connected.stderr)?;

@@ -221,7 +221,7 @@ async fn unanswered_forward_is_exported_and_keeps_its_recipient() -> anyhow::Res
     call_ok(&cluster, &site.importer, "POST", &events, Some(json!({ "text": "Are we liable?" }))).await?;
 
     site.succeed(&["export"], dir.path()).await?;
-    site.succeed(&["import", "--mailbox", "support"], dir.path()).await?;
+    site.succeed(&["import", "--archive", "--mailbox", "support"], dir.path()).await?;
     let mut recipients = Vec::new();
     for line in site.get("/v1/conversations").await?["conversations"].as_array().context("no list")? {
         let path = format!("/v1/conversations/{}", line["session"].as_str().context("no session")?);
