@@ -1,10 +1,11 @@
-//! Reads Chatwoot's lists of contacts and conversations completely.
-//! Invariant: each entry is visited once, and a list with fewer entries than Chatwoot counts ends with a warning.
+//! Reads Chatwoot's lists completely.
+//! Invariant: each entry is visited once. A list with an unknown format, or with fewer entries than Chatwoot counts, is
+//! reported.
 //!
 //! Chatwoot sorts by one column. Entries with the same value, such as the contacts of one CSV file, have no fixed
 //! order, so pages repeat some and skip others. One broken entry also makes its whole page fail.
 
-use crate::api::{Answer, Refusal, items};
+use crate::api::{Answer, Refusal};
 use anyhow::Context;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -13,6 +14,8 @@ use std::collections::BTreeSet;
 const FAILED_PAGES_MAX: u32 = 20;
 /// The search by number stops in one direction after this many deleted or unreadable entries in a row.
 const MISSES_MAX: u32 = 1_000;
+/// The most pages of a short list.
+const PAGES_MAX: u64 = 1_000;
 
 pub struct List {
     path: &'static str,
@@ -76,6 +79,38 @@ impl List {
     }
 }
 
+/// Reads a list that is usually short, such as the labels or a contact's notes. Depending on the list and on Chatwoot's
+/// version, it is an array, or an object with a `payload` and possibly pages.
+pub fn read_short(get: impl Fn(&str) -> Answer, path: &str) -> anyhow::Result<Result<Vec<Value>, Refusal>> {
+    let mut all: Vec<Value> = Vec::new();
+    let mut ids = BTreeSet::new();
+    for number in 1..=PAGES_MAX {
+        let query = if number == 1 { String::new() } else { format!("?page={number}") };
+        let page = match get(&format!("{path}{query}"))? {
+            Ok(page) => page,
+            Err(refusal) if number == 1 => return Ok(Err(refusal)),
+            Err(refusal) => return Ok(Err(incomplete(&format!("page {number} failed: {}", refusal.detail)))),
+        };
+        let Some(entries) = page.as_array().or(page["payload"].as_array()) else {
+            return Ok(Err(incomplete("the list has an unknown format")));
+        };
+        let known = all.len();
+        // A new entry moves the others to later pages.
+        all.extend(entries.iter().filter(|one| one["id"].as_u64().is_none_or(|id| ids.insert(id))).cloned());
+        if page["meta"]["total_pages"].as_u64().is_none_or(|total| number >= total) {
+            return Ok(Ok(all));
+        }
+        if all.len() == known {
+            break;
+        }
+    }
+    Ok(Err(incomplete("Chatwoot did not return all the pages that it counts")))
+}
+
+fn incomplete(detail: &str) -> Refusal {
+    Refusal { status: 200, detail: detail.to_owned() }
+}
+
 pub fn unreadable_conversation(number: u64, refusal: &Refusal) -> String {
     format!("conversation {number} is left out: {}; repair it in Chatwoot, and run the command again", refusal.detail)
 }
@@ -124,7 +159,7 @@ impl Reader<'_> {
                     continue;
                 }
             };
-            let entries = page.pointer(self.list.entries).map(items);
+            let entries = page.pointer(self.list.entries).and_then(Value::as_array);
             let entries = entries.with_context(|| format!("the list of {path} has an unknown format"))?;
             self.found.count = self.found.count.max(page.pointer(self.list.count).and_then(Value::as_u64));
             let known = self.found.ids.len();
@@ -276,6 +311,25 @@ mod tests {
             let (ids, warnings, requests) = read(list, |_, _| Err(500));
             assert!(ids.is_empty() && warnings.last().unwrap().contains("some may be missing"));
             assert!(requests <= FAILED_PAGES_MAX + MISSES_MAX);
+        }
+    }
+
+    #[test]
+    fn short_list_is_read_in_each_known_form_and_never_taken_for_empty() {
+        let count = |pages: &[Value]| {
+            let get = |path: &str| -> Answer {
+                let number: usize = path.strip_prefix("notes?page=").map_or(1, |number| number.parse().unwrap());
+                Ok(pages.get(number - 1).cloned().ok_or(Refusal { status: 404, detail: "not found".into() }))
+            };
+            read_short(get, "notes").unwrap().map(|all| all.len()).map_err(|refusal| refusal.status)
+        };
+        let page = |ids: [u64; 2]| json!({ "meta": { "total_pages": 2 }, "payload": ids.map(|id| json!({ "id": id })) });
+        assert_eq!(count(&[json!([{ "id": 1 }])]), Ok(1));
+        assert_eq!(count(&[json!({ "payload": [] })]), Ok(0));
+        assert_eq!(count(&[page([4, 3]), page([3, 2])]), Ok(3));
+        assert_eq!(count(&[]), Err(404));
+        for broken in [json!({ "notes": [{ "id": 1 }] }), json!({ "payload": {} }), Value::Null, page([4, 3])] {
+            assert_eq!(count(&[broken]), Err(200));
         }
     }
 }

@@ -48,15 +48,15 @@ struct Account<'a> {
 pub fn download(api: &Api, account: u64, source: &str, dir: &Path) -> anyhow::Result<u64> {
     let account = Account { api, id: account };
     let out = Writer::create(dir, source)?;
-    let inboxes = items(&account.get("inboxes")?["payload"]).iter().filter_map(convert::email_inbox).collect();
-    let mut download = Download { account, out, inboxes, notes_due: BTreeSet::new() };
-    for agent in items(&account.get("agents")?) {
+    let mut download = Download { account, out, inboxes: BTreeMap::new(), notes_due: BTreeSet::new() };
+    download.inboxes = download.settings("inboxes")?.iter().filter_map(convert::email_inbox).collect();
+    for agent in &download.settings("agents")? {
         download.agent(agent)?;
     }
-    for label in items(&account.get("labels")?["payload"]) {
+    for label in &download.settings("labels")? {
         download.out.write(&convert::label(label))?;
     }
-    for reply in items(&account.get("canned_responses")?) {
+    for reply in &download.settings("canned_responses")? {
         download.canned(reply)?;
     }
     download.list(&CONTACTS, |download, contact| download.customer(contact).map(drop))?;
@@ -87,11 +87,27 @@ impl Account<'_> {
 }
 
 impl Download<'_> {
+    /// Reads one of the account's short lists. It is empty, with a warning, if its format is unknown.
+    fn settings(&mut self, path: &str) -> anyhow::Result<Vec<Value>> {
+        let account = self.account;
+        Ok(lists::read_short(|path| account.get(path).map(Ok), path)?.unwrap_or_else(|refusal| {
+            self.out.warn(&format!("Chatwoot's {path} are left out: {}", refusal.detail));
+            Vec::new()
+        }))
+    }
+
     fn list(&mut self, list: &List, visit: fn(&mut Self, &Value) -> anyhow::Result<()>) -> anyhow::Result<()> {
         let account = self.account;
         let warnings = list.read(&|path| account.get_item(path), &mut |entry| visit(self, entry))?;
         warnings.iter().for_each(|warning| self.out.warn(warning));
         Ok(())
+    }
+
+    /// Warns if an optional list inside an entry is there, but is no array.
+    fn check_list(&mut self, list: &Value, name: impl FnOnce() -> String) {
+        if !list.is_null() && !list.is_array() {
+            self.out.warn(&format!("{} are left out: the list has an unknown format", name()));
+        }
     }
 
     fn canned(&mut self, reply: &Value) -> anyhow::Result<()> {
@@ -139,8 +155,9 @@ impl Download<'_> {
             return Ok(Vec::new());
         }
         let mut notes = Vec::new();
-        match self.account.get_item(&format!("contacts/{contact}/notes"))? {
-            Ok(list) => notes.extend_from_slice(items(&list)),
+        let account = self.account;
+        match lists::read_short(|path| account.get_item(path), &format!("contacts/{contact}/notes"))? {
+            Ok(all) => notes = all,
             // The contact was just deleted, or this version of Chatwoot has no notes.
             Err(refusal) if refusal.status == 404 => {}
             Err(refusal) => self.out.warn(&format!("the notes of contact {contact} are left out: {}", refusal.detail)),
@@ -175,6 +192,7 @@ impl Download<'_> {
             self.agent(&note["user"])?;
             lines.push(convert::contact_note(&note, number));
         }
+        self.check_list(&one["labels"], || format!("the labels of conversation {number}"));
         let (mut conversation, is_shortened) = convert::conversation(one, number, &all);
         if is_shortened {
             self.out.warn(&format!("the attributes or labels of conversation {number} were shortened"));
@@ -190,9 +208,16 @@ impl Download<'_> {
     /// Converts a message, writes its author, and downloads its files.
     fn message(&mut self, raw: &Value, conversation: u64, is_email: bool) -> anyhow::Result<Option<Message>> {
         let Some(mut message) = convert::message(raw, conversation, is_email) else { return Ok(None) };
+        let attributes = &raw["content_attributes"];
+        self.check_list(&attributes["items"], || format!("the options of message {}", message.id));
+        // A rating is an object in the same field.
+        if attributes["submitted_values"]["csat_survey_response"].is_null() {
+            self.check_list(&attributes["submitted_values"], || format!("the answers to message {}", message.id));
+        }
         if message.agent().is_some() {
             self.agent(&raw["sender"])?;
         }
+        self.check_list(&raw["attachments"], || format!("the files of message {}", message.id));
         items(&raw["attachments"]).iter().try_for_each(|file| self.attach(&mut message, file))?;
         self.attach_embedded(&mut message, raw)?;
         if message.text.is_empty() && message.files.is_empty() {

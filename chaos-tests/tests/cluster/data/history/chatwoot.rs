@@ -59,7 +59,7 @@ fn check_conversation(id: u64, one: &Value) -> anyhow::Result<()> {
     let files = json!([{ "path": "total: 5", "name": "my invoice.txt" }]);
     ensure!(answer["from"] == "ann" && answer["text"] == "Hello,\nsee below" && answer["files"] == files, "{one}");
     ensure!(question["files"] == files, "an embedded file is missing: {one}");
-    ensure!(notes.len() == usize::from(id == 1), "{one}");
+    ensure!(notes.len() == if id == 1 { 2 } else { 0 }, "{one}");
     for note in notes {
         ensure!(note["private"] == true && note["text"] == "[contact note]\nCall\nfirst", "{note}");
     }

@@ -99,10 +99,9 @@ async fn respond(state: &State, target: &str) -> Result<Value, &'static str> {
             let page = if parameter("sort") == Some("created_at") && page == 3 { 2 } else { page };
             json!({ "meta": { "count": CONTACTS }, "payload": ids(page, 15, CONTACTS).map(contact).collect::<Value>() })
         }
-        ["contacts", "1" | "50", "notes"] => {
-            json!([{ "id": id, "content": "Call\\\nfirst", "created_at": 1_700_000_003,
-            "user": { "id": 5, "name": "Ann" } }])
-        }
+        // From version 4.21.0, notes have pages. Earlier versions return an array.
+        ["contacts", "1", "notes"] => json!({ "meta": { "total_pages": 2 }, "payload": [note(page)] }),
+        ["contacts", "50", "notes"] => json!([note(id)]),
         ["contacts", _, "notes"] => json!([]),
         ["conversations"] if is_broken && page == 1 => return Err(ERROR),
         ["conversations"] if parameter("status") == Some("all") => {
@@ -114,6 +113,10 @@ async fn respond(state: &State, target: &str) -> Result<Value, &'static str> {
         ["conversations", _, "messages"] => json!({ "meta": {}, "payload": messages(id) }),
         _ => return Err("404 Not Found"),
     })
+}
+
+fn note(id: u64) -> Value {
+    json!({ "id": id, "content": "Call\\\nfirst", "created_at": 1_700_000_003, "user": { "id": 5, "name": "Ann" } })
 }
 
 fn contact(id: u64) -> Value {
