@@ -42,7 +42,9 @@ pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow:
     }
     if options.reopen && index.open_others > 0 {
         let count = index.open_others;
-        eprintln!("warning: unresolved conversations on other channels ({count}) are closed: only emails can be queued");
+        eprintln!(
+            "warning: unresolved conversations on other channels ({count}) are closed: only emails can be queued"
+        );
     }
     let addresses: Vec<_> = index.mailboxes.clone().into_iter().collect();
     for addresses in addresses.chunks(ADDRESSES_PER_REQUEST) {

@@ -54,6 +54,14 @@ fn an_email_that_is_delivered_twice_is_stored_once() {
     assert_eq!(host.state().files.len(), 1);
 }
 
+#[test]
+fn other_recipients_of_a_reply_are_named_in_a_note() {
+    let host = FakeHost::default();
+    deliver_body(&host, "ada@example.org", "Cc: Noa <noa@example.org>, desk@shop.example\r\n\r\nBlue.").unwrap();
+    let events = events(&host);
+    assert!(events.len() == 2 && events[1].contains("also sent to noa@example.org. Replies"), "{events:?}");
+}
+
 /// A host that has stored another reply with the same Message-ID.
 fn host_with_first_reply() -> FakeHost {
     let host = FakeHost::default();

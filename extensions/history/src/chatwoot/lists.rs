@@ -323,7 +323,8 @@ mod tests {
             };
             read_short(get, "notes").unwrap().map(|all| all.len()).map_err(|refusal| refusal.status)
         };
-        let page = |ids: [u64; 2]| json!({ "meta": { "total_pages": 2 }, "payload": ids.map(|id| json!({ "id": id })) });
+        let page =
+            |ids: [u64; 2]| json!({ "meta": { "total_pages": 2 }, "payload": ids.map(|id| json!({ "id": id })) });
         assert_eq!(count(&[json!([{ "id": 1 }])]), Ok(1));
         assert_eq!(count(&[json!({ "payload": [] })]), Ok(0));
         assert_eq!(count(&[page([4, 3]), page([3, 2])]), Ok(3));
