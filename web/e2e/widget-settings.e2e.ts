@@ -183,7 +183,7 @@ test("the bubble, logo, branding and form follow the site's appearance", async (
     { name: 'address', type: 'textarea' },
   ]
   const appearance = { color: '#ff8800', label: { en: 'Ask us' }, offset_x: 40, offset_y: 90, hide_branding: true }
-  await site.api('PUT', 'appearance', { ...appearance, fields })
+  await site.api('PUT', 'appearance', { ...appearance, fields, teams: [] })
   const logo = await (await site.open('/')).screenshot({ clip: { x: 0, y: 0, width: 96, height: 32 } })
   const headers = { Authorization: `Bearer ${site.token}` }
   await fetch(`${site.base}v1/appearance/logo`, { method: 'PUT', headers, body: new Uint8Array(logo) })

@@ -3,6 +3,7 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -84,12 +85,12 @@ function Form({ settings }: { settings: Settings }) {
         onText={days => change(withRetention(settings, Number(days), chosen))}
       />
       {keepsPersonalData(value) && (
-        <div class="notice">
-          <p>{t('retention.expiry_question')}</p>
-          <button type="button" class="btn small" onClick={() => choose(switches, true)}>
+        <>
+          <Warning>{t('retention.expiry_question')}</Warning>
+          <button type="button" class="btn align-start" onClick={() => choose(switches, true)}>
             {t('retention.expiry_accept')}
           </button>
-        </div>
+        </>
       )}
       {switches
         .filter(name => value.retention_days > 0 || name === 'expire_empty_sessions')

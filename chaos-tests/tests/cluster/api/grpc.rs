@@ -150,7 +150,9 @@ async fn calls_use_the_permissions_and_audit_log_of_the_http_api() -> anyhow::Re
         code(site.put(&seen, &[("identity", "required"), ("login_max_days", "99999")]).await) == Code::InvalidArgument
     );
     ensure!(site.get().await? == seen);
-    site.put(&seen, &[("identity", "required")]).await?;
+    let mut expected = seen.values.clone();
+    expected.insert("identity".into(), "required".into());
+    ensure!(site.put(&seen, &[("identity", "required")]).await?.values == expected);
     ensure!(call(node, &owner, "GET", "/v1/settings", None).await?.text().contains("required"));
     ensure!(call(node, &owner, "GET", "/v1/audit", None).await?.text().contains("ConfigService/Put"));
     Ok(())

@@ -9,4 +9,5 @@ mod injection;
 mod path_spellings;
 mod protobuf;
 mod stream;
+mod updates;
 mod without_websocket;

@@ -24,7 +24,7 @@ async fn public_routes_reveal_no_text_of_a_private_entry() -> anyhow::Result<()>
     ensure!(result == json!({ "changed": ["hours", "Returns"], "missing": ["Absent"] }), "{result}");
     let list = shop.get("/v1/knowledge?category=Shop&public=true").await?;
     ensure!(list["total"] == 2 && has_item(&list["categories"], "Shop"), "{list}");
-    // Requests of programs that do not know the new fields keep them.
+    // An update keeps the category and the visibility.
     let entry = json!({ "questions": [RETURNS_QUESTION], "answer": RETURNS_ANSWER, "actions": [{ "note": SECRET }] });
     shop.put("/v1/knowledge/Returns", entry).await?;
     let pages = [

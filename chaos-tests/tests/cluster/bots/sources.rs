@@ -112,7 +112,7 @@ async fn entries_follow_a_website_and_keep_edits() -> anyhow::Result<()> {
     let run = refresh(&shop, "", settings).await?;
     ensure!(run["pages"] == 2 && run["added"] == 3 && run["errors"] == json!([]), "{run}");
 
-    // A program that does not know `source` edits an entry. Then one page changes while the other fails.
+    // An edit keeps the source of an entry. Then one page changes while the other fails.
     shop.put("/v1/knowledge/Gifts", json!({ "questions": ["Gifts"], "answer": "Ask us" })).await?;
     site.set("/help/faq", 200, faq(5));
     site.set("/help/terms", 500, "");

@@ -51,7 +51,7 @@ async fn customer_keeps_their_details_until_all_their_threads_are_idle() -> anyh
     shop.wait_for(&path("customers", &open), has_phone).await?;
     shop.post(&format!("{resolved}/close"), json!({})).await?;
 
-    shop.put("/v1/settings", json!({ "retention_days": 1, "expire_inactive_customers": true })).await?;
+    shop.put("/v1/settings", json!({ "retention_days": 1 })).await?;
     shop.wait_for(&resolved, |view| !view.to_string().contains("Chair")).await?;
     // A customer who is added now expires a whole period after Mia's details were due.
     let idle = shop.post("/v1/customers", json!({ "email": "imogen@home.example" })).await?;

@@ -41,10 +41,7 @@ async fn appearance_is_served_only_to_listed_origins() -> anyhow::Result<()> {
     call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(appearance)).await?;
     let shown = call(&addr, &owner, "GET", "/v1/appearance", None).await?;
     ensure!(json_of(&shown)?["origins"] == json!(["https://shop.example"]), "{}", shown.text());
-    for (path, body) in [
-        ("/v1/appearance", r#"{"name":"Moss","origins":["https://shop.example"]}"#),
-        ("/v1/mail", r#"{"sender":"Moss"}"#),
-    ] {
+    for (path, body) in [("/v1/appearance", r#"{"name":"Moss"}"#), ("/v1/mail", r#"{"sender":"Moss"}"#)] {
         let current = call(&addr, &owner, "GET", path, None).await?;
         let etag = header(&current.head, "etag").context("no ETag")?;
         let bearer = format!("Bearer {owner}");
@@ -57,6 +54,8 @@ async fn appearance_is_served_only_to_listed_origins() -> anyhow::Result<()> {
     let invalid_color = call(&addr, &owner, "PUT", "/v1/appearance", Some(&json!({ "color": "green" }))).await?;
     ensure!(invalid_color.status == 422 && invalid_color.text().contains("color: "), "{}", invalid_color.text());
 
+    let cleared = json!({ "color": null, "corner": null, "greeting": {}, "fields": [] });
+    call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(cleared)).await?;
     let config = json_of(&raw_request(&addr, "GET", &widget, &[], b"").await?)?;
     ensure!(config["appearance"] == json!({ "name": "Moss" }) && config["teams"][0]["name"] == "Orders", "{config}");
     let visitors = format!("/v1/sites/{SITE}/visitors");

@@ -152,7 +152,7 @@ async fn sla_follows_changes_of_business_hours_and_team_targets() -> anyhow::Res
     configure("/v1/rules", json!({ "hours": hours })).await?;
     let clock = json!({ "target": "first_response", "warn_ms": opens_ms + 48_000, "due_ms": opens_ms + 60_000 });
     site.expect(DEFAULT_TIMEOUT, "/v1/inbox", "/lines/0/sla", clock).await?;
-    site.put("/v1/sla", json!({})).await?;
+    site.put("/v1/sla", json!({ "first_response_seconds": null, "teams": [] })).await?;
     site.expect(DEFAULT_TIMEOUT, "/v1/inbox", "/lines/0/sla", Value::Null).await
 }
 

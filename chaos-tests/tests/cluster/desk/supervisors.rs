@@ -116,7 +116,7 @@ async fn closed_site_queues_visitors_and_shows_its_opening_time() -> anyhow::Res
     ann.wait("ann is assigned", |received| received.assignee(other.session)).await?;
     ensure!(desk(&cluster).await?["closed_until_ms"].is_u64());
 
-    admin(&cluster, &["desks", "set-rules", SITE]).await?;
+    admin(&cluster, &["desks", "set-rules", SITE, "--hours", "null"]).await?;
     visitor.wait("the site opens and ann is assigned", |received| received.assignee(new.session)).await?;
     let bad = cluster.command(&["admin", "desks", "set-rules", SITE, "--hours", r#"{"zone":"Mars"}"#], "").await;
     ensure!(bad.is_err_and(|error| error.to_string().contains("time zone")));

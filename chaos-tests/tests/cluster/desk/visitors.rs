@@ -365,7 +365,7 @@ async fn retention_and_bulk_erasure_delete_data_despite_a_failover() -> anyhow::
 
     // Closed conversations older than a day are deleted automatically, even under another leader. Open ones stay.
     desk.cluster.restart(&[2]).await?;
-    let shorter = json!({ "retention_days": 1 });
+    let shorter = json!({ "retention_days": 1, "expire_inactive_customers": false });
     let key = create_key(&desk.cluster.node(1).client, &desk.owner, "settings", &["settings:write"]).await?;
     let refused = desk.call(&key, "PUT", "/v1/settings", Some(shorter.clone())).await?;
     ensure!(refused.status == 403 && refused.text().contains("visitors:erase"), "{}", refused.text());

@@ -153,8 +153,6 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
         let answer = call_any(&shop.cluster, key, "PUT", "/v1/webhooks/crm", Some(body)).await?;
         ensure!(answer.status == expected, "{}", answer.text());
     }
-    // A repeated resume keeps them too.
-    shop.put("/v1/webhooks/crm", json!({ "url": receiver.url(), "on": true })).await?;
     for (answer, status) in [(Answer::Status(410, String::new()), 410), (Answer::Accept, 204)] {
         receiver.answer(move |_, _| answer.clone());
         let result = call_ok(&shop.cluster, &narrow, "POST", "/v1/webhooks/crm/test", None).await?;
@@ -165,9 +163,9 @@ async fn key_for_webhooks_can_test_them_but_gets_no_customers() -> anyhow::Resul
     ensure!(sent.body["type"] == "test" && sent.body["customer"]["name"] == "Test customer", "{sent:?}");
     let shown = shop.get("/v1/webhooks/crm").await?;
     ensure!(shown["on"] == true && shown["details"] == true && shown["kinds"] == json!(["missed"]), "{shown}");
-    shop.put("/v1/webhooks/crm", json!({ "url": receiver.url() })).await?;
+    shop.put("/v1/webhooks/crm", json!({ "details": false })).await?;
     let shown = shop.get("/v1/webhooks/crm").await?;
-    ensure!(shown["details"].is_null() && shown["kinds"] == json!([]), "{shown}");
+    ensure!(shown["details"].is_null() && shown["kinds"] == json!(["missed"]), "{shown}");
     let is_limited = async || {
         let answer = call_any(&shop.cluster, &narrow, "POST", "/v1/webhooks/crm/test", None).await.ok()?;
         (answer.status == 429).then_some(())

@@ -189,7 +189,7 @@ async fn dead_letter_is_listed_and_replayed_and_secrets_rotate() -> anyhow::Resu
     tokio::time::sleep(Duration::from_secs(1)).await;
     ensure!(!texts().contains(&"while it was off".into()), "{:?}", texts());
     let seen = receiver.deliveries().len();
-    let again = set(&cluster, "crm", &receiver.url(), &[]).await?;
+    let again = admin(&cluster, &["webhooks", "set", SITE, "crm", "--on", "true"]).await?;
     let view = show(&cluster, "crm").await?;
     ensure!(view["kinds"] == serde_json::json!(["message"]) && view["give_up_s"] == 2, "{view}");
     ensure!(again["secret"].is_null(), "a secret must be shown only once: {again}");
@@ -270,7 +270,7 @@ async fn status_410_disables_a_webhook_until_it_is_turned_on() -> anyhow::Result
     tokio::time::sleep(Duration::from_secs(3)).await;
     ensure!(receiver.deliveries().len() == calls, "the receiver was called after it returned 410");
     receiver.answer(|_, _| Answer::Accept);
-    set(&cluster, "crm", &receiver.url(), &[]).await?;
+    set(&cluster, "crm", &receiver.url(), &["--on", "true"]).await?;
     let heads = heads(&[(new, visitor)]).await?;
     let all = wait::until("the retained events are delivered", wait_timeout(), async || {
         accepted_seqs(&receiver).is_ok_and(|seqs| seqs == heads).then_some(())

@@ -95,7 +95,9 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
     }
 
     let secret = format!("whsec_{}", Base64::encode_string(&[7; 32]));
-    let webhook = add_target(&cluster, "ops", json!({ "format": "webhook", "secret": secret })).await?;
+    add_target(&cluster, "ops", json!({ "format": "webhook", "secret": secret })).await?;
+    // A new URL keeps the format and the secret.
+    let webhook = add_target(&cluster, "ops", json!({})).await?;
     let alert = test(&webhook, Value::Null).await?;
     let signed = format!("{}.{}.{}", alert.id, alert.timestamp, alert.text);
     ensure!(alert.signature == format!("v1,{}", signature(&[7; 32], &signed)), "{alert:?}");

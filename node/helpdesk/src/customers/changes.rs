@@ -42,7 +42,9 @@ pub fn routes() -> Vec<Route<Access>> {
     let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
     let manage = Access::new(AgentRole::Supervisor, Scope::WriteConversations);
     vec![
-        Route::post("/v1/customers", write, "customers add", "Add a customer", add).audited().also(&[404, 409, 507]),
+        Route::post("/v1/customers", write, "customers add", "Add or update a customer", add)
+            .audited()
+            .also(&[404, 409, 507]),
         Route::put("/v1/customers", manage, "customers import", "Add or update up to 500 customers", import)
             .audited()
             .also(&[409, 507]),

@@ -167,6 +167,15 @@ impl Site {
         Some(request)
     }
 
+    /// An update keeps the other keys of an object, so the texts that are tried as keys would fill it.
+    fn clearing_request(&self, field: &Field, at: &Target) -> Option<Request> {
+        let Location::Body(location) = &field.location else { return None };
+        let is_merged = ["actions_set", "appearance_set", "plugins_set", "triggers_set"].contains(&&*field.operation);
+        let object = location.strip_suffix("{name}").filter(|object| is_merged && !object.contains('['))?;
+        let body = object.rsplit('.').fold(json!({}), |inner, name| json!({ name: inner }));
+        Some(Request { body: Some(body), ..self.request(field, at, "")? })
+    }
+
     async fn try_field(&self, field: &Field) -> anyhow::Result<Tally> {
         let (mut tally, mut client) = (Tally::default(), CheckedClient::new(self.addr()));
         let form = form(field).context("the field is not listed in `operations`")?;
@@ -191,7 +200,12 @@ impl Site {
             }
             let result = self.try_text(field, form, &setup, &text, &mut client).await;
             match result.with_context(|| format!("{} {text:.80?}", field.name())) {
-                Ok(true) => tally.accepted += 1,
+                Ok(true) => {
+                    tally.accepted += 1;
+                    if let Some(request) = self.clearing_request(field, &setup.target) {
+                        client.json(&request).await?;
+                    }
+                }
                 Ok(false) => tally.refused += 1,
                 Err(error) => tally.failures.push(format!("{error:#}")),
             }

@@ -65,7 +65,7 @@ impl Shop {
         let mut shop = Shop { cluster, server, receiver, client, owner, ann_token, key, _console: console, ann };
         let mail = json!({ "on": true, "missed_after_s": 2, "form_after_s": 2, "forms_to": DESK,
             "base_url": "https://chat.shop.example" });
-        let hook = json!({ "url": shop.receiver.url() });
+        let hook = json!({ "url": shop.receiver.url(), "kinds": proto::client::EVENT_KINDS });
         for (path, body) in [
             (format!("/v1/seats/{ann}"), json!({ "capacity": 10_000 })),
             ("/v1/attributes/visitor/plan".to_owned(), json!({ "type": "text" })),

@@ -287,7 +287,9 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn retention_and_expiry_remove_old_data_from_every_store() -> anyhow::Result<()> {
     let site = Filled::start(&[]).await?;
-    site.shop.put("/v1/settings", json!({ "retention_days": 1 })).await?;
+    let only_events = json!({ "retention_days": 1, "expire_conversation_attributes": false, "expire_form_answers": false,
+        "expire_inactive_customers": false, "expire_empty_sessions": false });
+    site.shop.put("/v1/settings", only_events).await?;
     check(&site, &site.shop.cluster, None, Column::Retention).await?;
     // With these settings, as little remains as after an erasure.
     let expiry = json!({ "expire_conversation_attributes": true, "expire_form_answers": true, "expire_inactive_customers": true });
