@@ -274,6 +274,8 @@ features! {
     ExactDurations = 7,
     /// A conversation's summary and ticket number are kept when the session's next one begins.
     PastConversations = 7,
+    /// A phone number links no customers while several have it.
+    SharedPhones = 7,
 }
 
 /// The versions that a build supports, both ends included.

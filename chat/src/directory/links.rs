@@ -192,9 +192,25 @@ impl Editor<'_> {
         Ok(holders)
     }
 
+    /// Whether these sessions belong to more than one user or added customer. A phone number that they share may be a
+    /// switchboard's, so it does not even show which of them writes from it on a messaging platform.
+    fn has_several_owners(&self, session: SessionId, holders: &[SessionId]) -> Result<bool, ApplyError> {
+        let mut owner = None;
+        for &holder in holders.iter().chain([&session]) {
+            let root = self.read().root(holder)?;
+            if self.read().node(root)?.identifiers.source <= Source::Added && *owner.get_or_insert(root) != root {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     fn find_matches(&mut self, session: SessionId, former: &[Placed]) -> Result<(), ApplyError> {
         for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
             let holders = self.candidates(one, former)?;
+            if self.has_shared_phones && one.kind == IdentifierKind::Phone && self.has_several_owners(session, &holders)? {
+                continue;
+            }
             for holder in holders.into_iter().filter(|holder| *holder != session) {
                 let (own, other) = (self.read().root(session)?, self.read().root(holder)?);
                 if own == other {

@@ -22,6 +22,7 @@ use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::{DirectoryChange, Identifiers};
+use proto::version::Feature;
 use store::Editor;
 
 /// A rule's result: why it changed nothing, or `None` if it succeeded.
@@ -113,7 +114,8 @@ impl Shard {
         edit: impl FnOnce(&mut Editor<'_>) -> Result<T, ApplyError>,
     ) -> Result<T, ApplyError> {
         let now_ms = self.work.clock_ms;
-        let mut editor = Editor { directory: &mut self.directory, rows, site, now_ms, mails: Vec::new() };
+        let has_shared_phones = self.work.has(Feature::SharedPhones);
+        let mut editor = Editor { directory: &mut self.directory, rows, site, now_ms, has_shared_phones, mails: Vec::new() };
         let result = edit(&mut editor)?;
         editor.mails.into_iter().for_each(|mail| self.work.mail(mail));
         Ok(result)

@@ -104,9 +104,7 @@ impl LiveSessions {
             Ok(())
         })?;
         for (site, session, live) in stale {
-            // The editor's mails are discarded. When sessions report their identifiers again, the necessary ones are
-            // resent.
-            let mut editor = Editor { directory: &mut directory, rows, site, now_ms: 0, mails: Vec::new() };
+            let mut editor = offline_editor(&mut directory, rows, site);
             let Some(live) = live else {
                 editor.forget(session)?;
                 continue;
@@ -121,7 +119,7 @@ impl LiveSessions {
         // email could be stored twice.
         for thread in self.threads.iter().filter(|thread| has_directory(thread.site)) {
             let mut editor =
-                Editor { directory: &mut directory, rows, site: thread.site, now_ms: 0, mails: Vec::new() };
+                offline_editor(&mut directory, rows, thread.site);
             editor.repin(thread.session, thread.parent, (thread.pins.as_slice(), thread.is_filtered))?;
             if let Some(parent) = thread.parent.filter(|_| thread.is_ticket) {
                 editor.move_thread(thread.session, parent)?;
@@ -134,4 +132,10 @@ impl LiveSessions {
         directory.save(&mut checkpoint);
         Ok(checkpoint.changes)
     }
+}
+
+/// The editor's mails are discarded. When sessions report their identifiers again, the necessary ones are resent, and
+/// the matches that an older format allows are made again.
+fn offline_editor<'a>(directory: &'a mut Directory, rows: &'a dyn Rows, site: SiteId) -> Editor<'a> {
+    Editor { directory, rows, site, now_ms: 0, has_shared_phones: true, mails: Vec::new() }
 }

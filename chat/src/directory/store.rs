@@ -266,6 +266,8 @@ pub(crate) struct Editor<'a> {
     pub rows: &'a dyn Rows,
     pub site: SiteId,
     pub now_ms: u64,
+    /// Whether the shard has `Feature::SharedPhones`.
+    pub has_shared_phones: bool,
     /// The mails that the caller must send.
     pub mails: Vec<Mail>,
 }

@@ -157,6 +157,20 @@ fn sessions_with_different_users_or_a_shared_phone_are_not_linked() {
 }
 
 #[test]
+fn phone_links_a_platforms_user_only_while_one_customer_has_it() {
+    for (version, expected) in [(6, [1, 1, 1, 1]), (7, [1, 1, 3, 4])] {
+        let mut world = world(version);
+        run(&mut world, [add(1, &[MIA, PHONE]), on_channel(2, "whatsapp", PHONE)]);
+        run(&mut world, [add(3, &[("name", "Tom"), PHONE]), on_channel(4, "whatsapp", PHONE)]);
+        assert_eq!(roots(&world, [1, 2, 3, 4]), expected, "version {version}");
+    }
+    let mut world = world(7);
+    run(&mut world, [on_channel(1, "whatsapp", PHONE), add(2, &[PHONE]), add(3, &[("user", "u3"), PHONE])]);
+    assert_eq!(roots(&world, [1, 2, 3]), [2, 2, 3]);
+    assert_eq!(ask(&world, DirectoryQuery::Suggestions(session(3))), sessions(&[2]));
+}
+
+#[test]
 fn address_of_too_many_sessions_is_only_suggested_and_keeps_its_links() {
     let mut world = world(5);
     run(&mut world, (101..=164).chain([1, 2, 201]).map(|id| add(id, &[MIA])));

@@ -6,6 +6,8 @@ use crate::format::{Agent, File, Line, State};
 use crate::hash;
 use crate::lines::{Lines, Place};
 use anyhow::bail;
+use proto::ids::SiteId;
+use proto::model::directory::IdentifierKind;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::{Read, Seek};
 
@@ -32,6 +34,10 @@ pub struct Index {
     pub open_others: u64,
     /// A rejected message's line for each conversation that has one, by the position in `conversations`.
     pub gaps: HashMap<usize, u64>,
+    /// The lines of the customers who have a phone number of an earlier one, each with that customer's line.
+    pub shared_phones: Vec<(u64, u64)>,
+    /// The first line with each phone number, by its hash.
+    phones: HashMap<u128, u64>,
     /// Positions in the lists above, by the hash of the ID.
     customer_ids: HashMap<u128, usize>,
     conversation_ids: HashMap<u128, usize>,
@@ -70,7 +76,7 @@ impl Index {
             }
         }
         index.gaps = gaps.iter().filter_map(|(id, line)| Some((*index.conversation_ids.get(id)?, *line))).collect();
-        (index.customer_ids, index.conversation_ids) = Default::default();
+        (index.customer_ids, index.conversation_ids, index.phones) = Default::default();
         index.messages.sort_unstable_by_key(|message| (message.conversation, message.at_ms, message.place.number));
         for line in index.remove_repeated_messages() {
             reject(line, &lines.identity_of(line)?.name, "id: another message of the conversation has the same ID");
@@ -105,6 +111,14 @@ impl Index {
         removed
     }
 
+    fn add_phones(&mut self, line: u64, phones: &[String]) {
+        // The site only salts the hash.
+        for phone in phones.iter().filter_map(|phone| chat::identifier_hash(SiteId(0), IdentifierKind::Phone, phone)) {
+            let first = *self.phones.entry(phone).or_insert(line);
+            self.shared_phones.extend((first != line).then_some((line, first)));
+        }
+    }
+
     fn add(&mut self, place: Place, line: Line, now_ms: u64, check_file: impl Fn(&File) -> Checked) -> Checked {
         let missing = |field: &str| format!("{field}: no valid earlier line has this ID");
         let repeated = "id: an earlier line has the same ID";
@@ -120,6 +134,7 @@ impl Index {
                 require(!self.customer_ids.contains_key(&id), repeated)?;
                 self.customer_ids.insert(id, self.customers.len());
                 self.customers.push((place, false));
+                self.add_phones(place.number, &customer.phones);
             }
             Line::Conversation(one) => {
                 let id = hash(&one.id);
@@ -192,6 +207,20 @@ mod tests {
         let order: Vec<u64> = index.threads().into_iter().flatten().map(|message| message.place.number).collect();
         assert_eq!(order, [8, 11, 7]);
         assert_eq!(index.gaps, HashMap::from([(0, 2)]));
+    }
+
+    #[test]
+    fn customers_who_share_a_phone_are_listed_by_line() {
+        let customer = |id: u64, phones: &[&str]| json!({ "type": "customer", "id": id, "phones": phones });
+        let file = [
+            json!({ "type": "header", "format": 1, "source": "crm" }),
+            customer(1, &["+1 415 555 0100", "14155550100"]),
+            customer(2, &["555 0199"]),
+            customer(3, &["+1 (415) 555-0100"]),
+        ];
+        let text = file.map(|line| line.to_string()).join("\n");
+        let index = Index::read(&mut Lines::new(Cursor::new(text)), 0, |_| Ok(()), |_, _, cause| panic!("{cause}"));
+        assert_eq!(index.unwrap().shared_phones, [(4, 2)]);
     }
 
     #[test]

@@ -11,6 +11,7 @@ use std::path::Path;
 const DAY_MS: u64 = 86_400_000;
 const OWNERS_PER_REQUEST: usize = 100;
 const ADDRESSES_PER_REQUEST: usize = 100;
+const SHARED_PHONES_NAMED_MAX: usize = 100;
 
 /// Fails if the site lacks the mailbox.
 pub fn check_mailbox(api: &Api, source: &str, options: &Options) -> anyhow::Result<()> {
@@ -45,6 +46,12 @@ pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow:
         eprintln!(
             "warning: unresolved conversations on other channels ({count}) are closed: only emails can be queued"
         );
+    }
+    for (line, first) in index.shared_phones.iter().take(SHARED_PHONES_NAMED_MAX) {
+        eprintln!("warning: line {line} has the phone number of line {first}: if they are one person, merge them later");
+    }
+    if let more @ 1.. = index.shared_phones.len().saturating_sub(SHARED_PHONES_NAMED_MAX) {
+        eprintln!("warning: {more} more lines have the phone number of an earlier one");
     }
     let addresses: Vec<_> = index.mailboxes.clone().into_iter().collect();
     for addresses in addresses.chunks(ADDRESSES_PER_REQUEST) {

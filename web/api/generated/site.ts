@@ -1243,6 +1243,7 @@ export interface components {
         readonly ImportedCustomers: {
             readonly imported: number;
             readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
+            readonly shared_phones?: readonly number[];
         };
         readonly ImportResult: {
             readonly added: number;

@@ -10,7 +10,7 @@ import { Dialog, ProblemAlert } from '../visitor/form-dialog.tsx'
 import { type Problem, toProblem } from '../visitor/use-action.ts'
 import { fetchAttributes } from './customer.ts'
 import { ColumnMapping } from './import-mapping.tsx'
-import { ImportPreview, RejectedRows } from './import-report.tsx'
+import { ImportPreview, RejectedRows, SharedPhones } from './import-report.tsx'
 import { failedFile, type ImportFile, keyOf, readCustomers } from './import-rows.ts'
 import { Importer } from './importer.ts'
 import { useCustomerWords } from './words.ts'
@@ -21,7 +21,7 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
   const { api } = useScreen().desk
   const { file, lastFile, added, encoding, isReading, problem: readProblem, choose, map, setEncoding } = useImportFile()
   const importer = useMemo(() => new Importer(api, file?.rows ?? [], added), [api, file])
-  const { status, processed, rejected, problem } = useStore(importer)
+  const { status, processed, rejected, sharedPhones, problem } = useStore(importer)
   const { isRunning } = importer
   const all = file?.rows.length ?? 0
   useEffect(() => {
@@ -60,6 +60,7 @@ export function ImportDialog({ onClose }: { onClose: () => void }) {
         )}
         <p role="status">{messages[status]}</p>
         <ProblemAlert problem={problem ?? readProblem} />
+        <SharedPhones rows={sharedPhones} />
         {file && <RejectedRows file={file} refused={rejected} />}
       </div>
       <p class="form-actions import-actions">

@@ -9,6 +9,7 @@ const PREVIEW_ROWS = 5
 const IGNORED_CHARS_MAX = 300
 /** The download includes all rejected rows. */
 const REJECTED_SHOWN_MAX = 50
+const SHARED_SHOWN_MAX = 100
 
 /** The first customers as they will be stored, and the columns that are left out. */
 export function ImportPreview({ file: { rows, preview, ignored } }: { file: ImportFile }) {
@@ -44,6 +45,15 @@ export function ImportPreview({ file: { rows, preview, ignored } }: { file: Impo
       {rows.some(hasExtraValues) && <p class="hint">{t('import.first_value')}</p>}
     </>
   )
+}
+
+/** Names the imported rows whose phone number another customer has too. */
+export function SharedPhones({ rows }: { rows: readonly number[] }) {
+  const t = useCustomerWords()
+  if (rows.length === 0) return null
+  const shown = [...rows].sort((a, b) => a - b).slice(0, SHARED_SHOWN_MAX)
+  const names = [...shown, ...(rows.length > shown.length ? ['…'] : [])].join(', ')
+  return <p>{t('import.shared_phones', { n: rows.length, names })}</p>
 }
 
 /** The rows that were rejected while reading the file, and those that the server has `refused`. */

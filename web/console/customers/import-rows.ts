@@ -184,12 +184,17 @@ function fullName({ name, given = '', family = '' }: Row['cells']): string {
   return HAN.test(last + given) ? last + given : `${given} ${last}`
 }
 
+/** A name without case, accents and spaces, as the node compares it. */
+const comparableName = (name = '') => name.normalize('NFKD').toLowerCase().replace(/[\u0300-\u036f\s]/g, '')
+
 /** Rejects a row without an identifier, and a duplicate, which would silently overwrite the earlier row. */
 function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, number>): RowError | null {
   const field = IDENTIFIERS.find(each => customer[each])
   if (!field) return { text: 'import.no_identity' }
   const value = customer[field] ?? ''
-  const key = `${field} ${field === 'email' ? value.toLowerCase() : field === 'phone' ? value.replace(/\D/g, '') : value}`
+  // People share phones, so a number identifies a customer only together with the name.
+  const identity = field === 'phone' ? `${value.replace(/\D/g, '')} ${comparableName(customer.name)}` : value
+  const key = `${field} ${field === 'email' ? value.toLowerCase() : identity}`
   const earlier = seen.get(key)
   if (earlier) return { text: 'import.duplicate', placeholders: { value: shorten(value), n: earlier } }
   seen.set(key, row)

@@ -97,6 +97,12 @@ describe('reading a file', () => {
     expect(rejected).toEqual(causes.map((cause, at) => `${at + 3} import.${cause}`))
   })
 
+  it('keeps people who share a phone, and rejects only a repeated person', async () => {
+    const { customers, rejected } = await read('Name,Phone\nZoë,555 0100\nTom,5550100\nZOE,(555) 0100')
+    expect(customers.map(({ name }) => name)).toEqual(['Zoë', 'Tom'])
+    expect(rejected).toEqual(['4 import.duplicate'])
+  })
+
   it('rejects a file without a column that identifies customers', async () => {
     expect((await read('Name,plan\nAda,Pro')).rejected).toEqual(['null import.no_identifier'])
   })
@@ -226,6 +232,13 @@ describe('sending', () => {
     await importer.run()
     expect(batches.flat()).toEqual(customers)
     for (const batch of batches) expect(new Blob([JSON.stringify({ customers: batch })]).size).toBeLessThan(256 * 1024)
+  })
+
+  it('collects the rows of all batches that share a phone', async () => {
+    const rows: ImportRow[] = many(502).map((customer, at) => ({ row: at + 2, cells: {}, customer }))
+    const importer = new Importer({ write: async () => ({ rejected: [], shared_phones: [1] }) as never }, rows)
+    await importer.run()
+    expect(importer.state.sharedPhones).toEqual([3, 503])
   })
 
   it('stops after the current batch and resumes with the next', async () => {

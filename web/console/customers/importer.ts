@@ -17,12 +17,14 @@ export interface ImportState {
   /** The number of rows that the server has imported or rejected. */
   processed: number
   rejected: readonly Rejection[]
+  /** The numbers of the imported rows whose phone number another customer has too. */
+  sharedPhones: readonly number[]
   /** The error that stopped the import, if any. */
   problem: Problem | null
 }
 
 export class Importer extends Observable<ImportState> {
-  state: ImportState = { status: 'ready', processed: 0, rejected: [], problem: null }
+  state: ImportState = { status: 'ready', processed: 0, rejected: [], sharedPhones: [], problem: null }
   #api: Pick<SiteApi, 'write'>
   #rows: readonly ImportRow[]
   #attributes: readonly AttributeView[]
@@ -88,6 +90,8 @@ export class Importer extends Observable<ImportState> {
       this.#canceler.signal,
       () => this.#set({ status: 'retrying' }),
     )
+    const shared = response.shared_phones?.map(index => (batch[index] as ImportRow).row)
+    if (shared) this.#set({ sharedPhones: [...this.state.sharedPhones, ...shared] })
     const rejected: Rejection[] = []
     // Session IDs in another site's export are unknown here, so those rows are imported without them.
     const withoutSession: ImportRow[] = []

@@ -109,9 +109,11 @@ export const customersEn = {
   'import.stopped': 'Stopped after {n} of {all} rows. The customers imported so far were kept.',
   'import.finish': 'Done',
   'import.resume': 'Resume',
-  'import.done': {
-    one: 'Imported 1 row.',
-    other: 'Imported {n} rows. Rows that share an email address or phone number may be linked as one customer.',
+  'import.done': { one: 'Imported 1 row.', other: 'Imported {n} rows.' },
+  'import.shared_phones': {
+    one: 'Row {names} has the phone number of another customer. They stay separate: if they are one person, merge them.',
+    other:
+      '{n} rows have the phone number of another customer: {names}. They stay separate: if some are one person, merge them.',
   },
   'import.rejected': { one: '1 rejected row', other: '{n} rejected rows' },
   'import.download': 'Download rejected rows',

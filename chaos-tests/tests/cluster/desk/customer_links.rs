@@ -37,6 +37,34 @@ async fn imports_recognize_a_customer_by_any_identifier() -> anyhow::Result<()> 
     ensure!(count(&all, "customers") == 4, "{all}");
     let profile = shop.get(&format!("/v1/customers/{kim}/profile")).await?;
     ensure!(count(&profile, "identities") == 1 && profile["customer"]["name"] == "kim", "{profile}");
+    people_who_share_a_phone_stay_apart(&shop).await
+}
+
+async fn people_who_share_a_phone_stay_apart(shop: &Shop) -> anyhow::Result<()> {
+    let switchboard = "+1 415 555 0100";
+    shop.post("/v1/customers", json!({ "phone": switchboard })).await?;
+    let rows = json!({ "customers": [
+        { "name": "Mary Boss", "email": "mary@corp.example", "phone": switchboard },
+        { "name": "Ann Alone", "phone": "+1 415 555 0199" },
+        { "name": "Tom Intern", "phone": switchboard },
+        { "name": "Sam Temp", "phone": switchboard },
+    ] });
+    for _ in 0..2 {
+        let imported = shop.put("/v1/customers", rows.clone()).await?;
+        ensure!(imported == json!({ "imported": 4, "rejected": [], "shared_phones": [0, 2, 3] }), "{imported}");
+    }
+    shop.post("/v1/customers", json!({ "name": "tom intern", "phone": switchboard, "email": "tom@corp.example" })).await?;
+    let found = shop.get("/v1/customers?q=14155550100").await?;
+    let people = found["customers"].as_array().context("no customers")?.iter();
+    let mut people: Vec<_> = people.map(|one| (one["name"].as_str(), one["email"].as_str())).collect();
+    people.sort_unstable();
+    let expected = [
+        (None, None),
+        (Some("Mary Boss"), Some("mary@corp.example")),
+        (Some("Sam Temp"), None),
+        (Some("tom intern"), Some("tom@corp.example")),
+    ];
+    ensure!(people == expected, "{found}");
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The routes that add, change, import and merge customers.
 //! Invariant: every request is idempotent.
 
-use super::details::{Detail, checked_detail, visitor_of};
+use super::details::{Detail, checked_detail, comparable_name, digits, visitor_of};
 use super::directory::{contacts, if_exists, links, lookup, names, view};
 use super::find;
 use crate::customers::attributes::Definitions;
@@ -28,7 +28,7 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use utoipa::ToSchema;
 
@@ -81,8 +81,8 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
     Value::deserialize(deserializer).map(Some)
 }
 
-/// A customer to add or update. `session` or `user` identifies them, or else a known `email` or `phone`. Empty values
-/// are ignored: use `clear` to remove one.
+/// A customer to add or update. `session` or `user` identifies them, or else a known `email`, or a known `phone`
+/// unless its customer has another name. Empty values are ignored: use `clear` to remove one.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCustomer {
@@ -262,8 +262,8 @@ struct Upserted {
     is_unreported: bool,
 }
 
-/// Adds or updates one customer.
-async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer) -> Result<Upserted, Problem> {
+/// Adds or updates one customer. `is_phone_shared`: the request also gives their number to someone with another name.
+async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer, is_phone_shared: bool) -> Result<Upserted, Problem> {
     let NewCustomer { session, user, name, email, phone, attributes, clear } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
     let mut values =
@@ -271,7 +271,7 @@ async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewC
     values.retain(|(_, value)| value.is_some());
     let removals = checked_removals(&clear.unwrap_or_default(), &values, definitions)?;
     values.extend(removals.iter().cloned());
-    let upserted = Box::pin(upsert_values(app, caller, session, values)).await?;
+    let upserted = Box::pin(upsert_values(app, caller, session, values, is_phone_shared)).await?;
     Box::pin(clear_linked(app, caller, upserted.session, removals)).await?;
     Ok(upserted)
 }
@@ -298,6 +298,7 @@ async fn upsert_values(
     caller: &Caller,
     session: Option<String>,
     mut values: Vec<Detail>,
+    is_phone_shared: bool,
 ) -> Result<Upserted, Problem> {
     if let Some(session) = session.filter(|session| !session.trim().is_empty()) {
         let session = parse_session_id(session.trim())?;
@@ -321,7 +322,7 @@ async fn upsert_values(
         .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
     let session = session_of(caller.site, visitor);
     // A user has a session of their own, which the directory then links to the others.
-    let known = if has_user { None } else { lookup::find_by_contact_details(app, caller.site, &values).await? };
+    let known = if has_user { None } else { lookup::find_by_contact_details(app, caller.site, &values, is_phone_shared).await? };
     if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
         // The address may be that of another member, and must not replace the root's.
         let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
@@ -357,7 +358,7 @@ pub(crate) async fn upsert_user(
 ) -> Result<SessionId, Problem> {
     let details = [("user", Some(user)), ("name", name), ("email", email)];
     let values = details.into_iter().filter(|(_, text)| text.is_some()).map(|(name, text)| (name.to_owned(), text));
-    let Upserted { session, values, .. } = upsert_values(app, caller, None, values.collect()).await?;
+    let Upserted { session, values, .. } = upsert_values(app, caller, None, values.collect(), false).await?;
     lookup::wait_for_reports(app, caller.site, vec![(session, values)]).await;
     Ok(session)
 }
@@ -365,7 +366,7 @@ pub(crate) async fn upsert_user(
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let Upserted { session, values, is_unreported } = upsert(&app, &caller, &definitions, body.into_inner()).await?;
+    let Upserted { session, values, is_unreported } = upsert(&app, &caller, &definitions, body.into_inner(), false).await?;
     if is_unreported {
         lookup::wait_for_reports(&app, caller.site, vec![(session, values.clone())]).await;
     }
@@ -386,6 +387,11 @@ pub struct Imported {
     /// The number of customers that were added or updated.
     imported: usize,
     rejected: Vec<RejectedCustomer>,
+    /// The positions in `customers` of those whose phone number another customer has too. They stay separate customers.
+    /// Omitted if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    shared_phones: Vec<usize>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -396,6 +402,15 @@ pub struct RejectedCustomer {
     detail: String,
 }
 
+/// The digits of the phone numbers that these customers have under several names.
+fn phones_with_several_names(customers: &[NewCustomer]) -> BTreeSet<String> {
+    let mut names: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (phone, name) in customers.iter().filter_map(|new| new.phone.as_deref().zip(new.name.as_deref())) {
+        names.entry(digits(phone)).or_default().insert(comparable_name(name));
+    }
+    names.into_iter().filter(|(_, names)| names.len() > 1).map(|(phone, _)| phone).collect()
+}
+
 pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBody>) -> Answer<Imported> {
     let customers = body.into_inner().customers;
     if !(1..=IMPORT_MAX).contains(&customers.len()) {
@@ -404,9 +419,14 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     app.cluster.require(Feature::CustomerChanges).map_err(Problem::conflict)?;
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
+    let shared = phones_with_several_names(&customers);
     let (mut rows, mut result) = (customers.into_iter(), Imported::default());
     for first in (0..rows.len()).step_by(IMPORT_IN_FLIGHT) {
-        let upserts = rows.by_ref().take(IMPORT_IN_FLIGHT).map(|new| upsert(&app, &caller, &definitions, new));
+        let upserts = rows.by_ref().take(IMPORT_IN_FLIGHT).map(|new| {
+            let is_phone_shared = new.phone.as_deref().is_some_and(|phone| shared.contains(&digits(phone)));
+            upsert(&app, &caller, &definitions, new, is_phone_shared)
+        });
+        let mut phones = Vec::new();
         let mut sessions = Vec::new();
         let mut unreported = Vec::new();
         for (index, outcome) in (first..).zip(join_all(upserts).await) {
@@ -414,6 +434,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
                 Ok(Upserted { session, values, is_unreported }) => {
                     result.imported += 1;
                     sessions.push(session);
+                    phones.extend(lookup::phone_hash(caller.site, &values).map(|hash| (index, hash)));
                     unreported.extend(is_unreported.then_some((session, values)));
                 }
                 Err(problem) if matches!(problem.status, 400 | 404 | 409 | 422) => {
@@ -425,6 +446,9 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
         // Later rows must find these customers.
         lookup::wait_for_reports(&app, caller.site, unreported).await;
         contacts::list_hidden_last(&app, caller.site, &sessions).await;
+        let hashes = phones.iter().map(|(_, hash)| *hash).collect();
+        let hashes = Box::pin(lookup::shared_phones(&app, caller.site, hashes)).await?;
+        result.shared_phones.extend(phones.iter().filter(|(_, hash)| hashes.contains(hash)).map(|(index, _)| *index));
     }
     Ok(Json(result))
 }

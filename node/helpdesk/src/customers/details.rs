@@ -21,20 +21,32 @@ pub fn derive_visitor_id(site: SiteId, kind: &str, value: &str) -> VisitorId {
 }
 
 /// Derives the visitor from the first available of user ID, email address and phone number. The last two are normalized
-/// first.
+/// first. People share phones, so the name is part of a number's identity.
 pub fn visitor_of(site: SiteId, details: &[Detail]) -> Option<VisitorId> {
     ["user", "email", "phone"].into_iter().find_map(|kind| {
-        let value = details.iter().find(|(name, _)| name == kind)?.1.as_deref()?;
+        let value = value_of(details, kind)?;
         let key = match kind {
             "email" => value.to_lowercase(),
-            "phone" => digits(value),
+            "phone" => match value_of(details, "name") {
+                Some(name) => format!("{} {}", digits(value), comparable_name(name)),
+                None => digits(value),
+            },
             _ => value.to_owned(),
         };
         Some(derive_visitor_id(site, kind, &key))
     })
 }
 
-fn digits(phone: &str) -> String {
+pub fn value_of<'a>(details: &'a [Detail], name: &str) -> Option<&'a str> {
+    details.iter().find(|(known, _)| known == name)?.1.as_deref()
+}
+
+/// A person's name without case, accents and spaces.
+pub fn comparable_name(name: &str) -> String {
+    text::folded(name).split_whitespace().collect()
+}
+
+pub fn digits(phone: &str) -> String {
     text::folded(phone).chars().filter(char::is_ascii_digit).collect()
 }
 
@@ -72,6 +84,16 @@ mod tests {
         assert_eq!(visitor("phone", "+1 (202) 555-0147"), visitor("phone", "１２０２５５５０１４７"));
         assert_ne!(visitor("user", "123"), visitor("phone", "123"));
         assert_eq!(visitor("name", "Ada"), None);
+    }
+
+    #[test]
+    fn people_with_one_phone_differ_by_name() {
+        let visitor = |name: &str| {
+            let details = [("name", name), ("phone", "555 0100")];
+            visitor_of(SiteId(1), &details.map(|(name, value)| checked_detail(name, &json!(value)).unwrap()))
+        };
+        assert_eq!(visitor("Zoë  Lee"), visitor("zoe lee"));
+        assert_ne!(visitor("Zoe Lee"), visitor("Tom Lee"));
     }
 
     #[test]

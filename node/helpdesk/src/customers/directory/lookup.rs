@@ -1,10 +1,11 @@
 //! Finds customers by an exact user ID, email address or phone number, or by the label of a nameless visitor.
-//! Invariant: an import never updates a customer because of an address that a visitor typed.
+//! Invariant: an import never updates a customer because of an address that a visitor typed, or because someone with
+//! another name has the same phone number.
 
 use super::view::{self, listed, read_all, read_unmerged};
 use super::{if_exists, sessions, trees};
 use crate::conversations::inbox::ask_leaders;
-use crate::customers::details::{Detail, derive_visitor_id};
+use crate::customers::details::{Detail, comparable_name, derive_visitor_id, value_of};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_sockets::reads::customers::{Customer, SessionPrefixRequest};
@@ -12,6 +13,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::model::directory::IdentifierKind::{self, Email, Phone};
 use proto::model::directory::{DirectoryQuery, Identifier, Source, Tree};
 use proto::version::Feature;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// How long a write waits for the directory to receive its identifiers, and the first pause between checks.
@@ -22,7 +24,7 @@ const LABEL_WORDS: [&str; 2] = ["visitor", "访客"];
 
 fn hash_of(site: SiteId, values: &[Detail], kind: IdentifierKind) -> Option<u128> {
     let name = if kind == Email { "email" } else { "phone" };
-    chat::identifier_hash(site, kind, values.iter().find(|(known, _)| known == name)?.1.as_deref()?)
+    chat::identifier_hash(site, kind, value_of(values, name)?)
 }
 
 /// The customer who has this user ID.
@@ -65,10 +67,12 @@ fn label_prefix(text: &str) -> Option<u16> {
 }
 
 /// The one user or added customer who has the address or number among these details, and the name of that detail.
+/// `is_phone_shared`: the request gives the number to several people, so a customer without a name may be any of them.
 pub async fn find_by_contact_details(
     app: &App,
     site: SiteId,
     values: &[Detail],
+    is_phone_shared: bool,
 ) -> Result<Option<(SessionId, &'static str)>, Problem> {
     let email = hash_of(site, values, Email);
     for (name, hash) in [("email", email), ("phone", hash_of(site, values, Phone))] {
@@ -79,6 +83,7 @@ pub async fn find_by_contact_details(
         if found.is_empty() {
             continue;
         }
+        let owners: BTreeSet<SessionId> = found.iter().map(Tree::root).collect();
         if name == "phone" && email.is_some() {
             // People share phones, so the number alone must not replace an address or give one to a user.
             found.retain(|tree| {
@@ -87,10 +92,36 @@ pub async fn find_by_contact_details(
             });
         }
         found.retain(|tree| tree.members[0].identifiers.source <= Source::Added);
+        if let Some(own) = value_of(values, "name").filter(|_| name == "phone").map(comparable_name) {
+            let mut roots = read_all(app, site, found.iter().map(Tree::root).collect()).await?;
+            let is_only_owner = !is_phone_shared && owners.len() == 1;
+            roots.retain(|(root, _)| root.name.as_deref().map_or(is_only_owner, |name| comparable_name(name) == own));
+            found.retain(|tree| roots.iter().any(|(root, _)| root.session == tree.root()));
+        }
         let root = found.first().map(|tree| tree.root()).filter(|root| found.iter().all(|tree| tree.root() == *root));
         return Ok(root.map(|root| (root, name)));
     }
     Ok(None)
+}
+
+/// The hash under which the directory knows the phone number among these details.
+pub fn phone_hash(site: SiteId, values: &[Detail]) -> Option<u128> {
+    hash_of(site, values, Phone)
+}
+
+/// Those of these phone numbers that several customers have. Pass at most `DIRECTORY_PAGE_MAX`.
+pub async fn shared_phones(app: &App, site: SiteId, hashes: BTreeSet<u128>) -> Result<BTreeSet<u128>, Problem> {
+    if hashes.is_empty() {
+        return Ok(hashes);
+    }
+    let query = DirectoryQuery::Holders { hashes: hashes.iter().copied().collect(), is_trusted_only: true };
+    let mut roots: BTreeMap<u128, BTreeSet<SessionId>> = BTreeMap::new();
+    for tree in trees(app, site, &sessions(app, site, query).await?).await? {
+        for one in tree.members.iter().flat_map(|member| &member.identifiers.list).filter(|one| one.is_trusted) {
+            roots.entry(one.hash).or_default().insert(tree.root());
+        }
+    }
+    Ok(hashes.into_iter().filter(|hash| roots.get(hash).is_some_and(|roots| roots.len() > 1)).collect())
 }
 
 /// Gives the directory time to receive the addresses and numbers that these sessions have just stored, so that the next
