@@ -208,7 +208,10 @@ impl Editor<'_> {
     fn find_matches(&mut self, session: SessionId, former: &[Placed]) -> Result<(), ApplyError> {
         for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
             let holders = self.candidates(one, former)?;
-            if self.has_shared_phones && one.kind == IdentifierKind::Phone && self.has_several_owners(session, &holders)? {
+            if self.has_shared_phones
+                && one.kind == IdentifierKind::Phone
+                && self.has_several_owners(session, &holders)?
+            {
                 continue;
             }
             for holder in holders.into_iter().filter(|holder| *holder != session) {

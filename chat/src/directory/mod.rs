@@ -115,7 +115,8 @@ impl Shard {
     ) -> Result<T, ApplyError> {
         let now_ms = self.work.clock_ms;
         let has_shared_phones = self.work.has(Feature::SharedPhones);
-        let mut editor = Editor { directory: &mut self.directory, rows, site, now_ms, has_shared_phones, mails: Vec::new() };
+        let mut editor =
+            Editor { directory: &mut self.directory, rows, site, now_ms, has_shared_phones, mails: Vec::new() };
         let result = edit(&mut editor)?;
         editor.mails.into_iter().for_each(|mail| self.work.mail(mail));
         Ok(result)

@@ -118,8 +118,7 @@ impl LiveSessions {
         // Mailboxes deliver emails again as soon as the cluster starts. Without the pin that records its thread, an
         // email could be stored twice.
         for thread in self.threads.iter().filter(|thread| has_directory(thread.site)) {
-            let mut editor =
-                offline_editor(&mut directory, rows, thread.site);
+            let mut editor = offline_editor(&mut directory, rows, thread.site);
             editor.repin(thread.session, thread.parent, (thread.pins.as_slice(), thread.is_filtered))?;
             if let Some(parent) = thread.parent.filter(|_| thread.is_ticket) {
                 editor.move_thread(thread.session, parent)?;

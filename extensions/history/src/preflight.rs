@@ -48,7 +48,9 @@ pub fn warn(api: &Api, index: &Index, options: &Options, now_ms: u64) -> anyhow:
         );
     }
     for (line, first) in index.shared_phones.iter().take(SHARED_PHONES_NAMED_MAX) {
-        eprintln!("warning: line {line} has the phone number of line {first}: if they are one person, merge them later");
+        eprintln!(
+            "warning: line {line} has the phone number of line {first}: if they are one person, merge them later"
+        );
     }
     if let more @ 1.. = index.shared_phones.len().saturating_sub(SHARED_PHONES_NAMED_MAX) {
         eprintln!("warning: {more} more lines have the phone number of an earlier one");

@@ -2,7 +2,7 @@
 import type { SiteApi } from '../../api/site-api.ts'
 import type { AttributeView } from '../../api/types.ts'
 import { ApiError } from '../../protocol/api.ts'
-import { writeCsv } from './csv.ts'
+import { type Cell, writeCsv } from './csv.ts'
 import { type Customer, type CustomerPage, fetchCustomers } from './customer.ts'
 import { withRetry } from './retry.ts'
 import type { CustomerTranslator } from './words.ts'
@@ -10,6 +10,8 @@ import type { CustomerTranslator } from './words.ts'
 const PAGE_SIZE = 200
 /** Allows for differences between the clocks of nodes. */
 const OVERLAP_MS = 5000
+/** Spreadsheets round longer numbers, and in some regions misread a decimal point. Those are written as text. */
+const SAFE_NUMBER = /^(?:0|-?[1-9]\d{0,10})$/
 
 /** Every customer that matches `query`. Rejects when `signal` is aborted. */
 export async function collectCustomers(
@@ -47,21 +49,20 @@ export function customersCsv(
   t: CustomerTranslator,
 ): Promise<Blob> {
   const now = Date.now()
-  const columns: [string, (customer: Customer) => unknown][] = [
+  const columns: [string, (customer: Customer) => Cell][] = [
     [t('contact.name'), ({ name }) => name],
     [t('contact.email'), ({ email }) => email],
     [t('contact.phone'), ({ phone }) => phone],
     [t('contact.user_id'), ({ user }) => user],
     ...attributes.map(({ name, title, type }): (typeof columns)[number] => [
       title || name,
-      // As text, a negative number would get the apostrophe that guards against formulas.
       ({ attributes: { [name]: value } }) =>
-        type === 'number' && String(Number(value)) === value ? Number(value) : value,
+        type === 'number' && SAFE_NUMBER.test(value ?? '') ? Number(value) : value,
     ]),
     [t('visitor.verified'), ({ identified }) => t(identified ? 'visitor.yes' : 'visitor.no')],
     [t('block.blocked'), ({ blocked_until_ms }) => t((blocked_until_ms ?? 0) > now ? 'visitor.yes' : 'visitor.no')],
     [t('customers.conversation_count'), ({ conversations }) => conversations],
-    [t('filter.last_activity'), ({ at_ms }) => localTime(at_ms)],
+    [t('filter.last_activity'), ({ at_ms }) => ({ value: localTime(at_ms) })],
     [t('customers.session_id'), ({ session }) => session],
   ]
   return writeCsv(

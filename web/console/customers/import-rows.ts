@@ -185,7 +185,11 @@ function fullName({ name, given = '', family = '' }: Row['cells']): string {
 }
 
 /** A name without case, accents and spaces, as the node compares it. */
-const comparableName = (name = '') => name.normalize('NFKD').toLowerCase().replace(/[\u0300-\u036f\s]/g, '')
+const comparableName = (name = '') =>
+  name
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[\u0300-\u036f\s]/g, '')
 
 /** Rejects a row without an identifier, and a duplicate, which would silently overwrite the earlier row. */
 function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, number>): RowError | null {

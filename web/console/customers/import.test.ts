@@ -187,8 +187,28 @@ describe('exporting', () => {
     const attributes = { plan: 'Pro', balance: '-7.5' }
     const t = createTranslator(words, language) as CustomerTranslator
     const text = await (await customersCsv([customer('s1', { ...details, attributes })], ATTRIBUTES, t)).text()
-    expect(text).toContain(`"'=1+""2"", 王",mei@home.example,"'+86 138",u1,Pro,-7.5,`)
+    expect(text).toContain(`"'=1+""2"", 王",mei@home.example,'+86 138,u1,Pro,'-7.5,`)
     expect((await read(text)).customers).toEqual([{ ...details, attributes, session: 's1' }])
+  })
+
+  it('an export imports unchanged after a spreadsheet has saved it', async () => {
+    const { parse, unparse } = (await import('papaparse')).default
+    const all = [...ATTRIBUTES, attribute('since', 'date')]
+    const people = [
+      { name: '1/2', phone: '02079460148', user: '007', attributes: { balance: '-12', since: '2024-03-05' } },
+      { name: 'Mar 5', phone: '8613800138000', user: '1E5', attributes: { balance: '123456789012' } },
+    ]
+    const t = createTranslator({ ...consoleEn, ...visitorEn, ...customersEn }, 'en') as CustomerTranslator
+    const customers = people.map((fields, at) => customer(`s${at}`, fields as Partial<Customer>))
+    const { data } = parse<string[]>(await (await customersCsv(customers, all, t)).text(), { skipEmptyLines: true })
+    // Like Excel, this drops leading zeros, rounds long numbers and rewrites dates.
+    const convert = (cell: string) => {
+      if (cell && Number.isFinite(Number(cell)))
+        return Number(cell) < 1e11 ? Number(cell) : Number(cell).toExponential(5)
+      return /^(?:\d+[/-]\d|Mar \d)/.test(cell) ? '3/5/2024' : cell
+    }
+    const saved = unparse(data.map(cells => cells.map(convert)))
+    expect((await read(saved)).customers).toEqual(people.map((fields, at) => ({ ...fields, session: `s${at}` })))
   })
 
   it('includes a customer who becomes active during the export', async () => {

@@ -1,5 +1,6 @@
 // Reads a CSV file as spreadsheets save it: with any common delimiter, title rows, empty rows and a totals row.
 import type { importEn } from '../words/import-en.ts'
+import { unguardCell } from './cell-guard.ts'
 import { yieldEvery } from './yield.ts'
 
 export interface Column<Key extends string = string> {
@@ -63,8 +64,6 @@ const TOTALS = new Set([
 const DELIMITERS = [',', ';', '\t', '|']
 /** The number of rows at the start of the file that are searched for the header. */
 const HEADER_ROW_MAX = 100
-/** Exports put an apostrophe before text that a spreadsheet would run as a formula, also after a separator. */
-const FORMULA_GUARD = /(^|[;\t\n])'(?=[ "]*[=+\-@＝＋－＠])|^'(?=[\t\n])/g
 
 /** Converts full-width letters and digits, such as Ａ and ４, which Chinese input methods produce. */
 export const toHalfWidth = (text: string) => text.normalize('NFKC')
@@ -115,7 +114,7 @@ export async function readTable<Key extends string>(
     else if (cells.slice(width).some(cell => cell.trim()))
       faults.push({ row, text: 'csv.extra_cells', placeholders: { name: header.delimiter.replace('\t', 'Tab') } })
     else {
-      const cellOf = (key: Key) => cells[header.positions.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '$1') ?? ''
+      const cellOf = (key: Key) => unguardCell(cells[header.positions.get(key) ?? -1]?.trim() ?? '')
       rows.push({ row, cells: Object.fromEntries(columns.map(({ key }) => [key, cellOf(key)])) as Record<Key, string> })
     }
   }
@@ -150,7 +149,7 @@ function describeColumns<Key extends string>({ delimiter, rows, at, cells, posit
         .map(row => row[index]?.trim())
         .find(Boolean) ?? ''
     return cell.trim() || example
-      ? { index, title: cell.trim() || `#${index + 1}`, example, key: keys.get(index) ?? null }
+      ? { index, title: cell.trim() || `#${index + 1}`, example: unguardCell(example), key: keys.get(index) ?? null }
       : []
   })
   const headers = new Map(Array.from(positions, ([key, index]) => [key, cells[index]?.trim() || `#${index + 1}`]))

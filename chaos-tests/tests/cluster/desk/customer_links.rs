@@ -53,7 +53,8 @@ async fn people_who_share_a_phone_stay_apart(shop: &Shop) -> anyhow::Result<()> 
         let imported = shop.put("/v1/customers", rows.clone()).await?;
         ensure!(imported == json!({ "imported": 4, "rejected": [], "shared_phones": [0, 2, 3] }), "{imported}");
     }
-    shop.post("/v1/customers", json!({ "name": "tom intern", "phone": switchboard, "email": "tom@corp.example" })).await?;
+    shop.post("/v1/customers", json!({ "name": "tom intern", "phone": switchboard, "email": "tom@corp.example" }))
+        .await?;
     let found = shop.get("/v1/customers?q=14155550100").await?;
     let people = found["customers"].as_array().context("no customers")?.iter();
     let mut people: Vec<_> = people.map(|one| (one["name"].as_str(), one["email"].as_str())).collect();

@@ -263,7 +263,13 @@ struct Upserted {
 }
 
 /// Adds or updates one customer. `is_phone_shared`: the request also gives their number to someone with another name.
-async fn upsert(app: &App, caller: &Caller, definitions: &Definitions, new: NewCustomer, is_phone_shared: bool) -> Result<Upserted, Problem> {
+async fn upsert(
+    app: &App,
+    caller: &Caller,
+    definitions: &Definitions,
+    new: NewCustomer,
+    is_phone_shared: bool,
+) -> Result<Upserted, Problem> {
     let NewCustomer { session, user, name, email, phone, attributes, clear } = new;
     let details = [("user", user), ("name", name), ("email", email), ("phone", phone)];
     let mut values =
@@ -322,7 +328,11 @@ async fn upsert_values(
         .ok_or_else(|| Problem::refused("email: a customer needs an email address, a phone number or a user ID"))?;
     let session = session_of(caller.site, visitor);
     // A user has a session of their own, which the directory then links to the others.
-    let known = if has_user { None } else { lookup::find_by_contact_details(app, caller.site, &values, is_phone_shared).await? };
+    let known = if has_user {
+        None
+    } else {
+        lookup::find_by_contact_details(app, caller.site, &values, is_phone_shared).await?
+    };
     if let Some((root, found_by)) = known.filter(|(root, _)| *root != session) {
         // The address may be that of another member, and must not replace the root's.
         let others: Vec<Detail> = values.iter().filter(|(name, _)| name != found_by).cloned().collect();
@@ -366,7 +376,8 @@ pub(crate) async fn upsert_user(
 pub async fn add(app: Data<App>, caller: ReqData<Caller>, body: Json<NewCustomer>) -> Answer<Customer> {
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
-    let Upserted { session, values, is_unreported } = upsert(&app, &caller, &definitions, body.into_inner(), false).await?;
+    let Upserted { session, values, is_unreported } =
+        upsert(&app, &caller, &definitions, body.into_inner(), false).await?;
     if is_unreported {
         lookup::wait_for_reports(&app, caller.site, vec![(session, values.clone())]).await;
     }
