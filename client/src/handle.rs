@@ -393,7 +393,8 @@ impl ChatClient {
         }
     }
 
-    /// Sets what is known about our visitor, for the next conversation.
+    /// Updates what is known about our visitor, for the next conversation. Omitted facts stay, and an empty value
+    /// deletes its fact.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn about(&self, about: About<'static>) -> Result<(), ClientError> {

@@ -276,6 +276,8 @@ features! {
     PastConversations = 7,
     /// A phone number links no customers while several have it.
     SharedPhones = 7,
+    /// Every leader keeps the facts that an `about` omits, so the widget sends only what has changed.
+    PartialFacts = 7,
 }
 
 /// The versions that a build supports, both ends included.

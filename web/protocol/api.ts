@@ -117,6 +117,7 @@ export async function loadSite(
     hasTriggers: settings.triggers,
     fileBytesMax: settings.file_bytes_max,
     hasGreetingExperiments: settings.greeting_experiments,
+    keepsFacts: settings.keeps_facts,
     canChooseTeam: settings.choose_team,
     emailsReplies: settings.email_replies,
     emailsTranscripts: settings.email_transcripts,

@@ -136,7 +136,7 @@ export class Online {
       onUnauthorized: () => void this.#handleUnauthorized(),
       onStatus: status => this.#setStatus(status),
     })
-    this.profile = new Profile(store, site, this.request)
+    this.profile = new Profile(store, site, { request: this.request, keepsFacts: () => !!options.siteInfo().keepsFacts })
     this.uploads = new Uploads(
       () => this.#uploadTarget(),
       events.onChange,
@@ -498,8 +498,12 @@ export class Online {
     return this.api.transcript(this.account?.token ?? '', format)
   }
 
-  canMailTranscript(): Promise<boolean> {
-    return this.api.canMailTranscript(this.account?.token ?? '')
+  async canMailTranscript(): Promise<boolean> {
+    return (await this.#mailStatus()).can_email
+  }
+
+  #mailStatus() {
+    return this.api.mailStatus(this.account?.token ?? '')
   }
 
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'> {
@@ -659,6 +663,8 @@ export class Online {
     if (current) {
       this.profile.handleWelcome(current.session)
       this.session?.handleWelcome(current.head)
+      // A visitor without any event has not been asked for an address.
+      if (current.head > 0) void this.profile.loadEmail(async () => (await this.#mailStatus()).email).then(this.#events.onChange)
     }
     this.#options.outbox.restart()
   }

@@ -1,4 +1,6 @@
-// The host page's data about its visitor: facts, the chosen team and page views. It is resent on every new connection.
+// The host page's data about its visitor: facts, the chosen team and page views. It is sent on every new connection.
+// Invariant: a fact that a node has stored is sent again only if it is set again, because another device may have
+// changed it since.
 import type { SendRequest } from './session.ts'
 import type { Facts } from './state.ts'
 import type { Store } from './store.ts'
@@ -7,17 +9,23 @@ import { nextPage, type Page, Triggers, type Visit } from './visit.ts'
 const FACTS_MAX = 32
 const NAME_BYTES_MAX = 64
 const VALUE_BYTES_MAX = 1024
+/** Page templates render these as empty for guests, which must not delete what the visitor typed. */
+const CONTACT_FACTS = ['email', 'name', 'phone']
 
-/** Drops facts that nodes would reject, because one invalid fact fails the whole request. Keeps the newest facts. */
+const filterFacts = (facts: Facts, keep: (name: string, value: string) => boolean): Facts =>
+  Object.fromEntries(Object.entries(facts).filter(([name, value]) => keep(name, value)))
+
+/**
+ * Drops facts that nodes would reject, because one invalid fact fails the whole request. Keeps the newest facts. An
+ * empty value deletes its fact on the node.
+ */
 function sanitizeFacts(facts: Facts): Facts {
   const encoder = new TextEncoder()
-  const isText = (text: string, bytes_max: number) => {
-    const { length } = encoder.encode(text)
+  const isText = (text: string, bytes_max: number) =>
     // biome-ignore lint/suspicious/noControlCharactersInRegex: nodes reject these characters
-    return length > 0 && length <= bytes_max && !/[\0-\x1f\x7f-\x9f]/.test(text)
-  }
-  const entries = Object.entries(facts).map(([name, value]) => [name, String(value)] as const)
-  const valid = entries.filter(([name, value]) => isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX))
+    encoder.encode(text).length <= bytes_max && !/[\0-\x1f\x7f-\x9f]/.test(text)
+  const entries = Object.entries(facts).map(([name, value]) => [name, String(value ?? '')] as const)
+  const valid = entries.filter(([name, value]) => name && isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX))
   return Object.fromEntries(valid.slice(-FACTS_MAX))
 }
 
@@ -26,6 +34,8 @@ interface About {
   team?: string
   /** The URL from which the visitor last started a conversation. */
   page?: string
+  /** The values that this session is known to have received. */
+  acked?: { session: string; facts: Facts } | undefined
 }
 
 /** The last conversation that this device started, and the team that was chosen at the time. */
@@ -48,31 +58,37 @@ function splitFacts(facts: Facts): [pageFacts: Facts, personal: Facts] {
   return [{ ...(language && { language }), ...(timezone && { timezone }) }, personal]
 }
 
+export interface ProfileNode {
+  request: SendRequest
+  /** False while a node of an earlier release may replace all facts with those that it receives. */
+  keepsFacts(): boolean
+}
+
 export class Profile {
   readonly triggers: Triggers
   /** Whether the device may store the profile. True once the visitor has acted. */
   isPersistent = false
   #store: Store
   #site: string
-  #request: SendRequest
+  #node: ProfileNode
   #session: string | null = null
   #about: About = { facts: {} }
   /** The data that this page set before its first `identify`. Null after that call. */
   #early: HeldProfile | null = { facts: {}, since: Date.now() }
   #held: HeldProfile | null = null
   #started: StartedConversation | undefined
-  /** Once `about` has been sent, an empty one must be sent too, to clear it on the node. */
+  /** Once `about` has been sent, an empty one must be sent too, to clear the team on the node. */
   #hasSentAbout = false
   /** Whether this page has set the fact `email`. Otherwise it was typed, or stored by an earlier page. */
   #isEmailFromPage = false
   #visit: Visit | undefined
   #onFactsStored = () => {}
 
-  constructor(store: Store, site: string, request: SendRequest) {
+  constructor(store: Store, site: string, node: ProfileNode) {
     this.#store = store
     this.#site = site
-    this.#request = request
-    this.triggers = new Triggers(request)
+    this.#node = node
+    this.triggers = new Triggers(node.request)
   }
 
   /** Merges in the data that earlier pages stored. Values from this page take precedence. */
@@ -83,7 +99,9 @@ export class Profile {
       this.#store.get<StartedConversation>(['begun', this.#site]).catch(() => undefined),
     ])
     this.#started ??= started
-    this.#about = { ...about, ...this.#about, facts: { ...about?.facts, ...this.#about.facts } }
+    const own = this.#about
+    this.#about = { ...about, ...own, facts: { ...about?.facts, ...own.facts } }
+    this.#markUnsent(Object.keys(own.facts))
     const page = this.#visit?.trail.at(-1)
     this.#visit = page ? nextPage(visit, { ...page, referrer: this.#visit?.referrer }, page.at) : visit
   }
@@ -95,7 +113,21 @@ export class Profile {
     this.#sendVisit()
   }
 
-  setFacts(facts: Facts, isTyped = false): void {
+  /** Adopts the address that the node has, which another device may have set. `read` returns null if there is none. */
+  async loadEmail(read: () => Promise<string | null | undefined>): Promise<void> {
+    const session = this.#session
+    const before = this.#about.facts.email
+    if (!session || 'email' in this.#unsentFacts) return
+    const email = await read().catch(() => undefined)
+    const isOutdated = session !== this.#session || before !== this.#about.facts.email || 'email' in this.#unsentFacts
+    if (email === undefined || isOutdated || (email ?? '') === (before ?? '')) return
+    this.#isEmailFromPage = false
+    this.#about = { ...this.#about, facts: { ...this.#about.facts, email: email ?? '' } }
+    this.#markAcked(session, { email: email ?? '' })
+  }
+
+  setFacts(given: Facts, isTyped = false): void {
+    const facts = filterFacts(given, (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name))
     const [pageFacts, personal] = splitFacts(facts)
     if (this.#early && !isTyped) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
@@ -110,14 +142,16 @@ export class Profile {
   async useStoredFacts(): Promise<void> {
     const stored = await this.#store.get<About>(['about', this.#site]).catch(() => undefined)
     if (!stored) return
-    this.#about = { ...this.#about, facts: stored.facts }
+    this.#about = { ...this.#about, facts: stored.facts, acked: stored.acked }
     this.#isEmailFromPage = true
   }
 
-  /** Called at a sign-in. On a shared computer, an address that was typed before it may be someone else's. */
+  /**
+   * Called at a sign-in. On a shared computer, an address that was typed before it may be someone else's. A deletion
+   * from before it must not reach the user's facts either.
+   */
   forgetTypedEmail(): void {
-    if (this.#isEmailFromPage) return
-    const { email: _, ...facts } = this.#about.facts
+    const facts = filterFacts(this.#about.facts, (name, value) => !!value && (name !== 'email' || this.#isEmailFromPage))
     this.#about = { ...this.#about, facts }
     this.save()
   }
@@ -125,11 +159,12 @@ export class Profile {
   #addFacts(facts: Facts, isTyped = false) {
     if (facts.email) this.#isEmailFromPage = !isTyped
     this.#about = { ...this.#about, facts: sanitizeFacts({ ...this.#about.facts, ...facts }) }
+    this.#markUnsent(Object.keys(facts))
     this.#sendAbout()
   }
 
   get email(): string | undefined {
-    return this.#about.facts.email
+    return this.#about.facts.email || undefined
   }
 
   get team(): string | undefined {
@@ -149,12 +184,13 @@ export class Profile {
   }
 
   /**
-   * Sets the fact `page` before a message that opens a conversation. Otherwise each page view would cost a write.
+   * Sets the fact `page` before a message that opens a conversation. Otherwise each page view would cost a write. It
+   * also restores this device's team and language, which another device may have replaced.
    */
   setOpeningPage(): void {
     const page = this.#visit?.trail.at(-1)?.url
-    if (!page || page === this.#about.page) return
-    this.#about = { ...this.#about, page }
+    if (page) this.#about = { ...this.#about, page }
+    this.#markUnsent(['page'])
     this.#sendAbout()
   }
 
@@ -198,8 +234,7 @@ export class Profile {
   hold(): HeldProfile {
     const held = this.#early ?? { facts: {}, since: Date.now() }
     this.#early = null
-    const others = Object.entries(this.#about.facts).filter(([name]) => !Object.hasOwn(held.facts, name))
-    this.#about = { ...this.#about, facts: Object.fromEntries(others) }
+    this.#about = { ...this.#about, facts: filterFacts(this.#about.facts, name => !Object.hasOwn(held.facts, name)) }
     if (held.team) delete this.#about.team
     this.#held = held
     return held
@@ -249,13 +284,40 @@ export class Profile {
 
   #sendAbout() {
     this.save()
-    if (!this.#session || !(this.#hasAbout || this.#hasSentAbout)) return
+    const session = this.#session
+    if (!session || !(this.#hasAbout || this.#hasSentAbout)) return
     this.#hasSentAbout = true
-    const { page, facts, ...others } = this.#about
-    // A `page` fact set by the host page takes precedence.
-    const all = page ? sanitizeFacts({ page, ...facts }) : facts
+    const { team } = this.#about
+    const facts = sanitizeFacts({ ...this.#unsentFacts, ...splitFacts(this.#about.facts)[0] })
     const onStored = this.#onFactsStored
-    this.#request('about', { session: this.#session, facts: all, ...others }, ({ error }) => error || onStored())
+    this.#node.request('about', { session, facts, ...(team && { team }) }, ({ error }) => {
+      if (error) return
+      if (session === this.#session) this.#markAcked(session, facts)
+      onStored()
+    })
+  }
+
+  get #unsentFacts(): Facts {
+    const { page, facts, acked } = this.#about
+    const known = acked?.session === this.#session ? acked.facts : {}
+    // A `page` fact set by the host page takes precedence.
+    const all = { ...facts, ...(page && !facts.page && { page }) }
+    return filterFacts(all, (name, value) => known[name] !== value)
+  }
+
+  #markAcked(session: string, sent: Facts) {
+    if (this.#node.keepsFacts()) {
+      const { facts, acked } = this.#about
+      const known = { ...(acked?.session === session && acked.facts), ...sent }
+      const current = filterFacts(known, name => name === 'page' || Object.hasOwn(facts, name))
+      this.#about = { ...this.#about, acked: { session, facts: current } }
+    }
+    this.save()
+  }
+
+  #markUnsent(names: readonly string[]) {
+    const { acked } = this.#about
+    if (acked) acked.facts = filterFacts(acked.facts, name => !names.includes(name))
   }
 
   get #hasAbout() {
@@ -268,6 +330,6 @@ export class Profile {
     this.save()
     this.triggers.setVisit(this.#visit)
     const { trail, referrer, visits } = this.#visit
-    if (this.#session) this.#request('visit', { session: this.#session, trail, referrer, visits })
+    if (this.#session) this.#node.request('visit', { session: this.#session, trail, referrer, visits })
   }
 }

@@ -1,4 +1,4 @@
-// Tests a visitor who signs in after chatting anonymously.
+// Tests a visitor who signs in, on one device or several.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Chat } from './chat.ts'
 import { placeHistory } from './merged-history.ts'
@@ -170,6 +170,78 @@ test.each(RESPONSE_DELAYS_MS)("another tab follows a sign-in, with the user's fa
   await signIn(chat)
   await ask(other, 'It is me')
   expect([texts(chat), texts(other)]).toEqual(Array(2).fill(['Hello', 'It is me']))
-  expect(factsSent(other)).toEqual(factsSent(other).map(() => ({ plan: 'pro' })))
+  expect(sessionOf(other).facts).toEqual({ plan: 'pro' })
   expect(other.state.isIdentified).toBe(true)
+})
+
+/** Opens a page of Ada's, on the device with this store. */
+async function openAsAda(store = memoryStore()): Promise<Chat> {
+  const chat = await openPage(store)
+  await signIn(chat)
+  return chat
+}
+
+test('a device learns a corrected or deleted address, and does not restore its own', async () => {
+  const store = memoryStore()
+  const laptop = await openAsAda(store)
+  laptop.about({ email: 'ada@exmple.org' }, true)
+  await ask(laptop, 'Hello')
+  laptop.stop()
+  const phone = await openAsAda()
+  expect(phone.state.email).toBe('ada@exmple.org')
+  for (const email of ['ada@example.org', '']) {
+    phone.about({ email }, true)
+    await settle()
+    const nextPage = await openAsAda(store)
+    expect([sessionOf(phone).facts.email, nextPage.state.email]).toEqual([email, email || undefined])
+    nextPage.stop()
+  }
+})
+
+test("a page's empty value deletes a fact, but not the visitor's contact details", async () => {
+  const laptop = await openAsAda()
+  laptop.about({ name: 'Ada', email: 'ada@example.org', cart: '2' }, true)
+  await ask(laptop, 'Hello')
+  const phone = await openAsAda()
+  phone.about({ name: '', email: '', cart: '' })
+  await settle()
+  expect(sessionOf(phone).facts).toEqual({ name: 'Ada', email: 'ada@example.org', cart: '' })
+})
+
+test('a conversation starts with the team, page and language of the device that writes', async () => {
+  const [laptop, phone] = [await openAsAda(), await openAsAda()]
+  laptop.visit({ url: 'https://shop.example/tents', title: 'Tents' })
+  laptop.setTeam('t3')
+  laptop.about({ language: 'de' })
+  await ask(laptop, 'First')
+  cluster.append(sessionOf(laptop), { kind: 'closed', by: AGENT })
+  phone.about({ language: 'fr', page: 'https://shop.example/help' })
+  await settle()
+  await ask(laptop, 'Second')
+  const last = cluster.received.flatMap(({ about }) => about ?? []).at(-1)
+  expect(last).toMatchObject({ team: 't3', facts: { language: 'de', page: 'https://shop.example/tents' } })
+})
+
+test('an address that a cleared browser learns does not reach the user who signs in', async () => {
+  const first = await openPage()
+  first.about({ email: 'mia@example.org' }, true)
+  await ask(first, 'Hello')
+  first.stop()
+  const cleared = memoryStore()
+  await cleared.write([[['account', 'demo'], { ...first.state.visitor, token: sessionOf(first).token }]])
+  const chat = await openPage(cleared)
+  await settle()
+  expect(chat.state.email).toBe('mia@example.org')
+  await signIn(chat)
+  expect([sessionOf(chat).facts, chat.state.email]).toEqual([{}, undefined])
+})
+
+test('all facts are sent while a node may still replace them', async () => {
+  cluster.keepsFacts = false
+  const chat = await openAsAda()
+  chat.about({ email: 'ada@example.org' }, true)
+  await ask(chat, 'Hello')
+  chat.about({ plan: 'pro' })
+  await settle()
+  expect(sessionOf(chat).facts).toEqual({ email: 'ada@example.org', plan: 'pro' })
 })

@@ -21,7 +21,7 @@ export interface ChatState {
   visitor: { visitor: string; session: string } | null
   /** The site has verified who the visitor is. */
   isIdentified?: boolean
-  /** The email address that the visitor or the host page provided. */
+  /** The email address that the visitor or the host page provided, on any device. */
   email?: string | undefined
   /** The team that is chosen for the next conversation. */
   team?: string | undefined
@@ -80,6 +80,8 @@ export interface SiteInfo {
   hasGreetingExperiments?: boolean
   /** The site has listed teams for visitors to choose from. */
   canChooseTeam?: boolean
+  /** Every node keeps the facts that a request omits. */
+  keepsFacts?: boolean
   /** The site can send missed replies, and transcripts, by email. */
   emailsReplies?: boolean
   emailsTranscripts?: boolean

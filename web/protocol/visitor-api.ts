@@ -57,9 +57,10 @@ export class VisitorApi {
     return (await requestAnyNode(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
   }
 
-  async canMailTranscript(token: string): Promise<boolean> {
+  /** `email` is the address that the visitor or their page gave on any device. */
+  async mailStatus(token: string): Promise<{ can_email: boolean; email?: string | null }> {
     const headers = { Authorization: `Bearer ${token}` }
-    return (await (await requestAnyNode(this.#nodes, 'visitors/transcript/status', { headers })).json()).can_email
+    return (await requestAnyNode(this.#nodes, 'visitors/transcript/status', { headers })).json()
   }
 
   mailTranscript(token: string): Promise<'sent' | 'no_address' | 'later'> {

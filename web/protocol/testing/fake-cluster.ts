@@ -15,6 +15,7 @@ interface FakeSession {
   events: SessionEvent[]
   devices: Map<string, Device>
   isOpen: boolean
+  facts: Record<string, string>
 }
 
 type Frame = { id: number } & { [V in keyof Requests]?: Requests[V] }
@@ -38,6 +39,8 @@ export class FakeCluster {
   rejectedWord = ''
   /** If set, a sign-in merges the anonymous session, and its response takes this much longer. */
   mergeDelayMs: number | null = null
+  /** False for a cluster whose upgrade is pending, in which an `about` may replace all facts. */
+  keepsFacts = true
   sessions = new Map<string, FakeSession>()
   /** The sessions of identified visitors, by user ID. */
   users = new Map<string, FakeSession>()
@@ -65,7 +68,13 @@ export class FakeCluster {
     await new Promise(resolve => setTimeout(resolve, 20 + this.random() * 100))
     if (!this.isReachable || this.chance(this.faults.lost)) throw new TypeError('network')
     if (url.endsWith('/logout')) return new Response()
-    if (init?.method !== 'POST') return Response.json({ open: true, teams: [{ team: 't3', name: 'Sales' }] })
+    if (url.endsWith('/transcript/status')) {
+      const bearer = new Headers(init?.headers).get('Authorization')
+      const own = [...this.sessions.values()].find(({ token }) => bearer === `Bearer ${token}`)
+      return Response.json({ can_email: false, email: own?.facts.email || null })
+    }
+    if (init?.method !== 'POST')
+      return Response.json({ open: true, keeps_facts: this.keepsFacts, teams: [{ team: 't3', name: 'Sales' }] })
     const { identity, was } = JSON.parse(String(init.body))
     const { user = '' } = identity?.hmac ?? {}
     const session = this.users.get(user) ?? this.addSession()
@@ -88,7 +97,7 @@ export class FakeCluster {
 
   addSession(): FakeSession {
     const id = (this.sessions.size + 1).toString(16).padStart(32, '0')
-    const session = { id, token: `vt_${id}`, events: [], devices: new Map(), isOpen: false }
+    const session = { id, token: `vt_${id}`, events: [], devices: new Map(), isOpen: false, facts: {} }
     this.sessions.set(id, session)
     return session
   }
@@ -207,10 +216,11 @@ export class FakeSocket {
 
   #receive(frame: Frame) {
     this.#cluster.received.push(frame)
-    const { id, hello, send, history, ping, cursor } = frame
+    const { id, hello, send, history, ping, cursor, about } = frame
     if (hello) return this.#hello(id, hello)
     const session = this.#session
     if (!session) return this.push({ id, error: { code: 'hello_expected', message: '' } })
+    if (about) session.facts = { ...(this.#cluster.keepsFacts && session.facts), ...about.facts }
     if (send) this.#send(id, session, send)
     else if (history) {
       const { before = Number.POSITIVE_INFINITY, limit = 50 } = history

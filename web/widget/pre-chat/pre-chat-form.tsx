@@ -53,7 +53,8 @@ export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: Pr
       requestAnimationFrame(() => form.current?.querySelector<HTMLElement>('[aria-invalid=true]')?.focus())
       return
     }
-    chat.about(factsOf(values), true)
+    // Emptying the address that the form showed deletes it.
+    chat.about({ ...(state.email && values.has('email') && { email: '' }), ...factsOf(values) }, true)
     if (team && team !== state.team) chat.setTeam(team)
     if (chat.send(message.trim())) onSent()
   }

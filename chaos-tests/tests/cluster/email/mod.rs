@@ -496,7 +496,11 @@ async fn only_a_supervisor_can_email_a_transcript_to_another_address() -> anyhow
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::Result<()> {
     let mail = MailSite::start().await?;
-    let (session, _, visitor) = mail.unverified_visitor("bea@example.com").await?;
+    let (session, token, visitor) = mail.unverified_visitor("bea@example.com").await?;
+    // Another device knows only its own language.
+    mail.report_facts(&visitor, session, &[("language", "en")]).await?;
+    let status = json_of(&mail.call(&token, "GET", "/v1/visitors/transcript/status", None).await?)?;
+    ensure!(status["email"] == "bea@example.com", "{status}");
     drop(visitor);
     mail.ann.client.send(session, "your order has left").await?;
     let confirmation = mail.wait_for_emails("bea@example.com", 1).await?.remove(0);

@@ -2,6 +2,7 @@
 //! Invariant: commands are proposed in the order in which they arrived here.
 
 use super::encryption::EncryptionGate;
+use super::facts::FactWrites;
 use cluster::node::ClusterNode;
 use cluster::router::{ReplyGuard, ReplyTo};
 use cluster::shard::Shard;
@@ -56,6 +57,7 @@ pub struct SessionActorState {
     opening: Opening,
     filters: Filters,
     encryption: EncryptionGate,
+    fact_writes: FactWrites,
 }
 
 impl Actor for Session {
@@ -74,6 +76,7 @@ impl Actor for Session {
             opening: Opening::default(),
             filters: Filters::default(),
             encryption: EncryptionGate::default(),
+            fact_writes: FactWrites::default(),
         })
     }
 
@@ -99,6 +102,10 @@ impl Actor for Session {
                     // Awaiting here blocks the mailbox, which preserves the order of calls. The future is boxed so that
                     // other actors do not reserve memory for it.
                     Box::pin(state.propose_filtered(&filters, command, reply, arrived)).await;
+                } else if let ShardCall::Propose(command) = call.as_ref()
+                    && FactWrites::include(command)
+                {
+                    Box::pin(state.propose_fact_write(command, reply)).await;
                 } else {
                     state.handle_call(caller, call, reply, permit);
                 }
@@ -135,6 +142,16 @@ impl SessionActorState {
             let result = result.await.unwrap_or(ShardReply::Unknown);
             reply.send(verdict.reply(&context.shard, context.session, result));
         });
+    }
+
+    async fn propose_fact_write(&mut self, command: &Command, reply: ReplyGuard) {
+        match self.fact_writes.complete(&self.context, command).await {
+            Ok(command) => {
+                let reply = self.fact_writes.track(reply);
+                self.propose(&command, reply);
+            }
+            Err(refusal) => reply.send(refusal),
+        }
     }
 
     fn propose(&mut self, command: &Command, reply: ReplyTo) {

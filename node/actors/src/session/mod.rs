@@ -5,6 +5,7 @@ mod actor;
 #[cfg(test)]
 mod bounds_tests;
 mod encryption;
+mod facts;
 #[cfg(test)]
 mod replay_tests;
 #[cfg(test)]

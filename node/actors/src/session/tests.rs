@@ -5,6 +5,7 @@ use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, Party, SecretBytes};
+use proto::model::desk::About;
 use proto::model::email::EmailChange;
 use proto::model::expiry::ExpiryKind;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
@@ -135,6 +136,21 @@ async fn forged_email_links_stay_out_of_the_log() {
             assert!(Instant::now() < deadline, "{change:?} is logged");
         }
     }
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn facts_that_devices_report_at_the_same_time_all_stay() {
+    let node = Node::start().await;
+    let facts: Vec<_> = (0..8).map(|device| (format!("device{device}"), "seen".to_owned())).collect();
+    let report = |fact: &(String, String)| {
+        let about = About { facts: vec![fact.clone()], ..About::default() };
+        node.cluster.router.call(ONE, ShardCall::Propose(Command::SetVisitorInfo { session: TARGET, about }))
+    };
+    let replies = futures_util::future::join_all(facts.iter().map(report));
+    let replies = tokio::time::timeout(DEADLINE, replies).await.unwrap();
+    assert!(replies.iter().all(|reply| *reply == ShardReply::Done), "{replies:?}");
+    assert_eq!(node.state_of(TARGET).facts, facts);
     node.cluster.stop().await;
 }
 

@@ -140,13 +140,18 @@ async fn transcript(
 struct TranscriptStatus {
     /// Whether the site sends email and the visitor has a verified address.
     can_email: bool,
+    /// The address that the visitor or their page gave on any device, or null if there is none.
+    email: Option<String>,
 }
 
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
     let view = read_session(&app, authenticate(&app, &request).await?).await?;
     let can_send = app.mailer.is_some() && site_email_settings(&app, view.site)?.1.on;
-    Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
+    // A merge can copy another visitor's address into the session of someone who only claims to be them.
+    let is_own = view.identity.is_some() || view.merged.is_empty();
+    let email = fact(&view, "email").filter(|_| is_own).map(str::to_owned);
+    Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some(), email }))
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]

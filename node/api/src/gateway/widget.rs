@@ -27,6 +27,7 @@ use proto::model::bot::{BotCandidate, BotDesk};
 use proto::model::connector::ConnectorKind;
 use proto::model::desk::{Channel, RoutingRequest};
 use proto::model::resources::ItemKind;
+use proto::version::Feature;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -152,6 +153,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
         triggers: has_triggers,
         choose_team: !offered.is_empty() && teams.len() > 1,
         greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),
+        keeps_facts: app.cluster.has(Feature::PartialFacts),
         file_bytes_max: file_bytes_max(app, site, Party::Visitor),
         appearance,
         teams,

@@ -49,6 +49,8 @@ pub struct WidgetView {
     pub choose_team: bool,
     /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
     pub greeting_experiments: bool,
+    /// Whether every node keeps the facts that an `about` frame omits. False until the upgrade to 0.6.0 is finalized.
+    pub keeps_facts: bool,
     /// The size of the largest file that a visitor can upload, in bytes.
     pub file_bytes_max: u64,
     /// Whether new conversations must be end-to-end encrypted. Omitted if not.
