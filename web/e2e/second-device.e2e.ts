@@ -13,7 +13,7 @@ let shop: TestProxy
 
 beforeAll(async () => {
   await site.start(1, await smtp.start())
-  await site.api('PUT', 'mail', { on: true, base_url: site.base, missed_after_s: 1 })
+  await site.api('PUT', 'mail', { on: true, base_url: site.base, missed_after_s: 2 })
   shop = await TestProxy.start()
 })
 afterAll(async () => {
@@ -85,7 +85,7 @@ test("a user's second device knows the address that they saved, and the answer i
 
 test("a message left after hours is answered by email after the browser clears the frame's storage", async () => {
   const days = [{ date: '2099-01-01', open: [{ from: '09:00', to: '18:00' }] }]
-  await site.api('PUT', 'desk', { hours: { zone: 'UTC', days } })
+  await site.api('PUT', 'rules', { hours: { zone: 'UTC', days } })
   await expect.poll(() => site.api('GET', 'sites/demo/widget'), { timeout: WITHIN_MS }).toMatchObject({ open: false })
   const evening = await openShop({})
   const panel = await openWidget(evening)

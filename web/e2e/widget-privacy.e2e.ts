@@ -84,6 +84,22 @@ test('the chat stays on screen when a user with older conversations signs in', a
   await page.context().close()
 })
 
+test("a page whose token is refused does not show the previous user's chat", async () => {
+  const identityOf = (user: string) => ({
+    hmac: { user, hash: createHmac('sha256', identityKey).update(user).digest('hex') },
+  })
+  site.addShopPage('/alice', '', JSON.stringify(['identify', identityOf('alice')]))
+  site.addShopPage('/expired', '', JSON.stringify(['identify', { hmac: { user: 'dan', hash: '00' } }]))
+  const page = await startChat('From Alice', '/alice')
+  await page.goto(`${site.proxy.origin}/expired`)
+  const panel = await openWidget(page)
+  await panel.getByText('Chat is unavailable right now').waitFor()
+  expect(await panel.getByText('From Alice').count()).toBe(0)
+  await page.evaluate(proof => window.$everdesk?.push(['identify', proof], ['send', 'From Dan']), identityOf('dan'))
+  expect(await sessionOf('From Dan')).not.toBe(await sessionOf('From Alice'))
+  await page.context().close()
+})
+
 test('a logout stays pending while the browser cannot open its database', async () => {
   const page = await startChat('Before the database failed')
   await page.addInitScript(() => {

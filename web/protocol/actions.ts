@@ -68,3 +68,7 @@ export interface ChatActions {
   /** Emails the transcript to the visitor's verified address. */
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'>
 }
+
+/** The page names a user who could not be verified, so the chat shows no conversation and accepts no message. */
+export const isLockedOut = ({ refused }: Pick<ChatState, 'refused'>) =>
+  refused === 'link_expired' || refused === 'identity_refused'

@@ -282,7 +282,7 @@ describe('facts that are set while identify is pending', () => {
     chat.stop()
   })
 
-  test('stay with their own user when two calls overlap', async () => {
+  test('reach only the last user when two calls overlap', async () => {
     const chat = await openAsAnn()
     delayRequests()
     for (const user of ['bob', 'cat']) {
@@ -292,7 +292,7 @@ describe('facts that are set while identify is pending', () => {
     await settle()
     expect(['ann', 'bob', 'cat'].map(emailsOf)).toEqual([
       ['ann@shop.example'],
-      ['bob@shop.example'],
+      [],
       ['cat@shop.example'],
     ])
     chat.stop()
@@ -314,7 +314,7 @@ describe('facts that are set while identify is pending', () => {
 
   test.each([
     ['reach only the new user', undefined],
-    ['are discarded if the identity is rejected', 401],
+    ['reach nobody if the identity is rejected', 401],
   ])('page views and the team also %s', async (_, status) => {
     const chat = await openAsAnn()
     delayRequests(status)
@@ -322,7 +322,7 @@ describe('facts that are set while identify is pending', () => {
     chat.visit({ url: 'https://shop.example/bob', title: 'Bob' })
     chat.setTeam('t3')
     await settle()
-    if (status) chat.visit({ url: 'https://shop.example/ann', title: 'Ann' })
+    if (status) chat.visit({ url: 'https://shop.example/next', title: 'Next' })
     await settle()
     const receivedBy = (user: string) => {
       const frames = cluster.received.filter(
@@ -332,7 +332,7 @@ describe('facts that are set while identify is pending', () => {
         ...new Set(frames.flatMap(({ about, visit }) => about?.team ?? visit?.trail.map(page => page.title) ?? [])),
       ]
     }
-    expect(['ann', 'bob'].map(receivedBy)).toEqual(status ? [['Ann'], []] : [[], ['t3', 'Bob']])
+    expect(['ann', 'bob'].map(receivedBy)).toEqual([[], status ? [] : ['t3', 'Bob']])
     chat.stop()
   })
 

@@ -1,7 +1,7 @@
 // The visitor's chat: the state that views render and the actions that they call. Messages are saved in the outbox
 // immediately. The network code is in online.ts, which is loaded lazily.
 
-import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
+import { type ChatActions, FILES_MAX, isLockedOut, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
 import { Observable } from './observable.ts'
@@ -178,7 +178,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#online = online
     this.#setOnline(online)
     await online.start()
-    if (this.#options.isProactive) void online.connectEarly()
+    if (this.#options.isProactive) void online.signIn.ensureVisitor()
   }
 
   /** Stops all timers and connections. The state is left unchanged. */
@@ -237,7 +237,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   // --- Actions
 
   send(text: string, { files = [], replyTo }: { files?: readonly string[]; replyTo?: number } = {}): string | null {
-    if (this.#online?.refused === 'link_expired') return null
+    if (isLockedOut(this.state)) return null
     const isTooLong = new TextEncoder().encode(text).length > TEXT_BYTES_MAX
     if (isTooLong || files.length > FILES_MAX || this.#outbox.unsent.length >= UNSENT_MAX) return null
     const attached = this.#online?.uploads.take(files) ?? []
@@ -390,11 +390,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   /**
    * Verifies the visitor's identity and merges their anonymous session into the user's. Rejects if the proof is
-   * invalid.
+   * invalid, and the chat then shows nothing until a valid one arrives.
    */
   async identify(identity: Identity): Promise<void> {
     // Call it synchronously if possible, so that facts that the page sets next apply to this visitor.
-    return (this.#online ?? (await this.#whenOnline)).identify(identity)
+    return (this.#online ?? (await this.#whenOnline)).signIn.identify(identity)
   }
 
   /** Revokes this device's token and deletes its stored data. */
@@ -459,7 +459,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       }
       this.#site = await loadSite(this.#nodes, this.#options.site, init, visitor)
       if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)
-        this.#withOnline(online => online.connectEarly())
+        this.#withOnline(online => online.signIn.ensureVisitor())
       if (this.#site.isBotPerPage && page !== this.#pageUrl) void this.#loadSite()
       this.#applyTeam()
       if (this.#enrollment) void this.enroll()

@@ -12,8 +12,8 @@ const RETRY_MS = 2000
 export function loadGreeting(online: Online, mayCreateVisitor: boolean): Promise<Translations> {
   const deadline = Date.now() + GREETING_TIMEOUT_MS
   const enroll = async () => {
-    if (mayCreateVisitor) await online.connectEarly()
-    if (!(await online.currentAccount())) return {}
+    if (mayCreateVisitor) await online.signIn.ensureVisitor()
+    if (!(await online.signIn.currentAccount())) return {}
     await online.profile.storeFacts()
     // After the deadline, the visitor would be counted for a greeting that they did not see.
     return online.account && Date.now() < deadline ? online.api.enroll(online.account.token) : {}
@@ -25,7 +25,7 @@ export function loadGreeting(online: Online, mayCreateVisitor: boolean): Promise
 }
 
 export async function reportConversion(online: Online, goal?: string): Promise<void> {
-  const account = await online.currentAccount()
+  const account = await online.signIn.currentAccount()
   for (let tries = 1; account && tries <= CONVERSION_TRIES_MAX; tries++) {
     try {
       return await online.api.convert(account.token, goal)

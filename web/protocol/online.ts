@@ -1,65 +1,37 @@
-// Manages the visitor's identity and all communication with the nodes. It is loaded after the first render, which does
-// not need it.
-import { AccountStore } from './account-store.ts'
-import { ApiError, retryAfterMs } from './api.ts'
-import type { AccountBackup } from './chat.ts'
+// Manages all communication with the nodes. It is loaded after the first render, which does not need it.
 import { Connection } from './connection.ts'
 import { decryptFrame } from './end-to-end/events.ts'
 import { VisitorEncryption } from './end-to-end/visitor.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
-import { clearVisitor } from './logout.ts'
-import { type MergedHistory, unloadedMerge } from './merged-history.ts'
+import { unloadedMerge } from './merged-history.ts'
 import { onNetworkChange } from './network.ts'
-import type { Account, Outbox, OutboxEntry, OutboxEvents } from './outbox.ts'
+import type { Account, OutboxEntry, OutboxEvents } from './outbox.ts'
 import { Profile } from './profile.ts'
 import { HISTORY_PAGE, type SendRequest, Session } from './session.ts'
-import type { Agent, ChatState, Identity, SiteInfo } from './state.ts'
-import type { Store } from './store.ts'
+import { SignIn, type SignInOptions } from './sign-in.ts'
+import type { Agent, ChatState, SiteInfo } from './state.ts'
 import { withStoredText } from './stored-text.ts'
 import { buildTimeline, eventOf } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
-import { withLock } from './with-lock.ts'
 
 export { loadGreeting, reportConversion } from './experiments.ts'
 export { reportEvents } from './host-events.ts'
 // The first screen needs none of these, so they load with this module.
 export { chooseStore } from './host-nodes.ts'
-export { clearVisitor }
+export { clearVisitor } from './logout.ts'
+export { userOf } from './sign-in.ts'
 
-const RETRY_MS = 2000
 /** Nodes accept drafts of up to 1,024 bytes. */
 const DRAFT_CHARS_MAX = 256
-const LONG_WAIT_MS = 10_000
-const OUTBOX_POLL_MS = 100
-/** How often a sign-in checks whether the anonymous history has loaded, before it continues without it. */
-const HISTORY_POLLS_MAX = 30
-/** How often a tab whose anonymous token was revoked checks whether another tab has signed in. */
-const SIGN_IN_POLLS_MAX = 30
-const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
-const retryDelayMs = async (error: unknown) =>
-  (error instanceof ApiError && retryAfterMs(await error.problem())) || RETRY_MS
 
-/** A node with a full disk or quota returns `overloaded` with a long delay. A short delay means a load peak. */
-async function isLongOverload(error: unknown): Promise<boolean> {
-  const problem = error instanceof ApiError ? await error.problem() : {}
-  return problem.error?.code === 'overloaded' && (retryAfterMs(problem) ?? 0) >= LONG_WAIT_MS
-}
-
-export interface OnlineOptions {
-  nodes: readonly string[]
-  site: string
-  store: Store
-  outbox: Outbox
+export interface OnlineOptions extends SignInOptions {
   siteInfo(): SiteInfo
   fingerprint?: string
   storage?: 'device' | 'memory'
   connect?: Connect
-  backup?: AccountBackup
-  linkToken?: string
-  logIn?: (api: VisitorApi) => Promise<Account>
 }
 
 export interface OnlineEvents {
@@ -74,35 +46,19 @@ export class Online {
   readonly api: VisitorApi
   readonly profile: Profile
   readonly uploads: Uploads
+  readonly signIn: SignIn
   session: Session | null = null
   status: ChatState['connection'] = 'idle'
-  refused: ChatState['refused'] = null
-  account: Account | null = null
   #options: OnlineOptions
   #events: OnlineEvents
-  #accounts: AccountStore
   #fallback: Fallback
   #encryption: VisitorEncryption
   #hasWaitingUploads = false
   #connection: Connection
   #stopNetwork = () => {}
-  #identity: Identity | undefined
-  #ready: Promise<void> | null = null
-  #pendingVisitor: Promise<void> | null = null
-  #retryTimer: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
   #wantsHandoff = false
-  #isUnavailable = false
-  #isSavingAccount = false
-  #holdsMessages = false
-  /** The last `identify` call, until it settles. Never rejects. */
-  #identifying: Promise<void> | null = null
-  /** The last request that verified an identity, until its account is in use. Never rejects. */
-  #signingIn: Promise<void> | undefined
-  /** Counts logouts. A response to a request from before a logout must not log the visitor in again. */
-  #logouts = 0
   #requestedBefore = 0
-  #earlier: MergedHistory | undefined
   #requestedEarlier: string | undefined
   #rating: { score: number; comment?: string } | null = null
 
@@ -110,9 +66,7 @@ export class Online {
     const { nodes, site, store, outbox, storage } = options
     this.#options = options
     this.#events = events
-    if (options.linkToken === '') this.refused = 'link_expired'
     this.api = new VisitorApi(nodes, site)
-    this.#accounts = new AccountStore(store, site, options.backup)
     this.#encryption = new VisitorEncryption({
       ...options,
       session: () => this.session,
@@ -133,7 +87,7 @@ export class Online {
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions),
       onPush: frame => this.#handleFrame(frame),
       decrypt: frame => decryptFrame(frame, this.#encryption.decrypt),
-      onUnauthorized: () => void this.#handleUnauthorized(),
+      onUnauthorized: () => void this.signIn.handleUnauthorized(),
       onStatus: status => this.#setStatus(status),
     })
     this.profile = new Profile(store, site, { request: this.request, keepsFacts: () => !!options.siteInfo().keepsFacts })
@@ -145,6 +99,20 @@ export class Online {
         return isLoaded ? fileBytesMax : LARGE_FILE_BYTES_MAX
       },
     )
+    this.signIn = new SignIn(options, {
+      api: this.api,
+      profile: this.profile,
+      session: () => this.session,
+      show: account => this.#showSession(account),
+      connect: () => this.#connect(),
+      onUserLeft: () => this.#discardUnsent(),
+      onStatus: status => this.#setStatus(status),
+      onChange: events.onChange,
+    })
+  }
+
+  get account(): Account | null {
+    return this.signIn.account
   }
 
   #uploadTarget() {
@@ -157,31 +125,16 @@ export class Online {
   /** Restores the stored visitor, and adopts the unsent messages of closed pages. */
   async start(): Promise<void> {
     this.#stopNetwork = onNetworkChange(slept_ms => this.#connection.wake(slept_ms))
-    this.#ready = this.#resume()
-    this.#events.onChange()
-    await this.#ready
     const { linkToken, logIn, outbox } = this.#options
+    const ready = this.signIn.start(Promise.all([this.profile.load(), outbox.adopt(), this.#encryption.load()]))
+    this.#events.onChange()
+    await ready
     if (linkToken || logIn || outbox.unsent.length) this.activate()
   }
 
-  async #resume(): Promise<void> {
-    const [account, earlier] = await Promise.all([
-      this.#accounts.restore(),
-      this.#readStoredEarlier(),
-      this.profile.load(),
-      this.#options.outbox.adopt(),
-      this.#encryption.load(),
-    ])
-    this.#earlier = earlier
-    if (!account) return
-    this.profile.isPersistent = true
-    await this.#setAccount(account)
-  }
-
   stop(): void {
-    this.#ready = null
+    this.signIn.stop()
     this.#stopNetwork()
-    clearTimeout(this.#retryTimer)
     this.profile.triggers.stop()
     this.session?.stop()
     this.#connection.close()
@@ -193,29 +146,14 @@ export class Online {
     this.uploads.wake()
     void this.#options.outbox.adopt()
     // Another tab may have created or identified the visitor in the meantime.
-    void this.#followOtherTab()
-  }
-
-  /** Switches to the stored account if it is another one. Returns the account that was stored. */
-  async #followOtherTab(): Promise<Account | undefined> {
-    const logouts = this.#logouts
-    const account = await this.#accounts.load()
-    const isNew = () => logouts === this.#logouts && account?.session !== this.account?.session
-    if (account?.user && this.#isAnonymous && isNew()) {
-      // That tab has stored the user's facts, and the messages from before the sign-in.
-      const [earlier] = await Promise.all([this.#readStoredEarlier(), this.profile.useStoredFacts()])
-      if (isNew()) this.#earlier = earlier
-    }
-    if (account && isNew()) await this.#setAccount(account)
-    return account
+    void this.signIn.followOtherTab()
   }
 
   request: SendRequest = (verb, body, onResponse) => this.#connection.request(verb, body, onResponse)
 
   send: OutboxEvents['request'] = (body, onResponse) =>
     this.#connection.isReady &&
-    !this.#isSavingAccount &&
-    !this.#holdsMessages &&
+    this.signIn.maySend &&
     this.#encryption.gate.request(body, onResponse)
 
   /** Agents see the draft, unless the chat may be encrypted. */
@@ -229,7 +167,7 @@ export class Online {
     this.#connection.restart()
   }
 
-  // --- Identity
+  // --- The account
 
   /** Called when the visitor acts. Creates the visitor if necessary, and allows the device to store their data. */
   activate(): void {
@@ -237,259 +175,44 @@ export class Online {
       this.profile.isPersistent = true
       this.profile.save()
       this.#fallback.store()
-      if (this.account) void this.#saveEarlyAccount(this.account)
+      void this.signIn.saveEarlyAccount()
     }
-    void this.ensureVisitor()
+    void this.signIn.ensureVisitor()
   }
 
-  /** Messages wait for this write. Otherwise a page that unloads right after sending would lose its conversation. */
-  async #saveEarlyAccount(account: Account): Promise<void> {
-    this.#isSavingAccount = true
-    await this.#accounts.save(account)
-    this.#isSavingAccount = false
-    this.#options.outbox.flush()
+  logout(): Promise<void> {
+    this.#fallback.clearStored()
+    return this.signIn.logout()
   }
 
-  /**
-   * Connects before the visitor acts. Waits for a pending `identify`, so that no anonymous visitor replaces its user.
-   */
-  async connectEarly(): Promise<void> {
-    await this.#identifying
-    await this.ensureVisitor()
+  #showSession(account: Account | null) {
+    if (!account) this.#connection.close()
+    if (account?.session === this.session?.id) return
+    this.session?.stop()
+    const { onChange } = this.#events
+    const onLive = (event: SessionEvent) => this.#isHidden || this.#events.onLive(event)
+    const events = { request: this.request, onChange, onLive, onGap: () => this.restart() }
+    this.session = account && new Session(account.session, events)
   }
 
-  /** The visitor's account, once it is restored and any pending request for one has finished. */
-  async currentAccount(): Promise<Account | null> {
-    await this.#ready
-    await this.#identifying
-    await this.#pendingVisitor
-    return this.account
-  }
-
-  /** Creates a visitor unless one exists. */
-  ensureVisitor(): Promise<void> {
-    this.#pendingVisitor ??= this.#findOrCreateVisitor().finally(() => {
-      this.#pendingVisitor = null
-    })
-    return this.#pendingVisitor
-  }
-
-  /** Uses the visitor that another tab has stored, or creates one. */
-  async #findOrCreateVisitor(): Promise<void> {
-    const logouts = this.#logouts
-    await this.#ready
-    if (!this.#ready || this.account || logouts !== this.#logouts || this.refused === 'link_expired') return
-    clearTimeout(this.#retryTimer)
-    this.#setStatus('connecting')
-    try {
-      // The lock makes two tabs that send their first messages together share one visitor.
-      await withLock(`channel_account.${this.#options.site}`, async () => {
-        const account = (await this.#accounts.load()) ?? (await this.#createVisitor())
-        if (logouts === this.#logouts && !this.account) await this.#setAccount(account)
-      })
-    } catch (error) {
-      const isFinal = error instanceof ApiError && !error.isTemporary
-      this.#isUnavailable = await isLongOverload(error)
-      const reason = this.#options.linkToken ? 'link_expired' : 'identity_required'
-      if (isFinal) this.refused = error.status === 404 ? 'no_site' : reason
-      else this.#retryTimer = setTimeout(() => this.ensureVisitor(), await retryDelayMs(error))
-      this.#setStatus(isFinal ? 'idle' : 'offline')
-    }
-  }
-
-  async #createVisitor(): Promise<Account> {
-    if (this.#options.logIn) return this.#options.logIn(this.api)
-    const token = this.#options.linkToken
-    if (token) return { ...(await this.api.createOrIdentify({ token })), user: userOf({ token }) }
-    const account = await this.api.createOrIdentify(this.#identity)
-    if (!this.#identity) this.#accounts.allowBackup(account)
-    return account
-  }
-
-  /**
-   * Calls run in order. Facts, page views and the team that are set in the meantime never reach the session of another
-   * verified user.
-   */
-  identify(identity: Identity): Promise<void> {
-    const logouts = this.#logouts
-    const user = userOf(identity)
-    const pendingProfile = this.profile.hold()
-    const releaseIfSameUser = () => {
-      // An anonymous session is merged into the user's, so it is the same person.
-      const isSame = !this.account?.user || this.account.user === user
-      if (isSame && logouts === this.#logouts) this.profile.release(pendingProfile)
-    }
-    const previous = this.#identifying
-    // Release synchronously if possible, so that the facts arrive before the next message.
-    if (this.account && !previous) releaseIfSameUser()
-    const run = async () => {
-      try {
-        await previous
-        await this.#ready
-        await this.#pendingVisitor
-        releaseIfSameUser()
-        if (logouts === this.#logouts) await this.#switchUser(identity, user)
-      } finally {
-        releaseIfSameUser()
-        this.profile.discard(pendingProfile)
-        if (this.#identifying === settled) this.#identifying = null
-      }
-    }
-    const result = run()
-    const settled: Promise<void> = result.catch(() => {})
-    this.#identifying = settled
-    return result
-  }
-
-  async #switchUser(identity: Identity, user: string | undefined): Promise<void> {
-    if (user && user === this.account?.user) return
-    const logouts = this.#logouts
-    // The merge revokes the anonymous token, so a page that has just loaded must read that history first.
-    for (let polls = 0; polls < HISTORY_POLLS_MAX && this.#awaitsAnonymousHistory; polls++) await sleep(OUTBOX_POLL_MS)
-    // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
-    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
-    if (logouts !== this.#logouts) return
-    // From here on, a message must wait for the session in which an anonymous chat continues.
-    this.#holdsMessages = this.#isAnonymous
-    const signingIn = this.#signIn(identity, user).finally(() => {
-      this.#holdsMessages = false
-      this.#options.outbox.flush()
-    })
-    this.#signingIn = signingIn.catch(() => {})
-    await signingIn
-  }
-
-  async #signIn(identity: Identity, user: string | undefined): Promise<void> {
-    const logouts = this.#logouts
-    const { log, theirRead = 0, myRead = null } = this.session ?? {}
-    const { isMerged, ...account } = await this.#verifyIdentity(identity)
-    if (logouts !== this.#logouts) return
-    void this.#saveEarlier(isMerged && log ? { events: log.events, theirRead, myRead } : undefined)
-    this.#identity = identity
-    this.profile.isPersistent = true
-    await this.#setAccount({ ...account, user })
-  }
-
-  get #isAnonymous(): boolean {
-    return !!this.account && !this.account.user
-  }
-
-  get #awaitsAnonymousHistory(): boolean {
-    const { session } = this
-    return !!this.#ready && !!session && !this.account?.user && (!session.hasHistory || session.myRead === null)
-  }
-
-  /** Retries until a node accepts or rejects the proof. */
-  async #verifyIdentity(identity: Identity): Promise<Account & { isMerged: boolean }> {
-    for (;;) {
-      try {
-        return await this.api.createOrIdentify(identity, this.account?.token)
-      } catch (error) {
-        if (!(error instanceof ApiError && error.isTemporary) || !this.#ready) throw error
-        await sleep(await retryDelayMs(error))
-      }
-    }
-  }
-
-  /** The next person on this device must not read or send what the previous user has not sent. */
-  #discardDraft() {
-    for (const { key } of this.uploads.list) this.uploads.cancel(key)
-    this.#events.onUserLeft()
-  }
-
-  /** If this replaces a verified visitor, their facts and their draft are discarded. */
-  async #setAccount(account: Account): Promise<void> {
-    if (this.#ready === null) return
-    if (this.account?.user && account.session !== this.account.session) {
-      this.profile.replaceVisitor()
-      this.#discardDraft()
-    } else if (this.account && account.session !== this.account.session) this.profile.forgetTypedEmail()
-    if (account.session !== this.session?.id) {
-      this.session?.stop()
-      const { onChange, onLive } = this.#events
-      this.session = new Session(account.session, {
-        request: this.request,
-        onChange,
-        onLive,
-        onGap: () => this.restart(),
-      })
-    }
-    this.account = account
-    this.refused = null
-    this.#isUnavailable = false
-    // Store the account before sending, because a retry after a reload must come from the same visitor.
-    if (this.profile.isPersistent) await this.#accounts.save(account)
-    const { outbox } = this.#options
-    if (this.account === account) {
-      if (this.#holdsMessages && outbox.unsent.length) outbox.dropSender()
-      await outbox.identify(account)
-    }
-    if (this.#ready === null || this.account !== account) return
+  #connect() {
     this.restart()
     this.#connection.open()
     this.uploads.wake()
     this.#events.onChange()
   }
 
-  /** The connection's token is no longer valid, because the visitor has signed in, logged out or was erased. */
-  async #handleUnauthorized(): Promise<void> {
-    const { outbox, logIn } = this.#options
-    const isCurrentAccount = outbox.sender.who?.token === this.account?.token
-    if (logIn && this.account?.user) return this.#renewLogin(isCurrentAccount ? null : this.account)
-    outbox.dropSender()
-    if (!isCurrentAccount) return this.#connection.open()
-    const { account } = this
-    if (account && !account.user) await this.#waitForSignIn(account)
-    if (account !== this.account) return
-    if (this.#options.linkToken) {
-      this.refused = 'link_expired'
-      outbox.clear()
-    } else if (this.account?.user) this.#discardDraft()
-    this.profile.replaceVisitor()
-    await this.#clearAccount()
-    if (logIn || outbox.unsent.length) await this.ensureVisitor()
+  /** The next person on this device must not read or send what the previous user has not sent. */
+  #discardUnsent() {
+    for (const { key } of this.uploads.list) this.uploads.cancel(key)
+    this.#isEnding = this.#wantsHandoff = false
+    this.#rating = null
+    this.#events.onUserLeft()
   }
 
-  /** A sign-in revokes the anonymous token, which can become known before this tab or another has the new one. */
-  async #waitForSignIn(anonymous: Account): Promise<void> {
-    await this.#signingIn
-    for (let polls = 0; polls < SIGN_IN_POLLS_MAX && this.#ready && this.account === anonymous; polls++) {
-      if ((await this.#followOtherTab())?.token !== anonymous.token) return
-      await sleep(OUTBOX_POLL_MS)
-    }
-  }
-
-  /** Sends the unsent messages under the user's `newer` login, or else gets a new one. */
-  async #renewLogin(newer: Account | null): Promise<void> {
-    this.#options.outbox.releaseSenders()
-    if (newer) return this.#setAccount(newer)
-    await this.#clearAccount()
-    await this.ensureVisitor()
-  }
-
-  async logout(): Promise<void> {
-    const { store, nodes, site, outbox } = this.#options
-    this.#logouts++
-    await this.#ready
-    const token = this.account?.token
-    clearTimeout(this.#retryTimer)
-    outbox.clear()
-    this.profile.clear()
-    this.#fallback.clearStored()
-    const [{ revoked }] = await Promise.all([clearVisitor(store, nodes, site, token), this.#clearAccount()])
-    await revoked
-  }
-
-  async #clearAccount(): Promise<void> {
-    const token = this.account?.token
-    this.#connection.close()
-    this.session?.stop()
-    this.session = this.account = null
-    await this.#saveEarlier(undefined)
-    this.#identity = undefined
-    this.#isUnavailable = false
-    this.#setStatus('idle')
-    if ((await this.#accounts.load())?.token === token) await this.#accounts.save(undefined)
+  /** An anonymous chat stays on the device after a refused identity, so that a valid one can still merge it. */
+  get #isHidden(): boolean {
+    return this.signIn.refused === 'identity_refused'
   }
 
   // --- Actions
@@ -562,12 +285,12 @@ export class Online {
 
   /** Loads the messages from before a sign-in on another device. Only that device has the keys of an encrypted chat. */
   #loadEarlier(own: Session) {
-    const { earlier, upto = 0 } = unloadedMerge(own.log.events, this.#earlier) ?? {}
+    const { earlier, upto = 0 } = unloadedMerge(own.log.events, this.signIn.earlier) ?? {}
     const canRead = this.account?.user !== undefined && this.#encryption.isEncrypted === false
     if (!earlier || earlier === this.#requestedEarlier || !canRead) return
     const onResponse = ({ history }: ServerFrame) => {
       if (!history || own !== this.session) return
-      this.#earlier = { events: history.events, theirRead: 0 }
+      this.signIn.earlier = { events: history.events, theirRead: 0 }
       this.#events.onChange()
     }
     if (this.request('history', { session: earlier, before: upto + 1, limit: HISTORY_PAGE }, onResponse))
@@ -576,7 +299,9 @@ export class Online {
 
   /** Computes the part of the state that derives from the session. */
   computeState(agentOf: (id: string) => Agent) {
-    const { session, account, status, refused } = this
+    const { session, account, status } = this
+    const { refused, isUnavailable } = this.signIn
+    if (this.#isHidden) return { refused }
     const { count: _, ...timeline } = this.#buildTimeline(agentOf)
     const conversation = timeline.conversations.at(-1) ?? null
     return {
@@ -584,7 +309,7 @@ export class Online {
       connection: status,
       refused: this.#encryption.isStopped ? ('encryption' as const) : refused,
       isEncrypted: this.#encryption.isEncrypted,
-      isUnavailable: this.#isUnavailable,
+      isUnavailable,
       visitor: account && { visitor: account.visitor, session: account.session },
       isIdentified: account?.user !== undefined,
       email: this.profile.email,
@@ -603,12 +328,13 @@ export class Online {
   #buildTimeline(agentOf: (id: string) => Agent) {
     const { session } = this
     const { unsent, failed } = this.#options.outbox
+    const isOwn = ({ who }: OutboxEntry) => who?.user === undefined || who.user === this.account?.user
     return buildTimeline({
-      earlier: this.#earlier,
+      earlier: this.signIn.earlier,
       events: session?.log.events ?? [],
       typingBot: session?.bot,
-      unsent,
-      failed,
+      unsent: unsent.filter(isOwn),
+      failed: failed.filter(isOwn),
       agentOf,
       teamOf: key => this.profile.teamOf(key),
       base: this.#connection.base,
@@ -618,7 +344,7 @@ export class Online {
     })
   }
 
-  // --- Frames and storage
+  // --- Frames
 
   handleAck({ body, cid, files, sealed }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
     const event = { ...eventOf(body, { ...ack, cid }, files), encrypted: sealed?.encrypted }
@@ -633,7 +359,7 @@ export class Online {
     } else if (!event) this.session?.handleFrame(frame)
     else {
       // Erasing a visitor also erases the history of their merged anonymous session.
-      if (event.kind === 'erased') void this.#saveEarlier(undefined)
+      if (event.kind === 'erased') void this.signIn.saveEarlier(undefined)
       if (event.session === this.session?.id) this.session.push(event)
       if (event.cid) this.#options.outbox.settle(event.cid)
     }
@@ -648,7 +374,7 @@ export class Online {
       isKnown &&
       log?.events.some(({ kind, from, seq }) => seq > myRead && kind === 'message' && from?.kind !== 'visitor')
     if (hasUnreadReply) triggers.stop()
-    triggers.setPaused(!isKnown || hasUnreadReply === true)
+    triggers.setPaused(!isKnown || hasUnreadReply === true || this.#isHidden)
   }
 
   #heads() {
@@ -672,28 +398,5 @@ export class Online {
   #setStatus(status: ChatState['connection']) {
     this.status = status
     this.#events.onChange()
-  }
-
-  #readStoredEarlier(): Promise<MergedHistory | undefined> {
-    return this.#options.store.get<MergedHistory>(['earlier', this.#options.site]).catch(() => undefined)
-  }
-
-  async #saveEarlier(earlier: MergedHistory | undefined): Promise<void> {
-    this.#earlier = earlier
-    await this.#options.store.write([[['earlier', this.#options.site], earlier]]).catch(() => {})
-  }
-}
-
-/**
- * Returns the site's user ID without verifying it. That is safe, because the ID is stored only with a token, which the
- * node issues after verifying the identity.
- */
-export function userOf(identity: Identity): string | undefined {
-  if ('hmac' in identity) return identity.hmac.user
-  try {
-    const [, claims = ''] = identity.token.split('.')
-    return JSON.parse(atob(claims.replace(/-/g, '+').replace(/_/g, '/'))).sub
-  } catch {
-    return undefined
   }
 }

@@ -131,11 +131,25 @@ export class Outbox {
   /** Sets or changes the visitor. Entries that already have a sender keep it. */
   async identify(who: Account): Promise<void> {
     for (const lane of this.#lanes) if (!lane.who) this.#claim(lane, who)
-    if (this.#ownLane.who?.session !== who.session) {
-      if (this.#ownLane.unsent.length) this.#lanes.push(newLane(who))
-      else this.#lanes.splice(-1, 1, newLane(who))
-    }
+    this.sendAs(who)
     await this.#save(this.unsent)
+  }
+
+  /** Sets the sender of later entries. With null, they wait for the next `identify`. */
+  sendAs(who: Account | null): void {
+    if (this.#ownLane.who?.session === who?.session) return
+    if (!this.#ownLane.unsent.length) this.#lanes.pop()
+    this.#lanes.push(newLane(who))
+  }
+
+  /** Marks this page's entries as failed ones of `owner`. No entry may be in flight. */
+  failOwn(owner: Account): void {
+    const { who, unsent } = this.#ownLane
+    if (!unsent.length) return
+    this.#claim(this.#ownLane, owner)
+    for (const entry of unsent) this.#markFailed(entry, 'refused')
+    this.sendAs(who)
+    this.#events.onSenderChange()
   }
 
   #claim(lane: Lane, who: Account | null) {

@@ -245,3 +245,72 @@ test('all facts are sent while a node may still replace them', async () => {
   await settle()
   expect(sessionOf(chat).facts).toEqual({ email: 'ada@example.org', plan: 'pro' })
 })
+
+const BOB = { hmac: { user: 'bob', hash: '00' } }
+const refuse = async (chat: Chat) => {
+  const rejected = expect(chat.identify({ hmac: { user: 'bob', hash: 'expired' } })).rejects.toThrow('401')
+  await settle()
+  await rejected
+}
+const storedTexts = () => [...cluster.sessions.values()].map(({ events }) => events.flatMap(({ text }) => text ?? []))
+
+test.each(['same', 'next'])("a refused token on the %s page shows nothing of the previous user's", async page => {
+  const store = memoryStore()
+  let chat = await openAsAda(store)
+  chat.about({ email: 'ada@example.org' }, true)
+  await ask(chat, 'Private')
+  chat.typing('A private draft')
+  await settle()
+  if (page === 'next') {
+    chat.stop()
+    chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect })
+    chats.push(chat)
+    void chat.start()
+  }
+  const refusal = refuse(chat)
+  const shown: string[] = []
+  chat.subscribe(({ items, email }) => shown.push(JSON.stringify([items, email])))
+  chat.about({ plan: 'pro' })
+  chat.send('While it is verified')
+  await refusal
+  expect(chat.state).toMatchObject({ refused: 'identity_refused', visitor: null, items: [], draft: '' })
+  expect(chat.send('After the refusal')).toBeNull()
+  expect(shown.join()).not.toMatch(/Private|ada@/)
+  const guestPage = await openPage(store)
+  await settle()
+  expect(guestPage.state).toMatchObject({ visitor: null, items: [], draft: '', email: undefined })
+
+  void chat.identify(BOB)
+  await settle()
+  expect(chat.state.items).toMatchObject([{ text: 'While it is verified', delivery: 'failed' }])
+  await ask(chat, 'It is Bob')
+  expect(storedTexts()).toEqual([['Private'], ['It is Bob']])
+  expect(sessionOf(chat).facts).toEqual({ plan: 'pro' })
+})
+
+test("while another user is verified, each user's messages stay their own", async () => {
+  const chat = await openAsAda()
+  cluster.isReachable = false
+  chat.send('From Ada')
+  void chat.identify(BOB)
+  await ask(chat, 'From Bob')
+  expect(texts(chat)).toEqual(['From Bob'])
+  cluster.isReachable = true
+  await vi.advanceTimersByTimeAsync(10_000)
+  expect([storedTexts(), texts(chat)]).toEqual([[['From Ada'], ['From Bob']], ['From Bob']])
+})
+
+test('a refused token hides an anonymous chat, which a valid one still merges', async () => {
+  const chat = await openPage()
+  await ask(chat, 'Hello')
+  const anonymous = sessionOf(chat)
+  chat.onLive = vi.fn()
+  await refuse(chat)
+  cluster.append(anonymous, { kind: 'message', from: AGENT, text: 'On its way' })
+  await settle()
+  expect(chat.state).toMatchObject({ refused: 'identity_refused', items: [], unread: 0 })
+  expect(chat.onLive).not.toHaveBeenCalled()
+  void chat.identify(BOB)
+  await settle()
+  expect([chat.state.refused, texts(chat)]).toEqual([null, ['Hello', 'On its way']])
+})

@@ -8,8 +8,8 @@ export interface ChatState {
    * is not shown. `offline`: disconnected for longer. The visitor can write in every state.
    */
   connection: 'idle' | 'connecting' | 'online' | 'offline'
-  /** Why the chat cannot be used: the site requires a verified visitor, does not exist, or has no trusted key. */
-  refused: 'identity_required' | 'no_site' | 'encryption' | 'link_expired' | null
+  /** Why the chat cannot be used: the visitor is not verified, or the site does not exist or has no trusted key. */
+  refused: 'identity_required' | 'identity_refused' | 'no_site' | 'encryption' | 'link_expired' | null
   /** New messages are end-to-end encrypted. */
   isEncrypted?: boolean | undefined
   /** The server accepts no new visitors for now. Unsent messages are kept, and sent once it recovers. */

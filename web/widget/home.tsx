@@ -17,6 +17,7 @@ const TOPICS_MAX = 4
 const REFUSALS = {
   no_site: 'status.no_site',
   identity_required: 'status.sign_in',
+  identity_refused: 'status.unavailable',
   encryption: 'e2e.stopped',
   link_expired: 'status.link_expired',
 } as const

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { ChatActions } from '../protocol/actions.ts'
+import { type ChatActions, isLockedOut } from '../protocol/actions.ts'
 import type { HostActions, HostState } from '../protocol/host.ts'
 import type { ChatState } from '../protocol/state.ts'
 import { isComposing } from '../ui/keys.ts'
@@ -38,7 +38,7 @@ export interface PanelProps {
 export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) {
   const t = useTranslator()
   const [chosen, setScreen] = useState<Screen>(first ?? { name: 'home' })
-  const screen: Screen = state.refused === 'link_expired' ? { name: 'home' } : chosen
+  const screen: Screen = isLockedOut(state) ? { name: 'home' } : chosen
   // Once the visitor has navigated, the panel no longer changes screens automatically.
   const hasNavigated = useRef(Boolean(first))
   const navigate = (next: Screen) => {

@@ -76,7 +76,8 @@ export class FakeCluster {
     if (init?.method !== 'POST')
       return Response.json({ open: true, keeps_facts: this.keepsFacts, teams: [{ team: 't3', name: 'Sales' }] })
     const { identity, was } = JSON.parse(String(init.body))
-    const { user = '' } = identity?.hmac ?? {}
+    const { user = '', hash } = identity?.hmac ?? {}
+    if (hash === 'expired') return Response.json({}, { status: 401 })
     const session = this.users.get(user) ?? this.addSession()
     if (user) this.users.set(user, session)
     const merged = this.mergeDelayMs !== null && this.#merge(was, session)
