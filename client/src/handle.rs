@@ -303,7 +303,8 @@ impl ChatClient {
         self.request(Verb::Typing(Typing { session, on, draft: None })).await.map(drop)
     }
 
-    /// Shows agents what our visitor has typed so far. It is not resent when the connection breaks.
+    /// Shows agents what our visitor has typed so far, if the site has turned on `typing_preview`. It is not resent when
+    /// the connection breaks.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn draft(&self, session: SessionId, draft: impl Into<String>) -> Result<(), ClientError> {

@@ -278,6 +278,8 @@ features! {
     SharedPhones = 7,
     /// Every leader keeps the facts that an `about` omits, so the widget sends only what has changed.
     PartialFacts = 7,
+    /// A site's appearance can turn on the preview of what visitors are typing.
+    TypingPreview = 7,
 }
 
 /// The versions that a build supports, both ends included.

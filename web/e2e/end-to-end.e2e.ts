@@ -36,6 +36,7 @@ beforeAll(async () => {
   site.proxy.pages['/blank'] = { body: '' }
   site.proxy.onRequest = (url, body) => sent.push(`${url} ${body}`)
   await site.cluster.agent('alder')
+  await site.api('PUT', 'appearance', { typing_preview: true })
   await site.api('PUT', 'knowledge/cards', { questions: ['My card is locked'], answer: 'Call us.' })
 })
 afterAll(() => site.stop())

@@ -85,7 +85,7 @@ export async function loadSite(
   nodes: readonly string[],
   site: string,
   init: RequestInit = {},
-  visitor = () => ({ page: '' }),
+  visitor: () => { page: string } | Promise<{ page: string }> = () => ({ page: '' }),
 ): Promise<SiteInfo> {
   const path = `sites/${encodeURIComponent(site)}`
   const response = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
@@ -96,7 +96,7 @@ export async function loadSite(
   // Only the server knows the bots' conditions. They matter only while no agent is available.
   const isBotPerPage = settings.bot_has_conditions && !settings.available
   if (isBotPerPage) {
-    const own = await requestAnyNode(nodes, `${path}/widget?${new URLSearchParams(visitor())}`, init)
+    const own = await requestAnyNode(nodes, `${path}/widget?${new URLSearchParams(await visitor())}`, init)
     settings.bot = (await own.json()).bot
   }
   return {

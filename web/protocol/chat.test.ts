@@ -233,6 +233,21 @@ test.each([
   chat.stop()
 })
 
+test.each([false, true])('a draft is sent only with typing previews (%s), and secrets in URLs never', async isOn => {
+  setup(10)
+  cluster.appearance = { typing_preview: isOn }
+  const chat = await openTab()
+  chat.visit({ url: 'https://shop.example/?token=abc&q=tent', title: 'Reset', referrer: 'https://id.example/#abc' })
+  chat.send('Hello')
+  await vi.advanceTimersByTimeAsync(1000)
+  chat.about({ page: 'https://shop.example/reset?code=abc' })
+  chat.typing('Unsent')
+  await vi.advanceTimersByTimeAsync(2000)
+  const sent = JSON.stringify([cluster.received, await store.get(['visit', 'demo'])])
+  expect([sent.includes('Unsent'), sent.includes('/?q=tent'), /[=#]abc/.test(sent)]).toEqual([isOn, true, false])
+  chat.stop()
+})
+
 describe('facts that are set while identify is pending', () => {
   const identityOf = (user: string) => ({ hmac: { user, hash: '00' } })
   const settle = () => vi.advanceTimersByTimeAsync(5000)

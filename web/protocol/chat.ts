@@ -453,9 +453,9 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     try {
       const isFirst = !this.#site.isLoaded
       let page = ''
-      const visitor = () => {
+      const visitor = async () => {
         page = this.#pageUrl
-        return { page, language: this.#options.locale ?? '' }
+        return { page: (await loadOnline()).withoutSecrets(page), language: this.#options.locale ?? '' }
       }
       this.#site = await loadSite(this.#nodes, this.#options.site, init, visitor)
       if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)

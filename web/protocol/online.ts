@@ -22,6 +22,7 @@ export { reportEvents } from './host-events.ts'
 // The first screen needs none of these, so they load with this module.
 export { chooseStore } from './host-nodes.ts'
 export { clearVisitor } from './logout.ts'
+export { withoutSecrets } from './page-url.ts'
 export { userOf } from './sign-in.ts'
 
 /** Nodes accept drafts of up to 1,024 bytes. */
@@ -156,9 +157,10 @@ export class Online {
     this.signIn.maySend &&
     this.#encryption.gate.request(body, onResponse)
 
-  /** Agents see the draft, unless the chat may be encrypted. */
+  /** Agents see the draft only if the site has turned that on, and the chat is known not to be encrypted. */
   sendTyping(text: string): void {
-    const draft = this.#encryption.isEncrypted === false && [...text].slice(0, DRAFT_CHARS_MAX).join('')
+    const isShown = this.#options.siteInfo().appearance.typing_preview && this.#encryption.isEncrypted === false
+    const draft = isShown && [...text].slice(0, DRAFT_CHARS_MAX).join('')
     if (this.session) this.request('typing', { session: this.session.id, on: text !== '', ...(draft && { draft }) })
   }
 

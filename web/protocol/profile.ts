@@ -1,6 +1,7 @@
 // The host page's data about its visitor: facts, the chosen team and page views. It is sent on every new connection.
 // Invariant: a fact that a node has stored is sent again only if it is set again, because another device may have
 // changed it since.
+import { withoutSecrets } from './page-url.ts'
 import type { SendRequest } from './session.ts'
 import type { Facts } from './state.ts'
 import type { Store } from './store.ts'
@@ -127,7 +128,8 @@ export class Profile {
   }
 
   setFacts(given: Facts, isTyped = false): void {
-    const facts = filterFacts(given, (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name))
+    const page = given.page && { page: withoutSecrets(given.page) }
+    const facts = filterFacts({ ...given, ...page }, (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name))
     const [pageFacts, personal] = splitFacts(facts)
     if (this.#early && !isTyped) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
@@ -214,7 +216,8 @@ export class Profile {
     return this.#started?.key === key ? this.#started.team : null
   }
 
-  visit(page: Page): void {
+  visit({ url, title, referrer = '' }: Page): void {
+    const page = { url: withoutSecrets(url), title, referrer: withoutSecrets(referrer) }
     this.#visit = nextPage(this.#visit, page, Date.now())
     this.#sendVisit()
   }

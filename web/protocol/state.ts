@@ -103,6 +103,8 @@ export interface Appearance {
   hide_agents?: boolean
   /** The widget suggests questions while the visitor types. */
   suggestions?: boolean
+  /** Agents see what the visitor is typing. */
+  typing_preview?: boolean
   help_center?: boolean
   greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>

@@ -110,6 +110,12 @@ function Editor({ published, etag }: { published: AppearanceSettings; etag: stri
             onSwitch={suggestions => change({ suggestions })}
           />
           <Switch
+            label={t('appearance.typing_preview')}
+            hint={t('appearance.typing_preview_hint')}
+            isOn={settings.typing_preview === true}
+            onSwitch={typing_preview => change({ typing_preview })}
+          />
+          <Switch
             label={t('help_center.title')}
             hint={t('help_center.hint')}
             isOn={settings.help_center === true}

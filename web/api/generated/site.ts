@@ -70,6 +70,7 @@ export interface components {
             };
             readonly help_center?: boolean;
             readonly hide_agents?: boolean;
+            readonly typing_preview?: boolean;
             readonly hide_branding?: boolean;
             readonly label?: {
                 readonly [key: string]: string;

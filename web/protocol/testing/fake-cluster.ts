@@ -41,6 +41,7 @@ export class FakeCluster {
   mergeDelayMs: number | null = null
   /** False for a cluster whose upgrade is pending, in which an `about` may replace all facts. */
   keepsFacts = true
+  appearance = {}
   sessions = new Map<string, FakeSession>()
   /** The sessions of identified visitors, by user ID. */
   users = new Map<string, FakeSession>()
@@ -74,7 +75,7 @@ export class FakeCluster {
       return Response.json({ can_email: false, email: own?.facts.email || null })
     }
     if (init?.method !== 'POST')
-      return Response.json({ open: true, keeps_facts: this.keepsFacts, teams: [{ team: 't3', name: 'Sales' }] })
+      return Response.json({ open: true, keeps_facts: this.keepsFacts, appearance: this.appearance, teams: [{ team: 't3', name: 'Sales' }] })
     const { identity, was } = JSON.parse(String(init.body))
     const { user = '', hash } = identity?.hmac ?? {}
     if (hash === 'expired') return Response.json({}, { status: 401 })

@@ -154,6 +154,8 @@ export const adminEn = {
     "Set the texts on this page for each language. The widget's built-in texts are machine-translated, except in English and Simplified Chinese.",
   'appearance.customized': '{name} (customized)',
   'appearance.show_teammates': 'Show your teammates before a chat starts',
+  'appearance.typing_preview': 'Show agents what visitors are typing',
+  'appearance.typing_preview_hint': 'Agents see text that was never sent, so mention this in your privacy policy.',
   'appearance.suggestions': 'Suggest questions while visitors type',
   'appearance.suggestions_hint':
     'This makes the phrasings of your 200 most used knowledge base entries public: anyone can download them. Answers and “Agents only” entries are not included.',

@@ -149,6 +149,8 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'appearance.language_hint': '本页的文案可按语言分别设置。除英语和简体中文外，聊天窗口的内置文案均为机器翻译',
   'appearance.customized': '{name}（已自定义）',
   'appearance.show_teammates': '对话开始前显示客服头像',
+  'appearance.typing_preview': '向客服显示访客正在输入的内容',
+  'appearance.typing_preview_hint': '客服会看到尚未发送的文字，请在隐私政策中说明',
   'appearance.suggestions': '访客输入时推荐问题',
   'appearance.suggestions_hint':
     '开启后，知识库中最常用的 200 个条目的问法将公开，任何人都可以下载，但不包含答案和“仅客服可见”的条目',

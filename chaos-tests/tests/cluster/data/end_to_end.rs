@@ -115,6 +115,7 @@ fn contains_text(path: &Path, text: &str) -> bool {
 #[tokio::test]
 async fn nodes_never_store_end_to_end_plaintext() -> anyhow::Result<()> {
     let site = Site::start(3, Suite::P256).await?;
+    call_ok(&site.cluster, &site.token, "PUT", "/v1/appearance", Some(json!({ "typing_preview": true }))).await?;
     let (ann, mut visitor) = (site.agent("ann", Via::Ws).await?, site.visitor().await?);
     let (session, addr, chat) = (visitor.session, site.addr(), &visitor.person.client);
     ensure!(is_refused(chat.send(session, SECRET).await, ErrorCode::Forbidden));

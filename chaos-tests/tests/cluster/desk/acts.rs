@@ -79,13 +79,6 @@ async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> 
     visitor.client.act(session, Act::Edit { seq: card_message.seq, text: "my card is 4222".into() }).await?;
     ann.client.act(session, Act::React { seq: card_message.seq, emoji: "👀".into(), on: true }).await?;
     ann.client.reply(session, card_message.seq, "please take that back").await?;
-    let draft = |received: &Received| received.drafts.iter().any(|draft| draft == "I will ta").then_some(());
-    wait::until("ann sees the draft", DEFAULT_TIMEOUT, async || {
-        // A draft may be lost, like any typing indicator.
-        visitor.client.draft(session, "I will ta").await.ok()?;
-        draft(&ann.received.lock())
-    })
-    .await?;
     let victim = leader(&cluster, Target::Session(session)).await?;
     let recall = visitor.client.act(session, Act::Recall { seq: card_message.seq });
     let killed = async {
@@ -103,7 +96,6 @@ async fn edits_reactions_and_replies_are_delivered_and_recall_removes_text() -> 
         let text = format!("{page:?}");
         ensure!(!text.contains("4111") && !text.contains("4222") && text.contains("take that back"), "{text}");
     }
-    ensure!(visitor.received.lock().drafts.is_empty());
     cluster.restart(&[victim]).await?;
     visitor.client.close(session).await?;
     wait_until_idle(&cluster).await

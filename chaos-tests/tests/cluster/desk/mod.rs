@@ -29,6 +29,7 @@ mod session_moves;
 mod supervisors;
 mod tickets;
 mod triggers;
+mod unsubmitted;
 pub mod visitors;
 mod webhook_events;
 mod webhooks;

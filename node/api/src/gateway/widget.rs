@@ -18,6 +18,7 @@ use node_services::appearance::{etag_of, last_known, matches_etag};
 use node_services::attachments::file_bytes_max;
 use node_services::resources::all as all_resources;
 use node_sockets::calls::meta::{find_site_by_name, read_meta};
+use node_sockets::connection::page_url::without_secrets;
 use node_sockets::site::desk::{DeskView, SeatView, State, TeamView};
 use node_sockets::triggers::Rule;
 use proto::client::ErrorCode;
@@ -199,7 +200,7 @@ fn bots_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<Vec<
 /// Whether a bot would answer a visitor, if the request names their page. A condition on another fact is not met.
 fn has_bot_for(app: &App, bots: &Bots, site: SiteId, open: bool, query: &str) -> Option<bool> {
     let WidgetQuery { page, language } = Query::<WidgetQuery>::from_query(query).ok()?.into_inner();
-    let mut facts = vec![("page".to_owned(), page?)];
+    let mut facts = vec![("page".to_owned(), without_secrets(&page?))];
     facts.extend(language.map(|language| ("language".to_owned(), language)));
     facts.retain(|(_, value)| value.chars().count() <= FACT_CHARS_MAX);
     let visitor = RoutingRequest { facts, channel: Channel::WEB, ..RoutingRequest::default() };

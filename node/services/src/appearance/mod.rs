@@ -91,6 +91,9 @@ pub struct Appearance {
     /// With a help center, only its articles are suggested.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suggestions: bool,
+    /// Set to true to show agents what a visitor is typing before it is sent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub typing_preview: bool,
     /// Set to true to publish the public knowledge base entries at `/help/{site}` and in the widget.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -192,11 +195,14 @@ impl Appearance {
 
     /// The stored form. A disabled help center is an absent field, so that older nodes can read the appearance.
     /// # Errors
-    /// The cluster's format `version` has no help center.
+    /// The cluster's format `version` has no help center or no typing preview.
     pub fn for_version(self, version: u16) -> Result<Appearance, Problem> {
         let help_center = self.help_center.filter(|is_on| *is_on);
         if help_center.is_some() && !Feature::HelpCenter.is_in(version) {
             return Err(Problem::refused(format!("help_center: {UPGRADE_PENDING_TEXT}")));
+        }
+        if self.typing_preview && !Feature::TypingPreview.is_in(version) {
+            return Err(Problem::refused(format!("typing_preview: {UPGRADE_PENDING_TEXT}")));
         }
         Ok(Appearance { help_center, ..self })
     }

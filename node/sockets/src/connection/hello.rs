@@ -15,6 +15,7 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Target, TokenHash};
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
 use proto::testing::mutants::Mutant;
+use proto::version::Feature;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
@@ -125,8 +126,14 @@ async fn visitor(
         return Err(ErrorInfo::new(ErrorCode::Forbidden, "the site does not allow this page's origin"));
     }
     if let Some(node) = hub.node() {
-        let (list, hold) = hub.blocklists.hold(&node, found.site).await;
-        socket.with(|state| state.site_list = hold);
+        let preview = async {
+            if node.has(Feature::TypingPreview) { hub.typing_previews.hold(&node, found.site).await.1 } else { None }
+        };
+        let ((list, hold), preview) = tokio::join!(hub.blocklists.hold(&node, found.site), preview);
+        socket.with(|state| {
+            state.site_list = hold;
+            state.typing_preview = preview;
+        });
         if socket.address.is_some_and(|address| list.has_address(address)) {
             return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
         }

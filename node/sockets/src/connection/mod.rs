@@ -5,6 +5,7 @@ mod client_view;
 mod delivery;
 pub mod frame_limit;
 pub mod http_connection;
+pub mod page_url;
 mod page_visit;
 mod read_marks;
 pub mod requests;

@@ -1,6 +1,7 @@
 //! Remembers which pages a visitor is looking at, for as long as their socket is open.
 //! Invariant: the protocol's limits bound the size of a visit.
 
+use super::page_url::without_secrets;
 use proto::client::Visit;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -30,13 +31,13 @@ pub struct ViewedPage {
 impl VisitHistory {
     pub fn of(visit: Visit<'_>) -> VisitHistory {
         let page = |page: proto::client::PageSeen<'_>| ViewedPage {
-            url: page.url.into_owned(),
+            url: without_secrets(&page.url),
             title: page.title.into_owned(),
             at_ms: page.at,
         };
         VisitHistory {
             trail: visit.trail.into_iter().map(page).collect(),
-            referrer: visit.referrer.map(|referrer| referrer.into_owned()),
+            referrer: visit.referrer.map(|referrer| without_secrets(&referrer)),
             visits: visit.visits,
         }
     }

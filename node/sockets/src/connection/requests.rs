@@ -249,10 +249,12 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
     socket.hub.metrics.route.record(started.elapsed().as_secs_f64());
 }
 
-/// The text that a visitor is typing, for the agents. Empty if it would not be accepted as a message.
+/// The text that a visitor is typing, for the agents. Empty unless the site has turned on typing previews, and the text
+/// would be accepted as a message.
 fn draft_of(socket: &Socket, who: Who, draft: Option<Cow<'_, str>>) -> String {
-    let way @ WayIn::Visitor { .. } = WayIn::of_socket(socket, who) else { return String::new() };
-    draft.filter(|draft| way.passes_moderation(&socket.hub, draft)).unwrap_or_default().into_owned()
+    let way @ WayIn::Visitor { site, .. } = WayIn::of_socket(socket, who) else { return String::new() };
+    let has_preview = socket.hub.typing_previews.get(site).is_some_and(|preview| preview.is_on);
+    draft.filter(|draft| has_preview && way.passes_moderation(&socket.hub, draft)).unwrap_or_default().into_owned()
 }
 
 /// Responds to a request with the result of the future that `work` returns, within the socket's request limit.

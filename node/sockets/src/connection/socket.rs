@@ -64,6 +64,8 @@ pub struct State {
     pub proven_by: Option<IdentityKey>,
     /// Keeps the site's blocklist, or for an agent the site's labels, cached on this node.
     pub site_list: Option<Hold>,
+    /// Keeps cached whether the visitor's site has typing previews.
+    pub typing_preview: Option<Hold>,
     /// The agent under whom the hub lists this socket.
     pub listed: Option<AgentId>,
     pub device: Text,

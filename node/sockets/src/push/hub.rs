@@ -12,6 +12,7 @@ use crate::site::blocklist::Blocklist;
 use crate::site::label_names::LabelNames;
 use crate::site::site_lists::SiteLists;
 use crate::site::storage_quota::StorageQuotas;
+use crate::site::typing_preview::TypingPreview;
 use crate::triggers::Triggers;
 use cluster::router::ReplyTo;
 use node_base::node_handle::NodeHandle;
@@ -64,6 +65,7 @@ pub struct Hub {
     /// The networks and words that sites block.
     pub blocklists: SiteLists<Blocklist>,
     pub labels: SiteLists<LabelNames>,
+    pub typing_previews: SiteLists<TypingPreview>,
     pub triggers: Triggers,
     pub notices: Notices,
     pub http_connections: HttpConnections,
@@ -96,6 +98,7 @@ impl Hub {
             metrics: StageMetrics::new(),
             trace: Trace::default(),
             blocklists: SiteLists::default(),
+            typing_previews: SiteLists::default(),
             labels: SiteLists::default(),
             triggers: Triggers::default(),
             notices: Notices::default(),

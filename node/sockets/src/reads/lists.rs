@@ -1,4 +1,4 @@
-//! Answers questions about a site's blocklist and labels at the leader of its desk, without sending the whole list.
+//! Answers questions about a site's cached lists at the leader of its desk, without sending the whole list.
 //! Invariant: a response reflects every write that was acknowledged before. Without one, callers read the list.
 
 use crate::calls::shards::{local_shard, read_as_leader};
@@ -20,6 +20,8 @@ pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum ListKind {
     Blocklist,
     Labels,
+    /// Only from `Feature::TypingPreview` on.
+    Appearance,
 }
 
 impl ListKind {
@@ -27,6 +29,7 @@ impl ListKind {
         match self {
             ListKind::Blocklist => ItemKind::Blocked,
             ListKind::Labels => ItemKind::Label,
+            ListKind::Appearance => ItemKind::Appearance,
         }
     }
 }

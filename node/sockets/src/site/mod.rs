@@ -10,3 +10,4 @@ pub mod routing;
 pub mod site_clock;
 pub mod site_lists;
 pub mod storage_quota;
+pub mod typing_preview;

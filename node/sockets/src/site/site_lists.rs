@@ -147,6 +147,7 @@ pub async fn watch(hub: Weak<Hub>) {
         let Some(node) = hub.node() else { continue };
         hub.blocklists.refresh(&node).await;
         hub.labels.refresh(&node).await;
+        hub.typing_previews.refresh(&node).await;
     }
 }
 

@@ -40,6 +40,7 @@ impl Site {
         let key = create_key(&addr, &owner, "all", &names).await?;
         let seat = json!({ "capacity": 10_000 });
         call_ok(&cluster, &owner, "PUT", &format!("/v1/seats/{ann}"), Some(seat)).await?;
+        call_ok(&cluster, &owner, "PUT", "/v1/appearance", Some(json!({ "typing_preview": true }))).await?;
         Ok(Site { cluster, key, ann, ann_token })
     }
 

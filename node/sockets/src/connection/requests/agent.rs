@@ -4,6 +4,7 @@
 
 use super::{forbidden, forward_to_shard, forward_to_target};
 use crate::calls::conversation_actions::{self, Actor, Recipient};
+use crate::connection::page_url::without_secrets;
 use crate::connection::socket::{Socket, Who, error_of};
 use crate::connection::watch;
 use proto::client::limits::{FACTS_MAX, QUEUE_LIMIT_DEFAULT};
@@ -109,6 +110,9 @@ pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, request: Transfer) {
 pub fn about(socket: &Arc<Socket>, who: Who, id: u64, request: About<'_>) {
     let Who::Visitor { .. } = who else { return socket.error(Some(id), forbidden()) };
     let mut facts = request.facts;
+    if let Some(page) = facts.get_mut("page") {
+        *page = without_secrets(page).into();
+    }
     // The country from the IP address overrides the one that the page reports.
     if let Some(country) = socket.place.country.as_deref().filter(|_| facts.len() < FACTS_MAX) {
         facts.insert("country".into(), country.to_owned().into());
