@@ -26,7 +26,7 @@ new_visitor() {
   call /v1/sites/demo/visitors --request POST >"$work/visitor"
   token=$(jq -r .token "$work/visitor")
   jq -c '{id: 1, hello: {token, device: "d"}}' "$work/visitor" >"$work/hello"
-  jq -c --arg page "$url/demo/" '{id: 2, about: {session, facts: {$page}}},
+  jq -c --arg page "$url/demo/?shop=everdesk-demo" '{id: 2, about: {session, facts: {$page}}},
     {id: 3, send: {session, cid: "c", text: "How long does shipping take?"}}' "$work/visitor" >"$work/question"
 }
 from_bot='"bot":{'

@@ -7,6 +7,9 @@ import { Shop } from './shop.tsx'
 import { languageOf, texts } from './texts.ts'
 
 const query = new URLSearchParams(location.search)
+// The sample bot answers only on pages with this parameter, so that it never makes promises on a real website.
+query.set('shop', 'everdesk-demo')
+history.replaceState(null, '', `?${query}${location.hash}`)
 const language = languageOf(query.get('lang') ?? navigator.language)
 document.documentElement.lang = language
 document.title = texts[language].title

@@ -305,11 +305,7 @@ describe('facts that are set while identify is pending', () => {
       chat.about({ email: `${user}@shop.example` })
     }
     await settle()
-    expect(['ann', 'bob', 'cat'].map(emailsOf)).toEqual([
-      ['ann@shop.example'],
-      [],
-      ['cat@shop.example'],
-    ])
+    expect(['ann', 'bob', 'cat'].map(emailsOf)).toEqual([['ann@shop.example'], [], ['cat@shop.example']])
     chat.stop()
   })
 

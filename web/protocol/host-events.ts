@@ -19,7 +19,8 @@ export function reportEvents(chat: Chat, emit: Emit): void {
       emit('queue:position', { position: queue.position, waitMs: queue.waitMs })
     }
     // A chat link has no host page, and `identify` reports each refusal itself.
-    if (refused && refused !== 'link_expired' && refused !== 'identity_refused' && refused !== before.refused) emit('error', { reason: refused })
+    if (refused && refused !== 'link_expired' && refused !== 'identity_refused' && refused !== before.refused)
+      emit('error', { reason: refused })
     const failed = (items: typeof state.items) =>
       items.filter(item => item.kind === 'message' && item.delivery === 'failed').length
     if (state.items !== before.items && failed(state.items) > failed(before.items)) {

@@ -91,7 +91,10 @@ export class Online {
       onUnauthorized: () => void this.signIn.handleUnauthorized(),
       onStatus: status => this.#setStatus(status),
     })
-    this.profile = new Profile(store, site, { request: this.request, keepsFacts: () => !!options.siteInfo().keepsFacts })
+    this.profile = new Profile(store, site, {
+      request: this.request,
+      keepsFacts: () => !!options.siteInfo().keepsFacts,
+    })
     this.uploads = new Uploads(
       () => this.#uploadTarget(),
       events.onChange,
@@ -153,9 +156,7 @@ export class Online {
   request: SendRequest = (verb, body, onResponse) => this.#connection.request(verb, body, onResponse)
 
   send: OutboxEvents['request'] = (body, onResponse) =>
-    this.#connection.isReady &&
-    this.signIn.maySend &&
-    this.#encryption.gate.request(body, onResponse)
+    this.#connection.isReady && this.signIn.maySend && this.#encryption.gate.request(body, onResponse)
 
   /** Agents see the draft only if the site has turned that on, and the chat is known not to be encrypted. */
   sendTyping(text: string): void {
@@ -392,7 +393,8 @@ export class Online {
       this.profile.handleWelcome(current.session)
       this.session?.handleWelcome(current.head)
       // A visitor without any event has not been asked for an address.
-      if (current.head > 0) void this.profile.loadEmail(async () => (await this.#mailStatus()).email).then(this.#events.onChange)
+      if (current.head > 0)
+        void this.profile.loadEmail(async () => (await this.#mailStatus()).email).then(this.#events.onChange)
     }
     this.#options.outbox.restart()
   }

@@ -26,7 +26,9 @@ function sanitizeFacts(facts: Facts): Facts {
     // biome-ignore lint/suspicious/noControlCharactersInRegex: nodes reject these characters
     encoder.encode(text).length <= bytes_max && !/[\0-\x1f\x7f-\x9f]/.test(text)
   const entries = Object.entries(facts).map(([name, value]) => [name, String(value ?? '')] as const)
-  const valid = entries.filter(([name, value]) => name && isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX))
+  const valid = entries.filter(
+    ([name, value]) => name && isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX),
+  )
   return Object.fromEntries(valid.slice(-FACTS_MAX))
 }
 
@@ -129,7 +131,10 @@ export class Profile {
 
   setFacts(given: Facts, isTyped = false): void {
     const page = given.page && { page: withoutSecrets(given.page) }
-    const facts = filterFacts({ ...given, ...page }, (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name))
+    const facts = filterFacts(
+      { ...given, ...page },
+      (name, value) => isTyped || !!value || !CONTACT_FACTS.includes(name),
+    )
     const [pageFacts, personal] = splitFacts(facts)
     if (this.#early && !isTyped) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
@@ -153,7 +158,10 @@ export class Profile {
    * from before it must not reach the user's facts either.
    */
   forgetTypedEmail(): void {
-    const facts = filterFacts(this.#about.facts, (name, value) => !!value && (name !== 'email' || this.#isEmailFromPage))
+    const facts = filterFacts(
+      this.#about.facts,
+      (name, value) => !!value && (name !== 'email' || this.#isEmailFromPage),
+    )
     this.#about = { ...this.#about, facts }
     this.save()
   }

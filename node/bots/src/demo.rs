@@ -13,8 +13,10 @@ use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
-const SITE: &str = "demo";
+pub const SITE: &str = "demo";
 const BOT: &str = "demo-shop";
+/// The shop adds this to its URL, in `web/demo/main.tsx`. Its path would also match pages of real websites.
+const SHOP_PARAMETER: &str = "shop=everdesk-demo";
 /// Lower than the default, because people try the demo with loose rewordings.
 const THRESHOLD: f64 = 0.2;
 const MENU: [&str; 6] = ["Order tracking", "Returns", "Gear rental", "物流查询", "退换货", "装备租赁"];
@@ -37,7 +39,7 @@ async fn try_seed(bots: &Bots) -> Option<()> {
     let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };
     (bots.call(Target::Desk(site), ShardCall::Propose(entries)).await == ShardReply::Done).then_some(())?;
     let on_shop_pages =
-        ConditionView { fact: "page".into(), is: None, starts_with: None, contains: Some("/demo/".into()) };
+        ConditionView { fact: "page".into(), is: None, starts_with: None, contains: Some(SHOP_PARAMETER.into()) };
     let settings = BotSettings {
         display_name: "Shop assistant".into(),
         threshold: THRESHOLD,

@@ -28,7 +28,7 @@ pub mod sources;
 mod typing;
 mod webhook;
 
-pub use demo::seed as seed_demo;
+pub use demo::{SITE as DEMO_SITE, seed as seed_demo};
 pub use model_cache::ModelState;
 pub use models::{ModelStatus, Search, model_chunks};
 pub use opening::Opening;

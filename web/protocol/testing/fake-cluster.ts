@@ -75,7 +75,12 @@ export class FakeCluster {
       return Response.json({ can_email: false, email: own?.facts.email || null })
     }
     if (init?.method !== 'POST')
-      return Response.json({ open: true, keeps_facts: this.keepsFacts, appearance: this.appearance, teams: [{ team: 't3', name: 'Sales' }] })
+      return Response.json({
+        open: true,
+        keeps_facts: this.keepsFacts,
+        appearance: this.appearance,
+        teams: [{ team: 't3', name: 'Sales' }],
+      })
     const { identity, was } = JSON.parse(String(init.body))
     const { user = '', hash } = identity?.hmac ?? {}
     if (hash === 'expired') return Response.json({}, { status: 401 })

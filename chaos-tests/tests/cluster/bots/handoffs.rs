@@ -149,15 +149,16 @@ async fn conditions_priority_and_cooldown_choose_the_bot() -> anyhow::Result<()>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn demo_bot_answers_only_on_demo_pages() -> anyhow::Result<()> {
+    const DEMO_SHOP: &str = "http://localhost:8080/demo/?shop=everdesk-demo";
     let shop = Shop::on(Cluster::start(1).await?, SITE).await?;
     shop.wait_for("/v1/bots", |list| list["bots"][0]["model"]["state"] == "ready").await?;
     for (question, part) in [("how long does shipping take", "business day"), ("请问运费是多少", "运费")] {
-        let visitor = shop.visitor_with(&[("page", "http://localhost:8080/demo/")]).await?;
+        let visitor = shop.visitor_with(&[("page", DEMO_SHOP)]).await?;
         let outcome = shop.ask(&visitor, question).await?;
         ensure!(outcome.record["step"] == "knowledge", "{outcome:?}");
         ensure!(outcome.message["text"].to_string().contains(part), "{outcome:?}");
     }
-    let greeted = shop.visitor_with(&[("page", "http://localhost:8080/demo/")]).await?;
+    let greeted = shop.visitor_with(&[("page", DEMO_SHOP)]).await?;
     let menu = shop.ask(&greeted, "hi").await?;
     ensure!(items(&menu.message["choices"]).len() == 3, "{menu:?}");
     let prompt = shop.ask(&greeted, "3").await?;
@@ -165,12 +166,12 @@ async fn demo_bot_answers_only_on_demo_pages() -> anyhow::Result<()> {
         prompt.record["entries"] == json!(["Gear rental"]) && prompt.message["choices"][0].is_string(),
         "{prompt:?}"
     );
-    for facts in [&[][..], &[("page", "https://shop.example/cart")]] {
+    for facts in [&[][..], &[("page", "https://shop.example/demo/")]] {
         let visitor = shop.visitor_with(facts).await?;
         visitor.send("How long does shipping take?").await?;
         ensure!(shop.state(&visitor).await? == "waiting");
     }
-    let (inside, outside) = (shop.visitor_with(&[("page", "http://localhost/demo/")]).await?, shop.visitor().await?);
+    let (inside, outside) = (shop.visitor_with(&[("page", DEMO_SHOP)]).await?, shop.visitor().await?);
     let question = json!({ "text": "How long does shipping take?" });
     // The model for all entries may still be in training.
     let suggestion = wait::until("a suggestion", DEFAULT_TIMEOUT, async || {
@@ -179,7 +180,7 @@ async fn demo_bot_answers_only_on_demo_pages() -> anyhow::Result<()> {
     });
     suggestion.await?;
     ensure!(shop.post(&outside.path("/suggestions"), question).await?["suggestions"] == json!([]));
-    for (page, has_bot) in [("http://localhost/demo/", true), ("https://shop.example/cart", false)] {
+    for (page, has_bot) in [(DEMO_SHOP, true), ("https://shop.example/demo/", false)] {
         let path = format!("/v1/sites/{SITE}/widget?page={page}");
         shop.wait_for(&path, |view| view["bot"] == has_bot && view["bot_has_conditions"] == true).await?;
     }

@@ -49,6 +49,11 @@ async fn setup_link_creates_exactly_one_owner_on_any_node() -> anyhow::Result<()
     ensure!(listed.len() == 1 && listed[0]["role"] == "owner", "{agents}");
     let name = listed[0]["name"].as_str().context("no name")?;
     http::login(&cluster.node(1).client, "shop", name, PASSWORD).await?;
+    wait::until("the unused demo site is closed", TIMEOUT, async || {
+        let response = call(&cluster.node(1).client, "", "POST", "/v1/sites/demo/visitors", None).await.ok()?;
+        [403, 404].contains(&response.status).then_some(())
+    })
+    .await?;
 
     for node in 1..=3 {
         let late_attempt = set_up(&cluster, node, &link, "other", "eve").await?;

@@ -15,7 +15,9 @@ use node_services::auth::login_limit::{Account, Queue};
 use node_services::{audit, passwords};
 use node_sockets::calls::meta::{propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AgentRole, ChangedBy, IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
+use proto::log::command::{
+    AgentRole, ChangedBy, IdempotencyState, IdempotentResponse, MetaCommand, SiteChange, TokenHash,
+};
 use proto::peer::MetaReply;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
@@ -31,7 +33,7 @@ pub struct SetupBody {
     /// The setup link printed at first startup, or the part of it after `#start=`.
     link: String,
     /// Your site's name: 1 to 64 letters, digits or -_.@. If the site already exists, such as `demo`, you become its
-    /// owner.
+    /// owner. With another name, `demo` is closed unless it has agents.
     site: String,
     /// Your username: 1 to 64 letters, digits or -_.@
     name: String,
@@ -53,7 +55,22 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     claim.end(&app, created.is_ok()).await;
     let (agent, site) = created?;
     tracing::info!(%agent, %site, "the first owner was created using the setup link");
+    if let Err(problem) = close_unused_demo(&app, site).await {
+        tracing::warn!(%problem, "failed to close the site `demo`: close it with `everdesk admin sites close`");
+    }
     log_in_after_password(&app, agent, &request, SETUP_PATH).await
+}
+
+/// Without agents, the demo site would accept anyone's messages and files, and nobody would read them.
+async fn close_unused_demo(app: &App, own: SiteId) -> Result<(), Problem> {
+    let unused = read_meta(app, |state| {
+        let (site, _) = state.site_by_name(node_bots::DEMO_SITE)?;
+        (site != own && state.agents_of(site).len() == 0).then_some(site)
+    })?;
+    if let Some(site) = unused {
+        propose(app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
+    }
+    Ok(())
 }
 
 fn checked(field: &str, name: &str) -> Result<String, Problem> {
