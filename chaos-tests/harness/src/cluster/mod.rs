@@ -62,7 +62,7 @@ pub struct Cluster {
     binary: PathBuf,
     pub args: Vec<String>,
     /// A wrapper command that execs the node's binary, such as `env`.
-    prefix: Vec<String>,
+    pub prefix: Vec<String>,
     /// The network in which each node has its own address. With `None`, all nodes listen on 127.0.0.1.
     network: Option<Network>,
     // This field is last, because the directory must be dropped after the processes that write to it.

@@ -12,6 +12,7 @@ mod mailbox;
 /// Invitations and password resets.
 mod password_resets;
 mod presentation;
+mod released_customers;
 /// Replies from visitors.
 mod replies;
 /// Limits on inbound email, and how email over a limit is handled.
@@ -73,6 +74,13 @@ fn parse_email(delivery: &Incoming) -> anyhow::Result<Email> {
     Ok(Email { id, to: delivery.to.clone(), subject: parsed.subject().unwrap_or_default().to_owned(), text })
 }
 
+/// The flags with which a node sends through this server.
+pub fn mail_flags(server: &SmtpServer) -> [String; 6] {
+    let url = server.url();
+    ["--smtp-url", &url, "--mail-from", "chat@everdesk.example", "--mail-replies-to", "reply@everdesk.example"]
+        .map(str::to_owned)
+}
+
 impl MailSite {
     async fn start() -> anyhow::Result<MailSite> {
         MailSite::with_nodes(3).await
@@ -84,10 +92,9 @@ impl MailSite {
 
     async fn with_flags(nodes: usize, flags: &[&str]) -> anyhow::Result<MailSite> {
         let server = SmtpServer::start().await?;
-        let url = server.url();
-        let (from, replies_to) = ("chat@everdesk.example", "reply@everdesk.example");
-        let args = ["--smtp-url", url.as_str(), "--mail-from", from, "--mail-replies-to", replies_to];
-        let cluster = Cluster::start_with(nodes, &[&args, flags].concat()).await?;
+        let mail_flags = mail_flags(&server);
+        let args: Vec<&str> = mail_flags.iter().map(String::as_str).chain(flags.iter().copied()).collect();
+        let cluster = Cluster::start_with(nodes, &args).await?;
         let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
         add_account(&cluster, SITE, "ann", "agent").await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;

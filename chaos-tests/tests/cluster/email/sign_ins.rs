@@ -11,7 +11,12 @@ use harness::http::Connection;
 const REPLY: &str = "your order has left";
 
 /// Signs the visitor with this token in, and returns their verified session and its open page.
-async fn sign_in(mail: &MailSite, token: &str, user: &str, email: Option<&str>) -> anyhow::Result<(SessionId, Person)> {
+pub(super) async fn sign_in(
+    mail: &MailSite,
+    token: &str,
+    user: &str,
+    email: Option<&str>,
+) -> anyhow::Result<(SessionId, Person)> {
     let mut claims = json!({ "sub": user, "jti": user });
     if let Some(email) = email {
         claims["email"] = email.into();
@@ -24,7 +29,7 @@ async fn sign_in(mail: &MailSite, token: &str, user: &str, email: Option<&str>) 
     Ok((text("session")?.parse()?, page))
 }
 
-fn link_in<'a>(text: &'a str, route: &str) -> anyhow::Result<&'a str> {
+pub(super) fn link_in<'a>(text: &'a str, route: &str) -> anyhow::Result<&'a str> {
     let at = text.find(route).with_context(|| format!("no link to {route} in {text}"))?;
     text[at..].split_whitespace().next().context("no URL")
 }
@@ -37,7 +42,7 @@ async fn answer_by_email(mail: &MailSite, from: &str, text: &str) -> anyhow::Res
     deliver(mail, &format!("Bearer {key}"), &answer).await
 }
 
-async fn merge(mail: &MailSite, session: SessionId, into: SessionId) -> anyhow::Result<()> {
+pub(super) async fn merge(mail: &MailSite, session: SessionId, into: SessionId) -> anyhow::Result<()> {
     let body = json!({ "into": into.to_string() });
     mail.call_ok("POST", &format!("/v1/customers/{session}/merge"), Some(body)).await.map(drop)
 }

@@ -145,8 +145,11 @@ async fn whatsapp(shop: &Shop, key: &str) -> anyhow::Result<()> {
     write(1, "Hello").await?;
     let inbox = shop.wait_for("/v1/inbox?channel=whatsapp", |inbox| inbox["lines"][0].is_object()).await?;
     let path = conversation_path(&inbox["lines"][0])?;
+    call_ok(&shop.cluster, key, "POST", &format!("{path}/events"), Some(json!({ "text": "Hello again" }))).await?;
     shop.post(&format!("{path}/close"), json!({})).await?;
-    mock.wait("the rating request", |state| state.requests.concat().contains("Happy?")).await?;
+    // The request leaves a minute after an answered conversation closes.
+    let is_asked = async || mock.state().requests.concat().contains("Happy?").then_some(());
+    wait::until("the rating request", 4 * WAIT_TIMEOUT, is_asked).await?;
     shop.wait_for(&path, |view| view["link"]["queued"] == json!([])).await?;
     write(2, "4").await?;
     shop.wait_for(&path, |view| view["rating"]["score"] == 4).await?;

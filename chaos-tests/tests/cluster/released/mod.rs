@@ -2,7 +2,7 @@
 //! Invariant: `chaos-tests/released/vN` holds what the build of version N wrote and returned, and is never edited.
 
 /// Records a release with the release's own build.
-mod record;
+pub mod record;
 
 /// Fills a release with conversations, agents and rules.
 mod fill;
@@ -10,7 +10,13 @@ mod fill;
 mod fill_v4;
 /// Fills a release with the features of format version 5.
 mod fill_v5;
+/// Fills a release with the features of format version 6.
+mod fill_v6;
 
+/// Reads the list of intended breaks.
+mod breaks;
+/// Compares the settings of new resources with those of the last release.
+mod defaults;
 /// Tests that a conversation by email continues.
 mod email;
 /// Tests that stored secrets, modules and keys still work.
@@ -23,6 +29,7 @@ mod surface;
 use crate::requests::{call, json_of};
 use crate::support::{PASSWORD, add_account, admin_call, call_ok, create_key};
 use anyhow::{Context, ensure};
+use breaks::Breaks;
 use everdesk_client::{Config, http};
 use harness::cluster::{Cluster, SITE};
 use harness::person::Person;
@@ -40,10 +47,12 @@ use std::time::Duration;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The file with the master key, in the folder of encrypted data.
 const MASTER_KEY: &str = "master-key";
+/// The folder with the same data as its parent, from a node that was killed before it wrote its state.
+const KILLED: &str = "killed";
 
 /// A `GET` request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Request {
+pub struct Request {
     /// True when it is sent to the operators' listener.
     operators: bool,
     token: String,
@@ -52,16 +61,16 @@ struct Request {
 
 /// A request to the release, and its response.
 #[derive(Debug, Serialize, Deserialize)]
-struct Recorded {
+pub struct Recorded {
     #[serde(flatten)]
-    request: Request,
-    answer: Value,
+    pub request: Request,
+    pub answer: Value,
     /// The response after a restore, if it differs. Backups omit secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    restored: Option<Value>,
+    pub restored: Option<Value>,
     /// The time at which the data behind the response may expire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    until_ms: Option<u64>,
+    pub until_ms: Option<u64>,
 }
 
 impl Request {
@@ -70,7 +79,7 @@ impl Request {
     }
 
     /// Returns one request for each word of `paths`.
-    fn each(token: &str, prefix: &str, paths: &str) -> Vec<Request> {
+    pub fn each(token: &str, prefix: &str, paths: &str) -> Vec<Request> {
         paths.split_whitespace().map(|path| Request::new(token, format!("{prefix}{path}"))).collect()
     }
 
@@ -85,11 +94,11 @@ impl Request {
 }
 
 /// Returns the directory with the files of a release.
-fn released(version: u16) -> PathBuf {
+pub fn released(version: u16) -> PathBuf {
     PathBuf::from(format!("released/v{version}"))
 }
 
-fn read<T: DeserializeOwned>(folder: &Path, name: &str) -> anyhow::Result<T> {
+pub fn read<T: DeserializeOwned>(folder: &Path, name: &str) -> anyhow::Result<T> {
     Ok(serde_json::from_slice(&std::fs::read(folder.join(name))?)?)
 }
 
@@ -118,14 +127,15 @@ const VOLATILE_FIELDS: [&str; 11] = [
     "about",
 ];
 
-/// Collects the values of `before` that are missing or changed in `now`. Additions are ignored.
-fn collect_losses(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
+/// Collects the paths of the values of `before` that are missing or changed in `now`, each with a description.
+/// Additions are ignored.
+fn collect_losses(before: &Value, now: &Value, at: &str, out: &mut Vec<(String, String)>) {
     match (before, now) {
         (Value::Object(before), Value::Object(now)) => {
             for (name, value) in before.iter().filter(|(name, _)| !VOLATILE_FIELDS.contains(&name.as_str())) {
                 match now.get(name) {
                     Some(current) => collect_losses(value, current, &format!("{at}.{name}"), out),
-                    None => out.push(format!("{at}.{name} is missing")),
+                    None => out.push((format!("{at}.{name}"), "is missing".to_owned())),
                 }
             }
         }
@@ -140,7 +150,7 @@ fn collect_losses(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) 
         // An event cursor counts the events of all sites, and a timer of another site may add one.
         (Value::String(before), Value::String(now)) if is_same_or_later_cursor(before, now) => {}
         _ if before == now => {}
-        _ => out.push(format!("{at} was {before} and is {now}")),
+        _ => out.push((at.to_owned(), format!("was {before} and is {now}"))),
     }
 }
 
@@ -152,10 +162,14 @@ fn is_same_or_later_cursor(before: &str, now: &str) -> bool {
     before.len() == now.len() && before.iter().zip(&now).all(|(before, now)| before <= now)
 }
 
-fn differences(before: &Value, now: &Value, path: &str) -> String {
+fn differences(before: &Value, now: &Value, path: &str, breaks: &Breaks) -> String {
     let mut out = Vec::new();
     collect_losses(before, now, path, &mut out);
-    out.join("\n")
+    out.iter()
+        .filter(|(at, _)| !breaks.contains(at))
+        .map(|(at, loss)| format!("{at} {loss}\n"))
+        .collect::<Vec<_>>()
+        .concat()
 }
 
 pub fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
@@ -170,7 +184,7 @@ pub async fn start(version: u16) -> anyhow::Result<Cluster> {
 }
 
 /// Returns a cluster without nodes, with the folder's data in its directory and the flags that this data needs.
-fn unpack_cluster(folder: &Path) -> anyhow::Result<Cluster> {
+pub fn unpack_cluster(folder: &Path) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::empty(&[])?;
     extract(folder, cluster.dir())?;
     for (flag, path) in
@@ -191,7 +205,7 @@ fn extract(folder: &Path, into: &Path) -> anyhow::Result<()> {
 }
 
 /// Starts a node on the unpacked data directory.
-async fn run(mut cluster: Cluster) -> anyhow::Result<Cluster> {
+pub async fn run(mut cluster: Cluster) -> anyhow::Result<Cluster> {
     let number = cluster.add_node(Some(cluster.dir().join("data")))?;
     cluster.run(number).await?;
     Ok(cluster)
@@ -238,7 +252,8 @@ async fn check_complete(mut cluster: Cluster, folder: &Path, answers: &[Recorded
     person.check()
 }
 
-async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> {
+pub async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> {
+    let breaks = Breaks::of("answers.json")?;
     for Recorded { request, answer, until_ms, .. } in answers {
         let is_expired = now_ms()? >= until_ms.unwrap_or(u64::MAX);
         let mut last = String::new();
@@ -246,7 +261,7 @@ async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> 
         let matched = wait::until(&request.path, WAIT_TIMEOUT, async || {
             last = match request.send(cluster).await {
                 Ok(_) if is_expired => String::new(),
-                Ok(now) => differences(answer, &now, &request.path),
+                Ok(now) => differences(answer, &now, &request.path, &breaks),
                 Err(error) => error.to_string(),
             };
             last.is_empty().then_some(())
@@ -395,9 +410,36 @@ async fn fourth_release_encrypted_backup_restores() -> anyhow::Result<()> {
     check_restores(&released(5).join("encrypted")).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
+    check_opens(&released(6)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_killed_node_replays_its_log() -> anyhow::Result<()> {
+    let folder = released(6);
+    let answers: Vec<Recorded> = read(&folder, "answers.json")?;
+    check_complete(run(unpack_cluster(&folder.join(KILLED))?).await?, &folder, &answers).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(6)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_encrypted_data_opens() -> anyhow::Result<()> {
+    check_opens(&released(6).join("encrypted")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_encrypted_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(6).join("encrypted")).await
+}
+
 #[test]
 fn differences_report_lost_values_and_ignore_added_ones() {
-    let found = |before: Value, now: Value| differences(&before, &now, "x").lines().count();
+    let found = |before: Value, now: Value| differences(&before, &now, "x", &Breaks::default()).lines().count();
     let before = serde_json::json!({ "a": 1, "list": [{ "b": 2 }], "url": "/1" });
     assert_eq!(found(before.clone(), serde_json::json!({ "a": 1, "list": [{ "b": 2, "c": 3 }], "new": 4 })), 0);
     assert_eq!(found(before.clone(), serde_json::json!({ "a": 2, "list": [{ "b": 2 }] })), 1);

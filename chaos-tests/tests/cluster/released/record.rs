@@ -4,6 +4,7 @@
 //! Invariant: every server that the node contacts is a mock on loopback.
 
 use super::*;
+use crate::email::mail_flags;
 use crate::https::https_address;
 use crate::https::pebble::Pebble;
 use harness::smtp::SmtpServer;
@@ -25,11 +26,7 @@ pub fn out_directory() -> anyhow::Result<PathBuf> {
 async fn record_release_data() -> anyhow::Result<()> {
     let out = out_directory()?;
     let (pebble, smtp) = (Pebble::start(CERTIFICATE_VALID_S).await?, SmtpServer::start().await?);
-    let flags = format!(
-        "--shards 2 --webhook-allow 127.0.0.1/32 --smtp-url {} \
-         --mail-from chat@everdesk.example --mail-replies-to reply@everdesk.example",
-        smtp.url()
-    );
+    let flags = format!("--shards 2 --webhook-allow 127.0.0.1/32 {}", mail_flags(&smtp).join(" "));
     let cluster = pebble.start_nodes(1, &flags.split(' ').collect::<Vec<_>>()).await?;
     pebble.tls.route_to(vec![https_address(&cluster, 1)?]);
     let has_certificate = async || pebble.server(&cluster, 1).ok()?.certificate().await.ok();
@@ -38,8 +35,13 @@ async fn record_release_data() -> anyhow::Result<()> {
     let mut demo = fill::demo_site(&cluster).await?;
     let store = fill_v4::add_site(cluster, fill_v5::SITE).await?;
     demo.requests.extend(Box::pin(fill_v5::all(&store)).await?);
-    let filled = Box::pin(fill_v4::all(store.cluster)).await?;
+    let outlet = fill_v4::add_site(store.cluster, fill_v6::SITE).await?;
+    demo.requests.extend(Box::pin(fill_v6::all(&outlet)).await?);
+    let mut filled = Box::pin(fill_v4::all(outlet.cluster)).await?;
     demo.requests.extend(filled.requests);
+    filled.cluster.kill(1);
+    pack(&filled.cluster, &out.join(KILLED), &[])?;
+    filled.cluster.run(1).await?;
     back_up(&filled.cluster).await?;
     save(filled.cluster, demo, &out).await?;
     Ok(std::fs::write(out.join("secrets.json"), serde_json::to_vec(&filled.secrets)?)?)
@@ -80,6 +82,7 @@ async fn record_release_encrypted_data() -> anyhow::Result<()> {
 async fn record_release_surface() -> anyhow::Result<()> {
     let out = out_directory()?;
     std::fs::create_dir_all(&out)?;
+    defaults::keep(&out).await?;
     surface::keep(&out).await
 }
 
@@ -90,8 +93,28 @@ pub async fn back_up(cluster: &Cluster) -> anyhow::Result<()> {
 /// Stops the node and packs its files. Then records the release's responses from a copy of them, and from their backup.
 pub async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow::Result<()> {
     cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
+    pack(&cluster, out, &["backups", "archive"])?;
+
+    let (opened, restored) = (run(unpack_cluster(out)?).await?, restore(out).await?);
+    let mut answers = Vec::new();
+    for request in demo.requests {
+        let token = if request.operators { restored.admin_token()? } else { request.token.clone() };
+        let answer = complete_response(&opened, &request).await?;
+        let after_restore = complete_response(&restored, &Request { token, ..request.clone() }).await?;
+        let restored =
+            Some(after_restore).filter(|after| !differences(&answer, after, "", &Breaks::default()).is_empty());
+        let until_ms = request.path.contains("/report").then_some(now_ms()? + REPORTS_COMPARED_MS);
+        answers.push(Recorded { request, answer, restored, until_ms });
+    }
+    write_answers(out, &answers)?;
+    Ok(std::fs::write(out.join("visitor.json"), serde_json::to_vec_pretty(&demo.visitor)?)?)
+}
+
+/// Packs the data directory of the stopped node, and those of `others` that exist beside it.
+pub fn pack(cluster: &Cluster, out: &Path, others: &[&str]) -> anyhow::Result<()> {
     std::fs::create_dir_all(out)?;
-    std::fs::rename(&cluster.node(1).data_dir, cluster.dir().join("data"))?;
+    let data = cluster.dir().join("data");
+    std::fs::rename(&cluster.node(1).data_dir, &data)?;
     // A node recreates the excluded files.
     let packed = Command::new("tar")
         .args(
@@ -101,26 +124,20 @@ pub async fn save(mut cluster: Cluster, demo: fill::Demo, out: &Path) -> anyhow:
         .arg(out.join("data.tar.gz"))
         .arg("-C")
         .arg(cluster.dir())
-        .args(["data", "backups", "archive"].into_iter().filter(|name| cluster.dir().join(name).exists()))
+        .arg("data")
+        .args(others.iter().filter(|name| cluster.dir().join(name).exists()))
         .status()?;
     ensure!(packed.success(), "tar failed");
+    Ok(std::fs::rename(data, &cluster.node(1).data_dir)?)
+}
 
-    let (opened, restored) = (run(unpack_cluster(out)?).await?, restore(out).await?);
-    let mut lines = Vec::new();
-    for request in demo.requests {
-        let token = if request.operators { restored.admin_token()? } else { request.token.clone() };
-        let answer = complete_response(&opened, &request).await?;
-        let after_restore = complete_response(&restored, &Request { token, ..request.clone() }).await?;
-        let restored = Some(after_restore).filter(|after| !differences(&answer, after, "").is_empty());
-        let until_ms = request.path.contains("/report").then_some(now_ms()? + REPORTS_COMPARED_MS);
-        lines.push(serde_json::to_string(&Recorded { request, answer, restored, until_ms })?);
-    }
-    std::fs::write(out.join("answers.json"), format!("[\n{}\n]\n", lines.join(",\n")))?;
-    Ok(std::fs::write(out.join("visitor.json"), serde_json::to_vec_pretty(&demo.visitor)?)?)
+pub fn write_answers(out: &Path, answers: &[Recorded]) -> anyhow::Result<()> {
+    let lines = answers.iter().map(serde_json::to_string).collect::<Result<Vec<_>, _>>()?;
+    Ok(std::fs::write(out.join("answers.json"), format!("[\n{}\n]\n", lines.join(",\n")))?)
 }
 
 /// Waits until the search index and the bots' models are rebuilt, and returns the response.
-async fn complete_response(cluster: &Cluster, request: &Request) -> anyhow::Result<Value> {
+pub async fn complete_response(cluster: &Cluster, request: &Request) -> anyhow::Result<Value> {
     let mut last = String::new();
     let complete = wait::until(&request.path, WAIT_TIMEOUT, async || {
         let answer = request.send(cluster).await;
@@ -130,18 +147,19 @@ async fn complete_response(cluster: &Cluster, request: &Request) -> anyhow::Resu
     });
     let mut answer = complete.await.context(last)?;
     if !request.path.contains("/report") {
-        remove_recent(&mut answer);
+        remove_fields(&mut answer, &|name| RECENT.contains(&name));
     }
     Ok(answer)
 }
 
-fn remove_recent(value: &mut Value) {
+/// Removes the fields with a matching name, at any depth.
+pub fn remove_fields(value: &mut Value, matches: &dyn Fn(&str) -> bool) {
     match value {
         Value::Object(fields) => {
-            fields.retain(|name, _| !RECENT.contains(&name.as_str()));
-            fields.values_mut().for_each(remove_recent);
+            fields.retain(|name, _| !matches(name));
+            fields.values_mut().for_each(|field| remove_fields(field, matches));
         }
-        Value::Array(items) => items.iter_mut().for_each(remove_recent),
+        Value::Array(items) => items.iter_mut().for_each(|item| remove_fields(item, matches)),
         _ => {}
     }
 }

@@ -45,6 +45,11 @@ async fn fourth_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
     check_secrets(&released(5)).await
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fifth_release_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
+    check_secrets(&released(6)).await
+}
+
 async fn check_secrets(folder: &Path) -> anyhow::Result<()> {
     // This certificate authority never responds, so the node can serve only the stored certificate.
     let authority = tokio::net::TcpListener::bind("127.0.0.1:0").await?;

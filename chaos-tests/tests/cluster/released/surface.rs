@@ -1,15 +1,16 @@
 //! Tests that the routes, fields, commands, flags, metrics, variables and socket frames of a release still exist.
-//! Additions are allowed.
+//! Additions are allowed, and so are the removals in `released/breaks.txt`.
 //! Invariant: a request that the release accepted is still accepted, and the fields that it returned are still
 //! returned.
 
+use super::breaks::Breaks;
 use super::*;
 use harness::http;
 use proto::client::{EVENT_KINDS, ErrorCode, reply, request};
 use std::collections::BTreeSet;
 
 /// The format versions of the releases.
-const RELEASES: [u16; 4] = [1, 3, 4, 5];
+const RELEASES: [u16; 5] = [1, 3, 4, 5, 6];
 /// The files of a release, with one name per line. From version 4 on, they omit the names of earlier releases.
 const FILES: [&str; 6] =
     ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt", "variables.txt", "socket.txt"];
@@ -158,7 +159,9 @@ async fn public_names_of_every_release_still_exist() -> anyhow::Result<()> {
     for (file, now) in FILES.iter().zip(current_names(&cluster).await?) {
         let before = recorded(file, RELEASES.into_iter())?;
         ensure!(before.len() > 20, "{file} is nearly empty");
-        removed.extend(before.difference(&now).map(|line| format!("{file}: {line}")));
+        let breaks = Breaks::of(file)?;
+        let unintended = before.difference(&now).filter(|line| !breaks.contains(line));
+        removed.extend(unintended.map(|line| format!("{file}: {line}")));
     }
     ensure!(removed.is_empty(), "released names were removed:\n{}", removed.join("\n"));
     Ok(())
