@@ -86,7 +86,7 @@ fn now_ms() -> anyhow::Result<i64> {
 async fn record_release_customers() -> anyhow::Result<()> {
     let out = record::out_directory()?.join(FOLDER);
     let mut mail = MailSite::with_flags(1, &["--shards", "2"]).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads" });
+    let fields = json!({ "address": MAILBOX });
     let mut sent = Sent { mail_key: add_mailbox(&mail.cluster, &mail.owner, fields).await?, ..Sent::default() };
     let mut sessions = Box::pin(addresses(&mail)).await?;
     sessions.extend(Box::pin(links(&mail, &sent.mail_key)).await?);

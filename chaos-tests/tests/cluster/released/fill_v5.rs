@@ -100,7 +100,7 @@ async fn dialog(shop: &Shop, server: &Mock) -> anyhow::Result<()> {
 async fn email_thread(shop: &Shop, key: &str) -> anyhow::Result<()> {
     let customer = json!({ "email": "mia@home.example", "name": "Mia Park", "attributes": { "plan": "gold" } });
     shop.put("/v1/customers", json!({ "customers": [customer] })).await?;
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "signature": "Regards" });
+    let fields = json!({ "address": MAILBOX, "signature": "Regards" });
     let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
     let path = conversation_path(&json_of(&deliver(&shop.cluster, &bearer, EMAIL).await?)?)?;
     wait_for_text(shop, &path, r#""post""#).await?;

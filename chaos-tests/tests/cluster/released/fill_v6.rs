@@ -28,13 +28,12 @@ pub async fn all(shop: &Shop) -> anyhow::Result<Vec<Request>> {
     Ok(Request::each(&shop.owner.token, "/v1/", &paths))
 }
 
-/// Ticket ownership, a rule with the new conditions, a webhook with details, and a file for WeChat.
+/// A rule with the new conditions, a webhook with details, and a file for WeChat.
 async fn settings(shop: &Shop) -> anyhow::Result<()> {
     let when = json!([{ "fact": "text", "contains_any": ["door", "gate"] }, { "fact": "label", "is_not": ["vip"] }]);
     let rule = json!({ "trigger": "visitor_message", "when": when, "actions": [{ "label": "joinery" }] });
     let webhook = json!({ "url": "https://crm.example/events", "on": false, "kinds": ["opened"], "details": true });
     for (path, body) in [
-        ("/v1/rules", json!({ "ticket_ownership": true })),
         ("/v1/automations/mark", rule),
         ("/v1/webhooks/crm", webhook),
         ("/v1/wechat-files", json!({ "files": [{ "name": "a1B2c3D4e5.txt", "content": "0123456789abcdef" }] })),
@@ -69,11 +68,9 @@ async fn knowledge(shop: &Shop) -> anyhow::Result<()> {
 
 /// Closed tickets with a third party's email, a forward, a changed customer and a merge. Returns their sessions.
 async fn tickets(shop: &Shop) -> anyhow::Result<[String; 3]> {
-    let fields = json!({ "address": MAILBOX, "threading": "threads", "folders": "off", "quoting": "on",
+    let fields = json!({ "address": MAILBOX, "folders": "off", "quoting": "on",
         "acknowledgment": "on", "sender_name": "The outlet" });
     let bearer = add_mailbox(&shop.cluster, &shop.owner.token, fields).await?;
-    let by_sender = json!({ "platform": "email", "fields": { "address": "old@shop.example", "threading": "sender" } });
-    shop.put("/v1/channel-accounts/old", by_sender).await?;
     let receive = async |headers: &str, text: &str| {
         let raw = format!("To: {MAILBOX}\r\nSubject: Door\r\n{headers}\r\n\r\n{text}\r\n");
         session_of(&json_of(&deliver(&shop.cluster, &bearer, &raw).await?)?)
