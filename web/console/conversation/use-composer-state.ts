@@ -243,7 +243,7 @@ export function useComposerState(conversation: Conversation) {
     },
     async runMacro(macro: MacroView) {
       if (!checkRecipients()) return
-      // The node would send the reply with a gap where a value is missing.
+      // The node would refuse a reply with a missing value, so the agent completes it instead.
       const texts = macro.actions.flatMap(action => ('say' in action ? [action.say] : []))
       const reply = fillVariables(texts.join('\n\n'), valuesOf(desk, conversation.state))
       if (findUnfilled(reply)) {

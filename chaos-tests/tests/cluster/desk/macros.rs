@@ -141,6 +141,9 @@ impl Teams {
     async fn check_snooze(&self) -> anyhow::Result<()> {
         self.save_macro("later", json!([{ "label": "waits" }, { "snooze": 3600 }])).await?;
         self.save_macro("back", json!([{ "unlabel": "waits" }, { "note": "here again" }])).await?;
+        self.save_macro("gap", json!([{ "label": "gap" }, { "say": "Your order {{visitor.order}}" }])).await?;
+        let refused = self.run(&self.desk.ann_token, "gap").await?;
+        ensure!(refused.status == 422 && refused.text().contains("visitor.order"), "{}", refused.text());
         self.expect_run(&self.desk.ann_token, "later", 2).await?;
         self.ends_with(&["label", "snoozed"]).await?;
         ensure!(self.labels().await? == json!(["waits"]));

@@ -149,6 +149,13 @@ impl Action {
         }
     }
 
+    /// The variables without a fallback in a reply. If one has no value, the customer would get a text with a gap.
+    fn required_variables(&self) -> impl Iterator<Item = &str> {
+        let text = if let Action::Say(text) = self { text.as_str() } else { "" };
+        let variables = text.split("{{").skip(1).filter_map(|rest| Some(rest.split_once("}}")?.0.trim()));
+        variables.filter(|variable| !variable.contains('|'))
+    }
+
     /// After this action, the conversation no longer belongs to the caller.
     fn is_last(&self) -> bool {
         matches!(self, Action::Snooze(_) | Action::Transfer(_) | Action::Close(_))
@@ -244,6 +251,12 @@ async fn run_actions(
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
     let mut writer = SessionWriter::begin(app, caller, &path.session, request).await?;
     let read = seen.unwrap_or(writer.view.head);
+    for variable in body.actions.iter().flat_map(Action::required_variables) {
+        if canned::fill(app, caller, &writer.view, &format!("{{{{{variable}}}}}")).await?.is_empty() {
+            let advice = "set it, or add a fallback to the macro";
+            return Err(Problem::refused(format!("the variable {variable} has no value: {advice}")));
+        }
+    }
     if body.actions.iter().any(|action| action.is_last() || matches!(action, Action::Say(_))) {
         writer.take_if_queued(None).await?;
     }
@@ -307,6 +320,13 @@ async fn run_action(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_replys_variables_without_a_fallback_are_required() {
+        let text = "{{ visitor.name }} {{visitor.plan|free}} {{visitor.title|}} {{site}} {{open";
+        assert!(Action::Say(text.into()).required_variables().eq(["visitor.name", "site"]));
+        assert_eq!(Action::Note(text.into()).required_variables().count(), 0);
+    }
 
     #[test]
     fn actions_are_parsed_and_validated() {
