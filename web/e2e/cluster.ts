@@ -157,17 +157,17 @@ export class Cluster {
   }
 
   /** Creates an agent, signs them in and returns their token. */
-  async agent(name: string, role = 'agent'): Promise<string> {
+  async agent(name: string, role = 'agent', site = 'demo'): Promise<string> {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
     const targetFlags = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
-    execFileSync(BINARY, ['agent', 'add', '--site', 'demo', '--name', name, '--password-stdin', ...targetFlags], {
+    execFileSync(BINARY, ['agent', 'add', '--site', site, '--name', name, '--password-stdin', ...targetFlags], {
       input: PASSWORD,
     })
     const response = await fetch(`http://127.0.0.1:${node.port}/v1/agents/login`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
-      body: JSON.stringify({ site: 'demo', name, password: PASSWORD }),
+      body: JSON.stringify({ site, name, password: PASSWORD }),
     })
     const { agent, token } = (await response.json()) as { agent: string; token: string }
     if (role !== 'agent') execFileSync(BINARY, ['admin', 'agents', 'set-role', agent, '--role', role, ...targetFlags])
