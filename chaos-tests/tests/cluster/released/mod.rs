@@ -113,7 +113,7 @@ fn no_login_expiry_settings() -> Value {
 
 /// Fields that may differ although nothing is lost: signed URLs, the node's address, transient values, and
 /// explanations.
-const VOLATILE_FIELDS: [&str; 11] = [
+const VOLATILE_FIELDS: [&str; 12] = [
     "cluster_page",
     "url",
     "html_url",
@@ -121,6 +121,7 @@ const VOLATILE_FIELDS: [&str; 11] = [
     "behind",
     "connected",
     "state_since_ms",
+    "retries_since_ms",
     "used_ms",
     "expired",
     "partial",
@@ -165,11 +166,8 @@ fn is_same_or_later_cursor(before: &str, now: &str) -> bool {
 fn differences(before: &Value, now: &Value, path: &str, breaks: &Breaks) -> String {
     let mut out = Vec::new();
     collect_losses(before, now, path, &mut out);
-    out.iter()
-        .filter(|(at, _)| !breaks.contains(at))
-        .map(|(at, loss)| format!("{at} {loss}\n"))
-        .collect::<Vec<_>>()
-        .concat()
+    let losses = out.iter().filter(|(at, _)| !breaks.contains(at)).map(|(at, loss)| format!("{at} {loss}"));
+    losses.filter(|loss| !breaks.contains(loss)).map(|loss| loss + "\n").collect()
 }
 
 pub fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {

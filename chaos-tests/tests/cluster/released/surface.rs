@@ -14,8 +14,8 @@ const RELEASES: [u16; 5] = [1, 3, 4, 5, 6];
 /// The files of a release, with one name per line. From version 4 on, they omit the names of earlier releases.
 const FILES: [&str; 6] =
     ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt", "variables.txt", "socket.txt"];
-/// Releases up to version 5 were recorded to a depth of 6. A schema that has since been given a name adds a level.
-const DEPTH_MAX: usize = 12;
+/// Releases were recorded to a depth of at most 12. Giving a schema a name, or extending it, adds levels.
+const DEPTH_MAX: usize = 16;
 
 /// Returns routes, parameters, fields and successful statuses of an OpenAPI document, one per entry.
 fn routes(document: &Value) -> BTreeSet<String> {
