@@ -24,10 +24,10 @@ export interface components {
             host: string;
             name: string;
         };
-        AlertTargetBody: {
-            format: components["schemas"]["AlertFormat"];
+        AlertTargetChange: {
+            format?: components["schemas"]["AlertFormat"];
             secret?: string;
-            url: string;
+            url?: string;
         };
         AlertTargets: {
             targets: components["schemas"]["AlertTarget"][];
@@ -70,9 +70,14 @@ export interface components {
             location: string;
         };
         BackupSchedule: {
-            every_s: number;
-            keep: number;
+            every_s?: number;
+            keep?: number;
             location: string;
+        };
+        BackupScheduleChange: {
+            every_s?: number;
+            keep?: number;
+            location?: string;
         };
         BackupScheduleView: {
             has_failed: boolean;
@@ -403,7 +408,7 @@ export interface components {
             shard: string;
         };
         LogBody: {
-            filter?: string | null;
+            filter: string | null;
         };
         LogView: {
             filter: string;
@@ -578,6 +583,7 @@ export interface components {
         PromotionView: {
             is_copy: boolean;
             is_restored: boolean;
+            mailbox_replies: components["schemas"]["QueuedReply"][];
             missing_secrets: string[];
             promoted_ms?: number | null;
             queued: components["schemas"]["QueuedDeliveries"];
@@ -596,6 +602,14 @@ export interface components {
             channel_messages: number;
             emails: number;
             events: number;
+        };
+        QueuedReply: {
+            account: string;
+            queued_ms: number;
+            recipients: string[];
+            seq: number;
+            session: string;
+            site: string;
         };
         QueueView: {
             total: number;
@@ -647,19 +661,29 @@ export interface components {
             sticky_s?: number;
             ticket_limits?: components["schemas"]["TicketLimits"] | null;
         };
-        RulesBody: {
+        RulesChange: {
             hours?: components["schemas"]["HoursView"] | null;
-            requeue_s?: number | null;
-            routes?: components["schemas"]["RouteView"][] | null;
-            sticky_s?: number | null;
+            requeue_s?: number;
+            routes?: components["schemas"]["RulesChange_routes"];
+            sticky_s?: number;
             ticket_limits?: components["schemas"]["TicketLimits"] | null;
         };
+        RulesChange_routes: components["schemas"]["RouteView"][];
         Seat: {
             capacity: number;
             channels?: components["schemas"]["ChannelLimit"][];
             skills?: string[];
             teams?: string[];
         };
+        SeatChange: {
+            capacity?: number;
+            channels?: components["schemas"]["SeatChange_channels"];
+            skills?: components["schemas"]["SeatChange_skills"];
+            teams?: components["schemas"]["SeatChange_teams"];
+        };
+        SeatChange_channels: components["schemas"]["ChannelLimit"][];
+        SeatChange_skills: string[];
+        SeatChange_teams: string[];
         SeatState: "offline" | "online" | "busy" | "away";
         SeatView: {
             capacity: number;
@@ -844,6 +868,12 @@ export interface components {
             name: string;
             shares?: boolean;
         };
+        TeamChange: {
+            accept_s?: number;
+            helps?: boolean;
+            name?: string;
+            shares?: boolean;
+        };
         TeamView: {
             accept_s?: number;
             helps?: boolean;
@@ -889,7 +919,6 @@ export interface components {
         Verdict: {
             advice: string[];
             backups_failing?: boolean;
-            upgrade_unfinished?: boolean;
             causes: components["schemas"]["WarningView"][];
             nodes_down: string[];
             nodes_required: string[];
@@ -897,6 +926,7 @@ export interface components {
             shards_without_majority: string[];
             state: components["schemas"]["Health"];
             summary: string;
+            upgrade_unfinished?: boolean;
             warnings: string[];
         };
         WaitingView: {
@@ -1018,11 +1048,18 @@ export interface components {
         Webhook: {
             details?: boolean;
             give_up_s?: number;
-            kinds?: components["schemas"]["Webhook_kinds"];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
             on?: boolean;
             url: string;
         };
-        Webhook_kinds: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+        WebhookChange: {
+            details?: boolean;
+            give_up_s?: number;
+            kinds?: components["schemas"]["WebhookChange_kinds"];
+            on?: boolean;
+            url?: string;
+        };
+        WebhookChange_kinds: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
         Webhooks: {
             webhooks: components["schemas"]["WebhookView"][];
         };
@@ -1047,7 +1084,7 @@ export interface components {
         WebhookView: {
             details?: boolean;
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
             on?: boolean;
             url: string;
         } & {

@@ -36,7 +36,7 @@ export interface components {
             readonly sso_only: boolean;
         };
         readonly AgentEmailBody: {
-            readonly email?: string | null;
+            readonly email: string | null;
         };
         readonly AgentEmails: {
             readonly can_send: boolean;
@@ -70,7 +70,6 @@ export interface components {
             };
             readonly help_center?: boolean;
             readonly hide_agents?: boolean;
-            readonly typing_preview?: boolean;
             readonly hide_branding?: boolean;
             readonly label?: {
                 readonly [key: string]: string;
@@ -86,6 +85,39 @@ export interface components {
             readonly topics?: {
                 readonly [key: string]: readonly string[];
             };
+            readonly typing_preview?: boolean;
+        };
+        readonly AppearanceChange: {
+            readonly color?: string | null;
+            readonly corner?: components["schemas"]["Corner"] | null;
+            readonly fields?: components["schemas"]["AppearanceChange_fields"];
+            readonly greeting?: components["schemas"]["AppearanceChange_greeting"];
+            readonly help_center?: boolean;
+            readonly hide_agents?: boolean;
+            readonly hide_branding?: boolean;
+            readonly label?: components["schemas"]["AppearanceChange_label"];
+            readonly logo?: string | null;
+            readonly name?: string | null;
+            readonly offset_x?: number | null;
+            readonly offset_y?: number | null;
+            readonly origins?: components["schemas"]["AppearanceChange_origins"];
+            readonly privacy_url?: string | null;
+            readonly suggestions?: boolean;
+            readonly teams?: components["schemas"]["AppearanceChange_teams"];
+            readonly topics?: components["schemas"]["AppearanceChange_topics"];
+            readonly typing_preview?: boolean;
+        };
+        readonly AppearanceChange_fields: readonly components["schemas"]["AppearanceField"][];
+        readonly AppearanceChange_greeting: {
+            readonly [key: string]: string;
+        };
+        readonly AppearanceChange_label: {
+            readonly [key: string]: string;
+        };
+        readonly AppearanceChange_origins: readonly string[];
+        readonly AppearanceChange_teams: readonly string[];
+        readonly AppearanceChange_topics: {
+            readonly [key: string]: readonly string[];
         };
         readonly AppearanceField: {
             readonly label?: {
@@ -131,11 +163,16 @@ export interface components {
         };
         readonly AssistTask: "draft" | "rewrite" | "summary" | "translate";
         readonly AttributeBody: {
-            readonly options?: components["schemas"]["AttributeBody_options"];
+            readonly options?: readonly string[];
             readonly title?: string;
             readonly type: components["schemas"]["Kind"];
         };
-        readonly AttributeBody_options: readonly string[];
+        readonly AttributeChange: {
+            readonly options?: components["schemas"]["AttributeChange_options"];
+            readonly title?: string;
+            readonly type?: components["schemas"]["Kind"];
+        };
+        readonly AttributeChange_options: readonly string[];
         readonly Attributes: {
             readonly attributes: readonly components["schemas"]["AttributeView"][];
         };
@@ -211,6 +248,17 @@ export interface components {
             readonly when?: components["schemas"]["AutomationSettings_when"];
         };
         readonly AutomationSettings_when: readonly components["schemas"]["AutomationCondition"][];
+        readonly AutomationSettingsChange: {
+            readonly actions?: components["schemas"]["AutomationSettingsChange_actions"];
+            readonly after_s?: number | null;
+            readonly include_existing?: boolean;
+            readonly on?: boolean;
+            readonly order?: number;
+            readonly trigger?: components["schemas"]["AutomationTrigger"];
+            readonly when?: components["schemas"]["AutomationSettingsChange_when"];
+        };
+        readonly AutomationSettingsChange_actions: readonly components["schemas"]["AutomationAction"][];
+        readonly AutomationSettingsChange_when: readonly components["schemas"]["AutomationCondition"][];
         readonly AutomationTarget: {
             readonly agent?: string | null;
             readonly team?: string | null;
@@ -248,19 +296,19 @@ export interface components {
         readonly BlocklistView: {
             readonly blocked: readonly components["schemas"]["BlockedView"][];
         };
-        readonly BotActionBody: {
+        readonly BotActionChange: {
             readonly body?: string;
             readonly method?: components["schemas"]["BotActionMethod"];
             readonly not_found?: string;
-            readonly results?: components["schemas"]["BotActionBody_results"];
+            readonly results?: components["schemas"]["BotActionChange_results"];
             readonly url?: string;
         } & {
-            readonly headers?: components["schemas"]["BotActionBody_headers"];
+            readonly headers?: components["schemas"]["BotActionChange_headers"];
         };
-        readonly BotActionBody_headers: {
+        readonly BotActionChange_headers: {
             readonly [key: string]: string;
         };
-        readonly BotActionBody_results: readonly components["schemas"]["BotActionResult"][];
+        readonly BotActionChange_results: readonly components["schemas"]["BotActionResult"][];
         readonly BotActionList: {
             readonly actions: readonly components["schemas"]["BotActionView"][];
         };
@@ -359,26 +407,51 @@ export interface components {
             readonly instructions?: string;
             readonly llm?: string | null;
             readonly llm_decides?: boolean;
-            readonly menu?: components["schemas"]["BotSettings_menu"];
+            readonly menu?: readonly string[];
             readonly on?: boolean;
-            readonly patterns?: components["schemas"]["BotSettings_patterns"];
-            readonly phrases?: components["schemas"]["BotSettings_phrases"];
-            readonly plugins?: components["schemas"]["BotSettings_plugins"];
+            readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly phrases?: readonly components["schemas"]["BotPhrase"][];
+            readonly plugins?: readonly string[];
             readonly priority?: number;
             readonly source_links?: boolean;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
-            readonly texts?: components["schemas"]["BotSettings_texts"];
+            readonly texts?: readonly components["schemas"]["BotText"][];
             readonly threshold?: number;
             readonly webhook?: boolean;
-            readonly when?: components["schemas"]["BotSettings_when"];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
         };
-        readonly BotSettings_menu: readonly string[];
-        readonly BotSettings_patterns: readonly components["schemas"]["EntityPattern"][];
-        readonly BotSettings_phrases: readonly components["schemas"]["BotPhrase"][];
-        readonly BotSettings_plugins: readonly string[];
-        readonly BotSettings_texts: readonly components["schemas"]["BotText"][];
-        readonly BotSettings_when: readonly components["schemas"]["ConditionView"][];
+        readonly BotSettingsChange: {
+            readonly allow_unsourced?: boolean;
+            readonly answer_s?: number;
+            readonly cooldown_s?: number | null;
+            readonly display_name?: string;
+            readonly feedback?: boolean;
+            readonly hours?: components["schemas"]["BotHours"];
+            readonly idle_s?: number;
+            readonly instructions?: string;
+            readonly llm?: string | null;
+            readonly llm_decides?: boolean;
+            readonly menu?: components["schemas"]["BotSettingsChange_menu"];
+            readonly on?: boolean;
+            readonly patterns?: components["schemas"]["BotSettingsChange_patterns"];
+            readonly phrases?: components["schemas"]["BotSettingsChange_phrases"];
+            readonly plugins?: components["schemas"]["BotSettingsChange_plugins"];
+            readonly priority?: number;
+            readonly source_links?: boolean;
+            readonly steps?: components["schemas"]["BotSteps"];
+            readonly team?: string | null;
+            readonly texts?: components["schemas"]["BotSettingsChange_texts"];
+            readonly threshold?: number;
+            readonly webhook?: boolean;
+            readonly when?: components["schemas"]["BotSettingsChange_when"];
+        };
+        readonly BotSettingsChange_menu: readonly string[];
+        readonly BotSettingsChange_patterns: readonly components["schemas"]["EntityPattern"][];
+        readonly BotSettingsChange_phrases: readonly components["schemas"]["BotPhrase"][];
+        readonly BotSettingsChange_plugins: readonly string[];
+        readonly BotSettingsChange_texts: readonly components["schemas"]["BotText"][];
+        readonly BotSettingsChange_when: readonly components["schemas"]["ConditionView"][];
         readonly BotSteps: {
             readonly entities?: boolean;
             readonly knowledge?: boolean;
@@ -625,10 +698,10 @@ export interface components {
         readonly ConfirmedBody: {
             readonly confirmation: string;
         };
-        readonly ConnectorBody: {
+        readonly ConnectorChange: {
             readonly assist?: boolean;
             readonly daily_tokens?: number;
-            readonly extra?: components["schemas"]["ConnectorBody_extra"];
+            readonly extra?: components["schemas"]["ConnectorChange_extra"];
             readonly format?: components["schemas"]["LlmFormat"];
             readonly mask?: boolean;
             readonly model?: string;
@@ -637,7 +710,7 @@ export interface components {
         } & {
             readonly key?: string;
         };
-        readonly ConnectorBody_extra: {
+        readonly ConnectorChange_extra: {
             readonly [key: string]: unknown;
         };
         readonly ConnectorList: {
@@ -1046,6 +1119,7 @@ export interface components {
             readonly sessions: readonly string[];
         };
         readonly Estimate: {
+            readonly approximate: boolean;
             readonly count: number;
             readonly difference?: components["schemas"]["Difference"] | null;
             readonly high: number;
@@ -1107,11 +1181,17 @@ export interface components {
         readonly ExperimentSettings: {
             readonly goal?: string | null;
             readonly on?: boolean;
-            readonly variants?: components["schemas"]["ExperimentSettings_variants"];
-            readonly when?: components["schemas"]["ExperimentSettings_when"];
+            readonly variants?: readonly components["schemas"]["ExperimentVariant"][];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
         };
-        readonly ExperimentSettings_variants: readonly components["schemas"]["ExperimentVariant"][];
-        readonly ExperimentSettings_when: readonly components["schemas"]["ConditionView"][];
+        readonly ExperimentSettingsChange: {
+            readonly goal?: string | null;
+            readonly on?: boolean;
+            readonly variants?: components["schemas"]["ExperimentSettingsChange_variants"];
+            readonly when?: components["schemas"]["ExperimentSettingsChange_when"];
+        };
+        readonly ExperimentSettingsChange_variants: readonly components["schemas"]["ExperimentVariant"][];
+        readonly ExperimentSettingsChange_when: readonly components["schemas"]["ConditionView"][];
         readonly ExperimentVariant: {
             readonly bot?: string | null;
             readonly greeting?: {
@@ -1133,11 +1213,11 @@ export interface components {
             readonly started_ms: number;
         };
         readonly Export: {
-            readonly earlier: readonly components["schemas"]["Conversation"][];
-            readonly emails?: readonly components["schemas"]["EmailHeadersView"][];
-            readonly events: readonly components["schemas"]["SessionEvent"][];
+            readonly earlier: readonly components["schemas"]["PersonalSession"][];
+            readonly emails?: readonly components["schemas"]["PersonalEmail"][];
+            readonly events: readonly components["schemas"]["PersonalEvent"][];
             readonly next?: string | null;
-            readonly session: components["schemas"]["Conversation"];
+            readonly session: components["schemas"]["PersonalSession"];
         };
         readonly ExportedCustomer: {
             readonly details: components["schemas"]["Customer"];
@@ -1342,24 +1422,38 @@ export interface components {
         };
         readonly Kind: "text" | "number" | "boolean" | "date" | "choice";
         readonly KnowledgeEntry: {
-            readonly actions?: components["schemas"]["KnowledgeEntry_actions"];
+            readonly actions?: readonly components["schemas"]["EntryAction"][];
             readonly agents_only?: boolean;
             readonly answer: string;
-            readonly ask?: components["schemas"]["KnowledgeEntry_ask"];
-            readonly bots?: components["schemas"]["KnowledgeEntry_bots"];
-            readonly buttons?: components["schemas"]["KnowledgeEntry_buttons"];
+            readonly ask?: readonly components["schemas"]["EntryPrompt"][];
+            readonly bots?: readonly string[];
+            readonly buttons?: readonly components["schemas"]["EntryButton"][];
             readonly call?: string;
             readonly category?: string;
             readonly on?: boolean;
             readonly public?: boolean;
-            readonly questions?: components["schemas"]["KnowledgeEntry_questions"];
+            readonly questions?: readonly string[];
             readonly source?: components["schemas"]["EntrySource"] | null;
         };
-        readonly KnowledgeEntry_actions: readonly components["schemas"]["EntryAction"][];
-        readonly KnowledgeEntry_ask: readonly components["schemas"]["EntryPrompt"][];
-        readonly KnowledgeEntry_bots: readonly string[];
-        readonly KnowledgeEntry_buttons: readonly components["schemas"]["EntryButton"][];
-        readonly KnowledgeEntry_questions: readonly string[];
+        readonly KnowledgeEntryChange: {
+            readonly actions?: components["schemas"]["KnowledgeEntryChange_actions"];
+            readonly agents_only?: boolean;
+            readonly answer?: string;
+            readonly ask?: components["schemas"]["KnowledgeEntryChange_ask"];
+            readonly bots?: components["schemas"]["KnowledgeEntryChange_bots"];
+            readonly buttons?: components["schemas"]["KnowledgeEntryChange_buttons"];
+            readonly call?: string;
+            readonly category?: string;
+            readonly on?: boolean;
+            readonly public?: boolean;
+            readonly questions?: components["schemas"]["KnowledgeEntryChange_questions"];
+            readonly source?: components["schemas"]["EntrySource"] | null;
+        };
+        readonly KnowledgeEntryChange_actions: readonly components["schemas"]["EntryAction"][];
+        readonly KnowledgeEntryChange_ask: readonly components["schemas"]["EntryPrompt"][];
+        readonly KnowledgeEntryChange_bots: readonly string[];
+        readonly KnowledgeEntryChange_buttons: readonly components["schemas"]["EntryButton"][];
+        readonly KnowledgeEntryChange_questions: readonly string[];
         readonly LabelBody: {
             readonly label: string;
             readonly on?: boolean;
@@ -1713,7 +1807,7 @@ export interface components {
         readonly OutageCause: "password" | "sign_in" | "unreachable" | "limit" | "refused" | "cluster_server";
         readonly OwnEmailBody: {
             readonly confirmation?: string | null;
-            readonly email?: string | null;
+            readonly email: string | null;
             readonly password: string;
         };
         readonly OwnTranscriptBody: {
@@ -1759,23 +1853,32 @@ export interface components {
             readonly new: string;
             readonly old: string;
         };
-        readonly PluginBody: {
-            readonly config?: components["schemas"]["PluginBody_config"];
-            readonly events?: components["schemas"]["PluginBody_events"];
+        readonly PersonalEmail: components["schemas"]["EmailHeadersView"] & {
+            readonly private?: components["schemas"]["PrivateMark"];
+        };
+        readonly PersonalEvent: components["schemas"]["SessionEvent"] & {
+            readonly private?: components["schemas"]["PrivateMark"];
+        };
+        readonly PersonalSession: components["schemas"]["Conversation"] & {
+            readonly private?: components["schemas"]["PrivateMark"];
+        };
+        readonly PluginChange: {
+            readonly config?: components["schemas"]["PluginChange_config"];
+            readonly events?: components["schemas"]["PluginChange_events"];
             readonly filter?: boolean;
             readonly give_up_s?: number;
-            readonly hosts?: components["schemas"]["PluginBody_hosts"];
+            readonly hosts?: components["schemas"]["PluginChange_hosts"];
             readonly on?: boolean;
             readonly on_filter_error?: components["schemas"]["OnFilterError"];
         } & {
-            readonly secrets?: components["schemas"]["PluginBody_secrets"];
+            readonly secrets?: components["schemas"]["PluginChange_secrets"];
         };
-        readonly PluginBody_config: {
+        readonly PluginChange_config: {
             readonly [key: string]: string;
         };
-        readonly PluginBody_events: readonly string[];
-        readonly PluginBody_hosts: readonly string[];
-        readonly PluginBody_secrets: {
+        readonly PluginChange_events: readonly string[];
+        readonly PluginChange_hosts: readonly string[];
+        readonly PluginChange_secrets: {
             readonly [key: string]: components["schemas"]["PluginSecret"];
         };
         readonly PluginError: {
@@ -1840,6 +1943,7 @@ export interface components {
             readonly load_max?: number | null;
             readonly online: number;
         };
+        readonly PrivateMark: "internal" | "third_party";
         readonly Problem: {
             readonly detail: string;
             readonly retry_after_ms?: number;
@@ -1848,7 +1952,7 @@ export interface components {
             readonly type: string;
         };
         readonly ProfileBody: {
-            readonly name?: string | null;
+            readonly name: string | null;
         };
         readonly ProfileView: {
             readonly agent: string;
@@ -2041,6 +2145,15 @@ export interface components {
             readonly text: string;
             readonly when?: components["schemas"]["When"];
         };
+        readonly RuleChange: {
+            readonly again?: components["schemas"]["Often"];
+            readonly enabled?: boolean;
+            readonly priority?: number;
+            readonly speaks_as?: string | null;
+            readonly team?: string | null;
+            readonly text?: string;
+            readonly when?: components["schemas"]["When"];
+        };
         readonly Rules: {
             readonly hours?: components["schemas"]["HoursView"] | null;
             readonly requeue_s?: number;
@@ -2048,13 +2161,14 @@ export interface components {
             readonly sticky_s?: number;
             readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
         };
-        readonly RulesBody: {
+        readonly RulesChange: {
             readonly hours?: components["schemas"]["HoursView"] | null;
-            readonly requeue_s?: number | null;
-            readonly routes?: readonly components["schemas"]["RouteView"][] | null;
-            readonly sticky_s?: number | null;
+            readonly requeue_s?: number;
+            readonly routes?: components["schemas"]["RulesChange_routes"];
+            readonly sticky_s?: number;
             readonly ticket_limits?: components["schemas"]["TicketLimits"] | null;
         };
+        readonly RulesChange_routes: readonly components["schemas"]["RouteView"][];
         readonly SavedEntry: components["schemas"]["NamedEntry"] & {
             readonly similar: readonly components["schemas"]["SimilarPhrasing"][];
         };
@@ -2251,9 +2365,9 @@ export interface components {
             readonly with_second_factor: readonly string[];
             readonly with_sso: readonly string[];
         };
-        readonly SignInSettingsBody: {
+        readonly SignInSettingsChange: {
             readonly client_secret?: string | null;
-            readonly require_second_factor: boolean;
+            readonly require_second_factor?: boolean;
             readonly sso?: components["schemas"]["SsoSettings"] | null;
             readonly trust_provider_second_factor?: boolean;
         };
@@ -2271,6 +2385,10 @@ export interface components {
         readonly SiteLabel: {
             readonly about?: string;
             readonly color: string;
+        };
+        readonly SiteLabelChange: {
+            readonly about?: string;
+            readonly color?: string;
         };
         readonly SiteState: {
             readonly open: boolean;
@@ -2293,6 +2411,16 @@ export interface components {
             readonly teams?: readonly components["schemas"]["TeamSla"][];
             readonly warning_percent?: number;
         };
+        readonly SlaSettingsChange: {
+            readonly business_hours?: boolean;
+            readonly channels?: components["schemas"]["SlaSettingsChange_channels"];
+            readonly first_response_seconds?: number | null;
+            readonly next_response_seconds?: number | null;
+            readonly teams?: components["schemas"]["SlaSettingsChange_teams"];
+            readonly warning_percent?: number;
+        };
+        readonly SlaSettingsChange_channels: readonly components["schemas"]["ChannelSla"][];
+        readonly SlaSettingsChange_teams: readonly components["schemas"]["TeamSla"][];
         readonly SlaTarget: "first_response" | "next_response";
         readonly SlaTargetView: {
             readonly breached: number;
@@ -2333,13 +2461,23 @@ export interface components {
             readonly discover?: boolean;
             readonly headings?: boolean;
             readonly on?: boolean;
-            readonly prefixes?: components["schemas"]["SourceSettings_prefixes"];
+            readonly prefixes?: readonly string[];
             readonly refresh_h?: number;
             readonly robots?: boolean;
             readonly url?: string;
             readonly visibility?: components["schemas"]["EntryVisibility"];
         };
-        readonly SourceSettings_prefixes: readonly string[];
+        readonly SourceSettingsChange: {
+            readonly discover?: boolean;
+            readonly headings?: boolean;
+            readonly on?: boolean;
+            readonly prefixes?: components["schemas"]["SourceSettingsChange_prefixes"];
+            readonly refresh_h?: number;
+            readonly robots?: boolean;
+            readonly url?: string;
+            readonly visibility?: components["schemas"]["EntryVisibility"];
+        };
+        readonly SourceSettingsChange_prefixes: readonly string[];
         readonly SourceView: {
             readonly discover?: boolean;
             readonly headings?: boolean;
@@ -2513,6 +2651,7 @@ export interface components {
             readonly state: components["schemas"]["SessionState"];
         };
         readonly TimesView: {
+            readonly approximate: boolean;
             readonly count: number;
             readonly max?: number | null;
             readonly mean?: number | null;
@@ -2538,6 +2677,7 @@ export interface components {
         };
         readonly TranscriptStatus: {
             readonly can_email: boolean;
+            readonly email?: string | null;
         };
         readonly TransferBody: {
             readonly agent?: string | null;
@@ -2598,8 +2738,8 @@ export interface components {
             readonly percent: number;
             readonly visitors: number;
         };
-        readonly ViewBody: {
-            readonly filters: components["schemas"]["Filters"];
+        readonly ViewChange: {
+            readonly filters?: components["schemas"]["Filters"];
             readonly mine?: boolean;
         };
         readonly Views: {
@@ -2636,11 +2776,18 @@ export interface components {
         readonly Webhook: {
             readonly details?: boolean;
             readonly give_up_s?: number;
-            readonly kinds?: components["schemas"]["Webhook_kinds"];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
             readonly on?: boolean;
             readonly url: string;
         };
-        readonly Webhook_kinds: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+        readonly WebhookChange: {
+            readonly details?: boolean;
+            readonly give_up_s?: number;
+            readonly kinds?: components["schemas"]["WebhookChange_kinds"];
+            readonly on?: boolean;
+            readonly url?: string;
+        };
+        readonly WebhookChange_kinds: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
         readonly WebhookCustomer: {
             readonly email?: string | null;
             readonly id: string;
@@ -2707,7 +2854,7 @@ export interface components {
         readonly WebhookView: {
             readonly details?: boolean;
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question" | "opened" | "missed")[];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "merged" | "question" | "opened" | "missed")[];
             readonly on?: boolean;
             readonly url: string;
         } & {
@@ -2782,6 +2929,7 @@ export interface components {
             readonly end_to_end?: boolean;
             readonly file_bytes_max: number;
             readonly greeting_experiments: boolean;
+            readonly keeps_facts: boolean;
             readonly open: boolean;
             readonly opens?: number | null;
             readonly reply_minutes?: number | null;
