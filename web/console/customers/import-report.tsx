@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks'
 import { saveFile } from '../../ui/save-file.ts'
 import { sanitizeName, truncate } from '../../ui/text.ts'
 import { writeCsv } from './csv.ts'
-import { hasExtraValues, type ImportFile, type Rejection } from './import-rows.ts'
+import type { ImportFile, Rejection } from './import-rows.ts'
 import { useCustomerWords } from './words.ts'
 
 const PREVIEW_ROWS = 5
@@ -42,7 +42,6 @@ export function ImportPreview({ file: { rows, preview, ignored } }: { file: Impo
         </table>
       </section>
       {names && <p class="hint">{t('import.ignored', { names })}</p>}
-      {rows.some(hasExtraValues) && <p class="hint">{t('import.first_value')}</p>}
     </>
   )
 }

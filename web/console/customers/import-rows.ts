@@ -143,10 +143,6 @@ const singleLine = (text = '') => text.replace(/\s+/g, ' ')
 const encoder = new TextEncoder()
 const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder.encode(text).length > VALUE_BYTES_MAX
 
-/** Whether the row has further email addresses or phone numbers, which are not imported. */
-export const hasExtraValues = ({ cells }: Row) =>
-  LIST_FIELDS.some(field => singleLine(cells[field]).includes(VALUE_SEPARATOR))
-
 function toCustomer(cells: Row['cells'], { headers, attributes }: Layout): NewCustomer | RowError {
   const rowError = (text: CustomerKey, key: string): RowError => ({
     text,
@@ -155,15 +151,18 @@ function toCustomer(cells: Row['cells'], { headers, attributes }: Layout): NewCu
   const customer: NewCustomer = {}
   for (const field of FIELDS) {
     const cell = singleLine(field === 'name' ? fullName(cells) : cells[field])
-    const [first = ''] = LIST_FIELDS.includes(field) ? cell.split(VALUE_SEPARATOR) : [cell]
-    const value = expandExponent(normalizeContact(field, first))
-    if (!value) continue
-    if (isTooLong(value)) return rowError('import.too_long', field)
-    if (ROUNDED.test(value)) return rowError('import.rounded', field)
-    if (field === 'email' && !EMAIL.test(value)) return rowError('import.invalid_email', field)
-    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return rowError('import.invalid_phone', field)
-    // Programs that treat a phone number as a decimal number append ".0".
-    customer[field] = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
+    const texts = LIST_FIELDS.includes(field) ? cell.split(VALUE_SEPARATOR) : [cell]
+    const values = texts.map(text => expandExponent(normalizeContact(field, text))).filter(Boolean)
+    for (const [at, value] of values.entries()) {
+      if (isTooLong(value)) return rowError('import.too_long', field)
+      if (ROUNDED.test(value)) return rowError('import.rounded', field)
+      if (field === 'email' && !EMAIL.test(value)) return rowError('import.invalid_email', field)
+      if (field === 'phone' && value.replace(/\D/g, '').length < 3) return rowError('import.invalid_phone', field)
+      // Programs that treat a phone number as a decimal number append ".0".
+      const stored = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
+      if (at === 0) customer[field] = stored
+      else customer.attributes = { ...customer.attributes, [`${field}_${at + 1}`]: stored }
+    }
   }
   for (const { attribute, format } of attributes) {
     const key = keyOf(attribute)

@@ -10,7 +10,7 @@ import { visitorZhCN } from '../../ui/words/visitor-zh-CN.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { Customer } from './customer.ts'
 import { collectCustomers, customersCsv } from './export.ts'
-import { hasExtraValues, type ImportRow, type NewCustomer, readCustomers } from './import-rows.ts'
+import { type ImportRow, type NewCustomer, readCustomers } from './import-rows.ts'
 import { parseAttribute } from './import-values.ts'
 import { Importer } from './importer.ts'
 import type { CustomerTranslator } from './words.ts'
@@ -66,15 +66,14 @@ describe('reading a file', () => {
     })
   })
 
-  it('takes the first of several values in a cell of Google Contacts, and says so', async () => {
+  it('keeps all values in a cell of Google Contacts', async () => {
     const text = 'E-mail 1 - Value,Phone 1 - Value\na@home.example ::: b@home.example,\n,5550100 ::: 5550101\n,5550102'
     const { rows } = await readCustomers(text, [], key => key)
     expect(rows.map(row => row.customer)).toEqual([
-      { email: 'a@home.example' },
-      { phone: '5550100' },
+      { email: 'a@home.example', attributes: { email_2: 'b@home.example' } },
+      { phone: '5550100', attributes: { phone_2: '5550101' } },
       { phone: '5550102' },
     ])
-    expect(rows.map(hasExtraValues)).toEqual([true, true, false])
   })
 
   it('rejects each bad row with its cause and keeps the others', async () => {

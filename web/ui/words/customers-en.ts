@@ -100,7 +100,6 @@ export const customersEn = {
   'import.reading': 'Reading the file…',
   'import.preview': 'Preview',
   'import.ignored': "These columns won't be imported: {names}.",
-  'import.first_value': 'Some cells have several email addresses or phone numbers. Only the first will be imported.',
   'import.ready': { one: '1 row is ready to import.', other: '{n} rows are ready to import.' },
   'import.start': { one: 'Import 1 row', other: 'Import {n} rows' },
   'import.progress': 'Processed {n} of {all} rows.',

@@ -94,7 +94,6 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'import.reading': '正在读取文件…',
   'import.preview': '预览',
   'import.ignored': '以下列不会导入：{names}',
-  'import.first_value': '部分单元格包含多个邮箱或电话，只会导入第一个',
   'import.ready': '可导入 {n} 行',
   'import.start': '导入 {n} 行',
   'import.progress': '已处理 {n} / {all} 行',
