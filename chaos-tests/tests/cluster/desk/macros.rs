@@ -209,7 +209,8 @@ impl Teams {
             ensure!(closed.status == 409, "{}", closed.text());
         }
         let ran = self.run(&desk.ann_token, &format!("resolve?seen={seen}")).await?;
-        ensure!(ran.status == 409 && ran.text().contains("action 2 (close)"), "{}", ran.text());
+        ensure!(ran.status == 409 && ran.text().contains("has written"), "{}", ran.text());
+        self.ends_with(&["message"]).await?;
         ensure!(super::refused(desk.ann.client.close_seen(*session, seen).await)? == ErrorCode::Closed);
         ensure!(desk.show(*session).await?["state"] == "open");
         Ok(())

@@ -114,8 +114,8 @@ pub struct SessionMacroPath {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct RunQuery {
-    /// The `seq` of the latest event that you have seen. If the customer has written since, a `close` action leaves the
-    /// conversation open, and the response is 409. Default: the latest event before the macro.
+    /// The `seq` of the latest event that you have seen. If the customer has written since, a macro that closes runs no
+    /// action, and the response is 409. Default: the latest event before the macro.
     #[param(nullable = false)]
     seen: Option<u64>,
 }
@@ -251,6 +251,10 @@ async fn run_actions(
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
     let mut writer = SessionWriter::begin(app, caller, &path.session, request).await?;
     let read = seen.unwrap_or(writer.view.head);
+    // The customer must not get a closing reply that ignores their latest message.
+    if read < writer.view.head && matches!(body.actions.last(), Some(Action::Close(_))) {
+        writer.check_read(read).await?;
+    }
     for variable in body.actions.iter().flat_map(Action::required_variables) {
         if canned::fill(app, caller, &writer.view, &format!("{{{{{variable}}}}}")).await?.is_empty() {
             let advice = "set it, or add a fallback to the macro";

@@ -17,15 +17,16 @@ use node_services::http::idempotency;
 use node_services::http::redaction::conversation_for;
 use node_services::http::route::Route;
 use node_sockets::calls::conversation_actions::{self, Actor, Close, Recipient};
-use node_sockets::calls::meta::read_meta;
+use node_sockets::calls::meta::{read_meta, unexpected};
 use node_sockets::calls::sessions::{
     Conversation, SessionPath, SessionState, SessionView, closed, parse_session_id, read_session, read_site_session,
 };
 use node_sockets::calls::shards::{call_session, done};
+use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
-use proto::log::command::{AgentRole, Command, Party, Target};
+use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::{Page, ShardCall, ShardReply};
 use proto::version::Feature;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
@@ -170,6 +171,23 @@ impl<'a> SessionWriter<'a> {
 
     fn is_own(&self) -> bool {
         self.view.agent.map(Party::Agent) == Some(self.caller.party())
+    }
+
+    /// Checks before any write whether a close would be refused. The close itself checks again.
+    /// # Errors
+    /// The customer has written after event `read`, and the conversation was not closed before that.
+    pub async fn check_read(&self, read: u64) -> Result<(), Problem> {
+        let session = self.view.session;
+        let limit = HISTORY_LIMIT_MAX as u32;
+        let call = ShardCall::History { session, page: Page::After(read), limit, site: Some(self.caller.site) };
+        let ShardReply::History { events, .. } = call_session(self.app, session, call).await? else {
+            return Err(unexpected());
+        };
+        let mut open = events.iter().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
+        if open.any(|event| event.body.message_author() == Some(Party::Visitor)) {
+            return Err(Problem::conflict("the customer has written since `seen`: read the message, and try again"));
+        }
+        Ok(())
     }
 
     /// Closes the conversation that was open at event `seen`, never a later one. Succeeds even if none is open.
