@@ -1,7 +1,6 @@
 // The sidebar's counts: conversations by state, team and saved view, and online visitors. They are polled unless the
 // node pushes them.
 
-import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
@@ -77,7 +76,7 @@ export class Counts {
   /** Shows the counts that the node has pushed. Null means that it has none, or that the socket is disconnected. */
   applyPush(site: CountsView | null): void {
     this.#pushedAt = site ? Date.now() : Number.NEGATIVE_INFINITY
-    if (site) this.#show(++this.#requestId, site, site.online_visitors ?? null)
+    if (site) this.#show(++this.#requestId, site)
     this.refreshSoon()
   }
 
@@ -117,19 +116,16 @@ export class Counts {
     if (quiet_ms < DELAY_MS) this.#schedule(POLL_MS_MIN)
     const path = `inbox/counts?summary=true&max_age_ms=${Math.min(MAX_AGE_MS, Math.max(DELAY_MS, quiet_ms))}`
     const site = await this.#api.get<CountsView>(path).catch(() => null)
-    // Nodes before 0.4.0 do not count the visitors here.
-    const online =
-      site?.online_visitors ??
-      (await this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null))
-    this.#show(requestId, site, online)
+    this.#show(requestId, site)
   }
 
-  #show(requestId: number, site: CountsView | null, online: { count: number; partial: boolean } | null) {
+  #show(requestId: number, site: CountsView | null) {
     if (requestId < this.#shownId) return
     this.#shownId = requestId
     const siteAccuracy = !site ? 'stale' : site.partial ? 'partial' : 'exact'
     // Saved views are counted less often, but the start and the end of an outage affect them too.
     if (siteAccuracy !== this.#state.siteAccuracy) this.#savedAt = 0
+    const online = site?.online_visitors
     const onlineVisitors = online ? countOf(online.count, online.partial) : markStale(this.#state.onlineVisitors)
     this.#update({ ...(site && { site }), siteAccuracy, onlineVisitors })
   }

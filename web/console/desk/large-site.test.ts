@@ -116,8 +116,7 @@ test("the agent's own action shows at once, from responses newer than the action
   expect(queries('desk')).toEqual(['?seats=mine'])
 })
 
-test.each([false, true])('the visible list stays live (older node: %s)', async isOlder => {
-  site.ignoresOptions = isOlder
+test('the visible list stays live', async () => {
   await open()
   lists.selectView('waiting')
   await advanceTime(100)

@@ -9,11 +9,10 @@ afterEach(() => {
 })
 
 /** Returns each report as its status and its numbers of hits and customers. */
-async function search({ status = 200, delay_ms = 0, partial = false, isShardDown = false, isOldNode = false }) {
+async function search({ status = 200, delay_ms = 0, partial = false, isShardDown = false }) {
   vi.stubGlobal('fetch', async (url: string) => {
     if (url.includes('/customers')) return Response.json({ customers: [{}], next: null, partial })
     await new Promise(resolve => setTimeout(resolve, delay_ms))
-    if (isOldNode && url.includes('allow_partial')) return Response.json({}, { status: 400 })
     return Response.json({ hits: [{}], partial: isShardDown }, { status })
   })
   const reports: string[] = []
@@ -44,9 +43,6 @@ test('hits from the other shards are shown while one is down', async () => {
   expect(await search({ isShardDown: true })).toEqual(['partial 1 1'])
 })
 
-test('the search is retried without allow_partial on an older node', async () => {
-  expect(await search({ isOldNode: true })).toEqual(['done 1 1'])
-})
 
 test('an invalid query is not reported as an outage', async () => {
   expect(await search({ status: 400 })).toEqual(['done 0 1'])

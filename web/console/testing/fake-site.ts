@@ -76,8 +76,6 @@ export class FakeSite {
   isDown = false
   /** False simulates an older node, which has neither the inbox routes nor the inbox frames. */
   hasInbox = true
-  /** True simulates a node of 0.3.0, which ignores `lists`, `seats` and `summary`. */
-  ignoresOptions = false
   /** The URL of every request. */
   urls: URL[] = []
   /** The sessions of a shard that has no leader. */
@@ -250,7 +248,7 @@ export class FakeSite {
         } else if (ping) sendFrame({ id, pong: { heads: [] } })
         else if (inbox && !this.hasInbox) sendFrame({ id, error: { code: 'unknown_verb', message: '' } })
         else if (inbox) {
-          if (inbox.on) this.#inboxSubscribers.set(events, this.ignoresOptions ? undefined : inbox.lists)
+          if (inbox.on) this.#inboxSubscribers.set(events, inbox.lists)
           else this.#inboxSubscribers.delete(events)
           sendFrame({ id, ok: {} })
         } else sendFrame({ id, ok: {} })
@@ -313,7 +311,7 @@ export class FakeSite {
     const available = [...this.sessions.values()].filter(({ view }) => !this.unavailableSessions.includes(view.session))
     const all = [...this.sessions.values()].map(({ view }) => view)
     const waiting = all.filter(({ state }) => state === 'waiting')
-    const option = (name: string) => (this.ignoresOptions ? null : query.get(name))
+    const option = (name: string) => query.get(name)
     const routes: Record<string, () => unknown> = {
       'agents/login': () => ({ agent: 'a1', token: 'at_1' }),
       me: () => ({ agent: this.people[0] }),
