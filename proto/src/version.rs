@@ -280,6 +280,8 @@ features! {
     PartialFacts = 7,
     /// A site's appearance can turn on the preview of what visitors are typing.
     TypingPreview = 7,
+    /// A visitor's unread edit keeps a conversation open, like an unread message.
+    UnreadEdits = 7,
 }
 
 /// The versions that a build supports, both ends included.

@@ -9,6 +9,7 @@ use crate::state::rows::Rows;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
+use proto::version::Feature;
 
 /// A change of a conversation's state.
 enum Change {
@@ -32,7 +33,7 @@ struct ChangesSince {
 impl Shard {
     /// Closes the conversation that was open after event `seen`. Succeeds without a change if that conversation was
     /// closed since, or if a visitor saw no open conversation. An agent who got the conversation only after `seen` is
-    /// rejected, just as their first attempt was. With `read`, a visitor's message after that event keeps it open.
+    /// rejected, just as their first attempt was. With `read`, a visitor's later message or edit keeps it open.
     pub(crate) fn close_if_unchanged(
         &mut self,
         rows: &dyn Rows,
@@ -54,8 +55,11 @@ impl Shard {
         if none_was_open && !matches!(by, Party::Agent(_)) {
             return Ok(Reply::Closed { seq: None });
         }
+        let counts_edits = self.work.has(Feature::UnreadEdits);
+        let is_unread =
+            |body: &EventBody| body.message_author() == Some(Party::Visitor) || counts_edits && body.is_visitors_edit();
         if let Some(read) = read
-            && self.with_session(rows, id, |one| one.may_have_visitor_message(rows, id, read))?.unwrap_or(Ok(false))?
+            && self.with_session(rows, id, |one| one.may_have_event(rows, id, read, is_unread))?.unwrap_or(Ok(false))?
         {
             return Ok(Reply::Rejected(Rejection::Changed));
         }

@@ -171,6 +171,17 @@ impl Session {
         id: SessionId,
         seen: u64,
     ) -> Result<bool, ApplyError> {
+        self.may_have_event(rows, id, seen, |body| body.message_author() == Some(Party::Visitor))
+    }
+
+    /// Whether a matching event follows event `seen`. Also true if that event is too old to check.
+    pub(super) fn may_have_event(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seen: u64,
+        matches: impl Fn(&EventBody) -> bool,
+    ) -> Result<bool, ApplyError> {
         let head = self.log.head();
         if seen >= head {
             return Ok(false);
@@ -179,7 +190,7 @@ impl Session {
             return Ok(true);
         }
         let page = history::read(rows, id, &self.log, HistoryRange::After(seen), usize::MAX, usize::MAX)?;
-        Ok(page.events.iter().any(|event| event.body.message_author() == Some(Party::Visitor)))
+        Ok(page.events.iter().any(|event| matches(&event.body)))
     }
 
     /// Sets or removes a mark, with an event.

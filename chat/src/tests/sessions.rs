@@ -8,6 +8,7 @@ use crate::{ApplyError, Effect, Rejection, Reply, Shard};
 use proto::codec::encode;
 use proto::ids::{AgentId, ShardId, SiteId, VisitorId};
 use proto::log::command::{Command, Event, EventBody, Mail, Party, Target};
+use proto::model::action::Act;
 use std::sync::Arc;
 
 fn cursor(party: Party, received: u64, read: u64) -> Command {
@@ -403,4 +404,31 @@ fn close_is_refused_until_the_visitors_newest_message_is_read() {
     assert!(matches!(world.reply(close(seen)), Reply::Closed { seq: Some(_) }));
     world.apply(say(1, Party::Visitor, 3, "and another"));
     assert_eq!(world.reply(close(seen)), Reply::Closed { seq: None }, "a retry succeeds");
+}
+
+#[test]
+fn close_is_refused_over_an_unread_edit_from_version_7() {
+    for version in [6, 7] {
+        let mut world = with_conversation();
+        world.apply(Command::SetShardVersion { version });
+        let Reply::Sent { seq, .. } = world.reply(say(1, Party::Visitor, 2, "ship to A")) else { panic!("not sent") };
+        let edit = Command::Act {
+            session: session(1),
+            site: None,
+            from: Party::Visitor,
+            device: "phone".into(),
+            n: 0,
+            cid: "edit".into(),
+            act: Act::Edit { seq, text: "ship to B".into() },
+        };
+        assert!(matches!(world.reply(edit), Reply::Sent { .. }));
+        let close = Command::CloseIfRead {
+            session: session(1),
+            by: Party::System,
+            seen: seq,
+            read: seq,
+            reason: String::new(),
+        };
+        assert_eq!(world.reply(close) == Reply::Rejected(Rejection::Changed), version == 7);
+    }
 }

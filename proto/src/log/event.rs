@@ -121,6 +121,10 @@ impl EventBody {
         }
     }
 
+    pub fn is_visitors_edit(&self) -> bool {
+        matches!(self.act(), Some((Party::Visitor, Act::Edit { .. })))
+    }
+
     /// The author, text and mentions, if this is a note. An encrypted one has a placeholder as its text.
     pub fn note(&self) -> Option<(Party, &str, &[AgentId])> {
         match (self, self.act()) {

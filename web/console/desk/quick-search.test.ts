@@ -43,7 +43,6 @@ test('hits from the other shards are shown while one is down', async () => {
   expect(await search({ isShardDown: true })).toEqual(['partial 1 1'])
 })
 
-
 test('an invalid query is not reported as an outage', async () => {
   expect(await search({ status: 400 })).toEqual(['done 0 1'])
 })

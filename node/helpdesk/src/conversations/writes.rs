@@ -184,7 +184,7 @@ impl<'a> SessionWriter<'a> {
             return Err(unexpected());
         };
         let mut open = events.iter().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
-        if open.any(|event| event.body.message_author() == Some(Party::Visitor)) {
+        if open.any(|event| event.body.message_author() == Some(Party::Visitor) || event.body.is_visitors_edit()) {
             return Err(Problem::conflict("the customer has written since `seen`: read the message, and try again"));
         }
         Ok(())
