@@ -286,7 +286,7 @@ test("an LLM's key is kept until it is removed, and a bot can select the LLM", a
   await click('Connect an LLM')
   await dialog().getByLabel('Name').fill('main')
   await dialog().getByLabel('Endpoint URL').fill('https://llm.example/v1')
-  await dialog().getByLabel('Model').fill('small')
+  await dialog().getByLabel('Model', { exact: true }).fill('small')
   await dialog().getByLabel('API key').fill('a-test-key')
   await submit()
   await click('Edit main')

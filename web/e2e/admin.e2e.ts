@@ -102,7 +102,7 @@ test('rules can be reordered, and a concurrent change is not overwritten', async
     await dialog().getByLabel('Operator').selectOption('is')
     await dialog().getByLabel('Value', { exact: true }).fill(language)
     await dialog().getByLabel('Assign to').selectOption('Returns')
-    await button('Save').click()
+    await dialog().getByRole('button', { name: 'Save' }).click()
     await waitForSave()
   }
   const languages = async () =>
@@ -140,7 +140,7 @@ test('the routing test shows which rule and team match', async () => {
 test('business hours can be set', async () => {
   await button('Set business hours').click()
   await dialog().getByLabel('Time zone').fill('Asia/Shanghai')
-  await button('Save').click()
+  await dialog().getByRole('button', { name: 'Save' }).click()
   await page.getByText('Mon to Fri').waitFor()
   await page.getByText('Email replies are off').waitFor()
   await expect.poll(async () => (await get('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })

@@ -33,7 +33,7 @@ beforeAll(async () => {
   // Agents of the first team must accept an offer to get a conversation. The second team has no agents.
   await harness.api('PUT', 'teams/t1', { name: 'Returns', accept_s: 60, shares: true })
   await harness.api('PUT', 'teams/t2', { name: 'Advice' })
-  await harness.api('PUT', 'appearance', { teams: ['t1'] })
+  await harness.api('PUT', 'appearance', { teams: ['t1'], typing_preview: true })
   for (const agent of ['a1', 'a2']) await harness.api('PUT', `seats/${agent}`, { capacity: 4, teams: ['t1'] })
   browser = await launch()
 })
