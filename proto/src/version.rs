@@ -282,6 +282,8 @@ features! {
     TypingPreview = 7,
     /// A visitor's unread edit keeps a conversation open, like an unread message.
     UnreadEdits = 7,
+    /// An email that awaits confirmation becomes due only after the confirmed address is stored.
+    StoredConfirmation = 7,
 }
 
 /// The versions that a build supports, both ends included.

@@ -10,6 +10,7 @@ use crate::limits::{
     EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::merge::EMAIL;
 use crate::state::cache::{MemorySize, Table};
 use crate::state::checkpointed::{Checkpoint, TableRow, checkpointed};
 use crate::state::keys;
@@ -408,6 +409,12 @@ impl Shard {
     ) -> Result<Reply, ApplyError> {
         if !self.is_email_signature(rows, session, address, proof)? {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
+        }
+        // Without a stored address, the mailer would ask for the confirmation again.
+        if self.work.has(Feature::StoredConfirmation)
+            && self.with_session(rows, session, |session| session.stored_detail(EMAIL).is_some())? != Some(true)
+        {
+            return Ok(Reply::Done);
         }
         let awaiting = self.emails.for_session(session).filter(|email| email.reason == AWAITING_CONFIRMATION_TEXT);
         let due_ms = self.work.clock_ms;

@@ -202,9 +202,13 @@ impl Session {
     /// Looks up a detail of the visitor. Attributes, which are verified or set by agents, take precedence over page
     /// facts.
     pub(crate) fn detail(&self, name: &str) -> Option<String> {
-        let attribute = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
         let reported = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
-        attribute.map(|row| &row.value).or_else(reported).filter(|value| !value.is_empty()).cloned()
+        self.stored_detail(name).or_else(reported).filter(|value| !value.is_empty()).cloned()
+    }
+
+    /// A detail that an agent or the site set, or that the visitor confirmed.
+    pub(crate) fn stored_detail(&self, name: &str) -> Option<&String> {
+        self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name).map(|row| &row.value)
     }
 }
 

@@ -365,7 +365,9 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
     let (device, from) = (CONFIRM_DEVICE.into(), Party::System);
     let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
-    for command in [Command::Email { change }, set_email] {
+    // The first command checks the link. Repeated after the address is stored, it releases the waiting email.
+    let confirm = Command::Email { change };
+    for command in [confirm.clone(), set_email, confirm] {
         match call_session(app, session, ShardCall::Propose(command)).await {
             Ok(_) => {}
             Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
