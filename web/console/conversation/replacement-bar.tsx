@@ -1,12 +1,12 @@
 import { undo } from '../../ui/action-icons.ts'
-import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { EntryLinks } from './entry-links.tsx'
+import { usePartWords } from './part-words.ts'
 import type { ReplacementState } from './use-replacement.ts'
 
 /** Lists the sources of an inserted text, and offers to restore what the agent had typed. */
 export function ReplacementBar({ replacement, onUndo }: { replacement: ReplacementState; onUndo: () => void }) {
-  const t = useWords()
+  const t = usePartWords()
   const { current, canUndo } = replacement
   if (!current || (!canUndo && current.sources.length === 0)) return null
   return (

@@ -1,9 +1,9 @@
 import type { SuggestedReply } from '../../api/types.ts'
-import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { toPlainText } from '../../ui/markdown-parser.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { usePartWords } from './part-words.ts'
 import type { SuggestedReplies } from './use-suggested-replies.ts'
 
 interface SuggestedReplyListProps {
@@ -14,7 +14,7 @@ interface SuggestedReplyListProps {
 
 /** Lists suggested replies inside the composer. They appear automatically, and a popup would cover the question. */
 export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyListProps) {
-  const t = useWords()
+  const t = usePartWords()
   return (
     <div class="suggested-replies">
       <p class="suggested-title">

@@ -3,7 +3,6 @@ import { CAPACITY_MAX } from '../../api/people.ts'
 import type { SeatView } from '../../api/types.ts'
 import { clock } from '../../ui/action-icons.ts'
 import { users } from '../../ui/console-icons.ts'
-import type { ConsoleTranslator } from '../../ui/console-words.ts'
 import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { AgentAvatar } from '../agent-avatar.tsx'
@@ -70,7 +69,7 @@ function describeTickets(seat: SeatView, isOwner: boolean, t: ReturnType<typeof 
   return parts.filter(Boolean).join(' · ')
 }
 
-function describeCapacity(seat: SeatView, t: ConsoleTranslator): string {
+function describeCapacity(seat: SeatView, t: ReturnType<typeof useListWords>): string {
   const { capacity } = seat
   const open = seatLoad(seat)
   if (seat.out_of_office) return t('seat.out_of_office')

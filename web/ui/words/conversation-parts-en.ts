@@ -26,4 +26,9 @@ export const conversationPartsEn = {
   'note.delete_confirm': 'Delete this note permanently?',
   'note.empty': 'Enter some text, or delete the note instead.',
   'note.not_editable': 'This note can no longer be changed.',
+  'composer.suggested': 'Suggested replies',
+  'composer.agents_only': 'Agents only',
+  'composer.hide_suggested': 'Hide suggested replies',
+  'composer.sources': 'Based on:',
+  'composer.replaced': 'Your text was replaced.',
 }

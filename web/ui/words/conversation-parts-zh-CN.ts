@@ -27,4 +27,9 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'note.delete_confirm': '永久删除这条备注？',
   'note.empty': '请输入内容，或直接删除备注',
   'note.not_editable': '此备注已无法修改',
+  'composer.suggested': '推荐回复',
+  'composer.agents_only': '仅客服可见',
+  'composer.hide_suggested': '隐藏推荐回复',
+  'composer.sources': '参考条目：',
+  'composer.replaced': '已替换原文',
 }

@@ -8,4 +8,7 @@ export const listsEn = {
   'owner.invited': "Hasn't signed in yet",
   'owner.suspended': 'Suspended',
   'owner.current': 'Owner',
+  'transfer.at_capacity': 'at capacity',
+  'transfer.away': 'away',
+  'transfer.offline': 'offline',
 }

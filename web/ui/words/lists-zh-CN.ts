@@ -10,4 +10,7 @@ export const listsZhCN: Record<keyof typeof listsEn, string> = {
   'owner.invited': '尚未登录过',
   'owner.suspended': '已停用',
   'owner.current': '负责人',
+  'transfer.at_capacity': '已满',
+  'transfer.away': '离开',
+  'transfer.offline': '离线',
 }
