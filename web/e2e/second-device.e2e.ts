@@ -1,7 +1,8 @@
 // A visitor's details survive a page load on a device that does not know them, so the answer is still emailed.
 import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { TestProxy } from './proxy.ts'
 import { SmtpServer, textOf } from './smtp.ts'
@@ -58,6 +59,15 @@ async function expectAnswerByEmail(session: string, address: string): Promise<vo
     until(`${address} gets ${pattern}`, WITHIN_MS, () =>
       smtp.emails.flatMap(({ to, data }) => (to === address && pattern.exec(textOf(data))) || []).at(0),
     )
+  // An agent comes online and takes the conversation.
+  const agent = new TestAgent([site.base], site.token)
+  onTestFinished(() => agent.stop())
+  const { agent: fern } = (await site.api<{ agent: { agent: string } }>('GET', 'me')).agent
+  await expect
+    .poll(() => site.api('POST', `conversations/${session}/transfer`, { agent: fern }).then(() => true), {
+      timeout: WITHIN_MS,
+    })
+    .toBe(true)
   await site.api('POST', `conversations/${session}/events`, { text: 'It ships on Monday' })
   // A typed address is confirmed first.
   const confirmed = await fetch(site.base + (await find(/v1\/confirm\/\S+/)), { method: 'POST' })
