@@ -1,0 +1,1 @@
+var e=e=>typeof e==`object`&&!!e&&!Array.isArray(e);function t(n,r){let i=e(n)?n:{},a=Object.entries(r).filter(([,e])=>e!==void 0);return Object.fromEntries([...Object.keys(i).map(e=>[e,null]),...a.map(([n,r])=>[n,e(r)?t(i[n],r):r])])}export{t};

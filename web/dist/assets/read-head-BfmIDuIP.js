@@ -1,0 +1,1 @@
+async function e(e,t,n){let{events:r}=await e.get(`conversations/${t}/events?limit=30`),i=r.find(({kind:e,from:t,ts:r})=>e===`message`&&t?.kind===`visitor`&&r>n);return{read:i?i.seq-1:r.at(-1)?.seq,hasNewMessage:i!==void 0}}export{e as t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-0bCTfVCF.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-tkO5qz8g.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Yt as e,ar as t,qt as n,ur as r,vr as i,yr as a}from"./console-BJdAN-BX.js";var o=r(()=>t(()=>import(`./template-dialog-DJ-zibiH.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:t}=e().desk,r=n().me.role===`viewer`,[o,s]=i([]);return a(()=>{r||t.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[t,r]),o}export{s as n,o as t};
