@@ -36,7 +36,10 @@ beforeAll(async () => {
   llmUrl = await llm.start()
   await site.start(3, ['--webhook-allow', '127.0.0.1/32'])
   site.proxy.servesDist = true
-  for (const [name, entry] of Object.entries(ENTRIES)) await site.api('PUT', `knowledge/${name}`, entry)
+  // The demo site has entries with some of these names, which only its own bot uses.
+  for (const [name, entry] of Object.entries(ENTRIES)) {
+    await site.api('PUT', `knowledge/${name}`, { ...entry, bots: [], actions: [] })
+  }
   await site.api('PUT', 'bots/tents', BOT)
   await untilBotAnswers('How do I return an item?', ENTRIES.Returns.answer)
   agent = await site.logIn()
