@@ -15,7 +15,6 @@ use proto::client::{Act, Party};
 use std::cell::Cell;
 
 const MAILBOX: &str = "support@shop.example";
-const FOLLOW_UP: &str = "In-Reply-To: <0@example.org>\r\n";
 const CARD: &str = "4111 1111 1111 1111";
 const BOT_QUESTION: &str = "Which cards do you take?";
 /// The start of the bot's answer, with the blocked word.
@@ -164,7 +163,8 @@ impl<'a> Writer<'a> {
             }
             Way::Email => post_email(inbox, &email(id, number, "Hi", &text)).await?,
             Way::Subject => {
-                let response = post_email(inbox, &email(id, number, &text, "hello").replace(FOLLOW_UP, "")).await?;
+                let response =
+                    post_email(inbox, &email(id, number, &text, "hello").replace(&follow_up(id), "")).await?;
                 if json_of(&response).is_ok_and(|stored| stored["seq"].is_u64()) {
                     self.session.set(session_of(&response)?);
                 }
@@ -259,10 +259,14 @@ fn rest_of_text(rule: Rule) -> &'static str {
     }
 }
 
+fn follow_up(user: u32) -> String {
+    format!("In-Reply-To: <{user}.0@example.org>\r\n")
+}
+
 /// Later emails of a user continue the thread of their first one, whose number is 0.
 fn email(user: u32, number: u32, subject: &str, body: &str) -> String {
-    let head = format!("From: u{user}@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <{number}@example.org>");
-    let references = if number == 0 { "" } else { FOLLOW_UP };
+    let head = format!("From: u{user}@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <{user}.{number}@example.org>");
+    let references = if number == 0 { String::new() } else { follow_up(user) };
     format!("{references}{head}\r\nSubject: {subject}\r\n\r\n{body}\r\n")
 }
 
