@@ -12,8 +12,8 @@ use crate::checkers::ownership::Ownership;
 use crate::checkers::timeline::Timeline;
 use crate::checkers::{Limits, form};
 use crate::history::{
-    Actor, Body, ClientId, DeviceId, Event, EventKind, NodeId, OpId, Party, Record, Reply, Request, Seq, SessionId,
-    Socket,
+    Act, Actor, Body, ClientId, DeviceId, Event, EventKind, NodeId, OpId, Party, Record, Reply, Request, Seq,
+    SessionId, Socket,
 };
 
 /// A close's `seen` only counts while it is at most this many events behind the head (docs/PROTOCOL.md, `close`).
@@ -87,6 +87,8 @@ pub struct Session<'a> {
     /// The longest final history, with which everything else is compared. `finals` checks whether the others agree.
     pub events: &'a [Event],
     pub final_line: Line,
+    /// The visitor's edits, which `events` shows as `Other`.
+    visitor_edits: BTreeSet<Seq>,
     /// The seqs in `events` at which each text occurs.
     seqs_of: HashMap<&'a str, Vec<Seq>>,
     pub ownership: Ownership<'a>,
@@ -204,7 +206,8 @@ impl Session<'_> {
         let End::Ok { line, .. } = op.end else { return false };
         // If the client saw no open conversation, the close had no effect before its response.
         // Only a delayed duplicate could have one, if it arrives more than `SEEN_LAG_MAX` events later.
-        self.has_unseen_event(op, line, |kind| matches!(kind, EventKind::Closed { .. })) || self.saw_no_conversation(op)
+        self.has_unseen_event(op, line, |event| matches!(event.kind, EventKind::Closed { .. }))
+            || self.saw_no_conversation(op)
     }
 
     /// Whether a close had no effect regardless of when it arrived, because its client saw no open conversation.
@@ -231,21 +234,21 @@ impl Session<'_> {
 
     /// Whether a close may be refused even though its agent holds the session.
     /// This happens if the agent was assigned the session after the last event that it had seen, or if the visitor has
-    /// written since.
+    /// written or edited a message since.
     pub fn close_may_be_stale(&self, op: &Op<'_>) -> bool {
         let (End::Failed { line, code, .. }, Party::Agent(by)) = (op.end, &op.by) else { return false };
-        self.has_unseen_event(op, line, |kind| match kind {
+        self.has_unseen_event(op, line, |event| match &event.kind {
             EventKind::Assigned { agent } => agent == by,
             EventKind::Message { from: Party::Visitor, .. } => code == "closed",
-            _ => false,
+            _ => code == "closed" && self.visitor_edits.contains(&event.seq),
         })
     }
 
     /// Whether a matching event may have happened between the last event that the closing client saw and the response.
-    fn has_unseen_event(&self, op: &Op<'_>, answer: Line, is_match: impl Fn(&EventKind) -> bool) -> bool {
+    fn has_unseen_event(&self, op: &Op<'_>, answer: Line, is_match: impl Fn(&Event) -> bool) -> bool {
         let Request::Close { seen: Some(seen), .. } = op.what else { return false };
         let mut events = self.events.iter().zip(&self.timeline.earliest);
-        events.any(|(event, earliest)| event.seq.0 > *seen && is_match(&event.kind) && *earliest < answer)
+        events.any(|(event, earliest)| event.seq.0 > *seen && is_match(event) && *earliest < answer)
     }
 }
 
@@ -263,6 +266,7 @@ impl<'a> Session<'a> {
             by_text: HashMap::new(),
             events: &[],
             final_line: Line::NEVER,
+            visitor_edits: BTreeSet::new(),
             seqs_of: HashMap::new(),
             ownership: Ownership::default(),
             timeline: Timeline::default(),
@@ -353,6 +357,15 @@ impl<'a> Index<'a> {
         index.erased = index.activity.erased().collect();
         let erased = &index.erased;
         index.sessions.retain(|id, _| !erased.contains(id));
+        let is_edit =
+            |event: &&Event| matches!(event.kind, EventKind::Act { from: Party::Visitor, act: Act::Edit { .. } });
+        for record in records {
+            if let Body::Final { session, events, .. } = &record.body
+                && let Some(session) = index.sessions.get_mut(session)
+            {
+                session.visitor_edits.extend(events.iter().filter(is_edit).map(|event| event.seq));
+            }
+        }
         index
     }
 
