@@ -3,8 +3,7 @@
 use crate::{Dialog, Message, Question, Response};
 use proto::ids::{BotId, SessionId};
 use proto::log::command::{Command, Event};
-use proto::model::dialog::{DialogRecord, DialogStep};
-use proto::version::Feature;
+use proto::model::dialog::DialogRecord;
 
 /// How many of a conversation's newest events a bot reads.
 pub const EVENTS_MAX: u64 = 100;
@@ -24,13 +23,9 @@ impl Question {
 }
 
 impl Response {
-    /// `version` is the format version of the conversation's shard.
-    pub fn into_command(mut self, session: SessionId, bot: BotId, version: u16) -> Command {
-        if self.dialog.step == DialogStep::Clarification && !Feature::LlmDecides.is_in(version) {
-            self.dialog.step = DialogStep::Plain;
-        }
+    pub fn into_command(self, session: SessionId, bot: BotId) -> Command {
         let answer = Box::new(self.answer);
-        if self.dialog == DialogRecord::default() || !Feature::Dialog.is_in(version) {
+        if self.dialog == DialogRecord::default() {
             Command::BotAnswer { session, bot, answer }
         } else {
             Command::BotTurn { session, bot, answer, dialog: Box::new(self.dialog) }

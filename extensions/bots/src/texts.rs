@@ -98,12 +98,6 @@ impl CustomText {
 }
 
 impl TextName {
-    /// Whether a site can replace this text only from format version 6.
-    pub fn needs_version_6(self) -> bool {
-        use TextName::{NoValue, Pages, Source, Unchanged, Unconfirmed, Waiting};
-        matches!(self, Unchanged | Waiting | NoValue | Unconfirmed | Source | Pages)
-    }
-
     /// The text in English and Chinese.
     fn built_in(self) -> (&'static str, &'static str) {
         match self {

@@ -1,6 +1,6 @@
 //! An entry of the knowledge base, and its limits.
-//! Invariant: a field that is not in `RELEASED_FIELDS` is omitted from the JSON while it has its default value, because
-//! nodes of format version 4 drop an entry with an unknown field.
+//! Invariant: only `questions`, `answer`, `actions`, `bots` and `on` are in the JSON while they have their default
+//! values. An import relies on this to keep the fields that a file omits.
 
 use crate::flow::{Button, Prompt};
 use serde::{Deserialize, Serialize};
@@ -36,8 +36,6 @@ pub const TITLE_BYTES_MAX: usize = 200;
 pub const OTHER_TITLES_MAX: usize = 20;
 /// HTML has this many levels of headings.
 pub const HEADINGS_MAX: usize = 6;
-/// The fields of format version 4.
-const RELEASED_FIELDS: [&str; 5] = ["questions", "answer", "actions", "bots", "on"];
 
 /// An answer, and the questions that it answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -139,14 +137,13 @@ pub struct Origin {
 }
 
 impl Origin {
-    /// Whether it has a field that needs `Feature::Websites`.
+    /// Whether it has titles, headings, or a mark such as `repeated`.
     pub fn has_context(&self) -> bool {
         let has_titles = !(self.title.is_empty() && self.headings.is_empty() && self.other_titles.is_empty());
         has_titles || self.repeated || self.stays_internal
     }
 
-    /// Removes the titles and headings, which need `Feature::Websites`.
-    pub fn remove_context(&mut self) {
+    fn remove_context(&mut self) {
         self.remove_titles();
         self.repeated = false;
     }
@@ -201,11 +198,6 @@ impl Default for Entry {
 }
 
 impl Entry {
-    /// Returns the name of a field in use that needs `Feature::EntryFields`.
-    pub fn new_field(&self) -> Option<String> {
-        self.fields().into_iter().map(|(name, _)| name).find(|name| !RELEASED_FIELDS.contains(&name.as_str()))
-    }
-
     /// The entry as it is stored.
     pub(crate) fn fields(&self) -> Map<String, Value> {
         match serde_json::to_value(self) {
@@ -395,16 +387,9 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_without_new_fields_is_stored_as_in_version_4() {
+    fn optional_fields_are_omitted_while_they_have_their_defaults() {
         let stored = r#"{"questions":[],"answer":"","actions":[],"bots":[],"on":true}"#;
         assert_eq!(serde_json::to_string(&Entry::default()).unwrap(), stored);
-        assert_eq!(Entry::default().new_field(), None);
-    }
-
-    #[test]
-    fn a_source_is_a_new_field() {
-        let stored = Entry { source: Some(Origin::default()), on: false, ..Entry::default() };
-        assert_eq!(stored.new_field().as_deref(), Some("source"));
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub fn demo_entries() -> Vec<(String, Entry)> {
     read_demo(include_str!("../demo.json"))
 }
 
-/// Returns the demo shop's guided flows, which need `Feature::EntryFields`.
+/// Returns the demo shop's guided flows.
 pub fn demo_flows() -> Vec<(String, Entry)> {
     read_demo(include_str!("../demo-flows.json"))
 }

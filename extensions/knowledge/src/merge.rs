@@ -35,8 +35,6 @@ pub struct File<'a> {
     pub name: &'a str,
     /// Whether an entry that another file has under the same name is a different entry.
     pub is_separate: bool,
-    /// Whether entries get an [`Origin`]. See `Feature::EntryFields`.
-    pub has_origin: bool,
     /// See [`crate::Parsed::cleared`]. Only `public` applies, because the other fields may hold edits.
     pub cleared: &'a BTreeMap<String, Vec<String>>,
 }
@@ -84,15 +82,13 @@ pub fn imported_answer_key(origin: &Origin) -> Option<u32> {
 
 /// Gives an entry that replaces `stored` the new fields that it omits. See [`crate::Parsed::cleared`].
 pub fn keep_new_fields(stored: &Entry, entry: &mut Entry, cleared: &[String]) {
-    if stored.new_field().is_some() {
-        let mut fields = entry.fields();
-        let kept = stored.fields().into_iter().filter(|(field, _)| !cleared.contains(field));
-        for (field, value) in kept {
-            fields.entry(field).or_insert(value);
-        }
-        *entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
-        entry.public &= !entry.agents_only;
+    let mut fields = entry.fields();
+    let kept = stored.fields().into_iter().filter(|(field, _)| !cleared.contains(field));
+    for (field, value) in kept {
+        fields.entry(field).or_insert(value);
     }
+    *entry = serde_json::from_value(Value::Object(fields)).expect("the fields come from two entries");
+    entry.public &= !entry.agents_only;
 }
 
 /// The origin of an entry from an uploaded file, by which a later merge recognizes edits.
@@ -120,7 +116,7 @@ pub fn merge_file(stored: &BTreeMap<String, Entry>, file: &File<'_>, entries: En
             .or_else(|| namesake().filter(|it| !(merger.claimed.contains(it) || file.is_separate && is_other(it))));
         merger.claimed.extend(found);
         let is_private = file.cleared.get(&name).is_some_and(|fields| fields.iter().any(|field| field == "public"));
-        merger.add(found, (page, &name), entry, file.has_origin, is_private);
+        merger.add(found, (page, &name), entry, is_private);
     }
     merger.merged
 }
@@ -259,19 +255,12 @@ impl<'a> Merger<'a> {
                 entry.agents_only = true;
                 self.merged.warnings.push(format!("\"{name}\" is for agents only, like {like}"));
             }
-            self.add(found, (page, name), entry, true, false);
+            self.add(found, (page, name), entry, false);
         }
     }
 
     /// Adds an imported entry, or updates the stored one that was `found` for it.
-    fn add(
-        &mut self,
-        found: Option<&str>,
-        (page, name): (&str, &str),
-        imported: Entry,
-        has_origin: bool,
-        is_private: bool,
-    ) {
+    fn add(&mut self, found: Option<&str>, (page, name): (&str, &str), imported: Entry, is_private: bool) {
         let origin = origin(self.source, page, name, &imported);
         let stored = self.stored;
         let old = found.map(|found| &stored[found]);
@@ -283,7 +272,7 @@ impl<'a> Merger<'a> {
         entry.public &= !is_private && !entry.agents_only;
         let is_changed = old.is_some_and(|old| *old != entry);
         // If a file changes an entry of a website, that counts as an edit.
-        if has_origin && entry.source.as_ref().is_none_or(|old| old.name == self.source) {
+        if entry.source.as_ref().is_none_or(|old| old.name == self.source) {
             let stays_internal = entry.source.as_ref().is_some_and(|old| old.stays_internal);
             entry.source = Some(Origin { stays_internal, ..origin });
             entry.fit_source();

@@ -21,7 +21,6 @@ use proto::ids::SiteId;
 use proto::log::command::{Command, Target};
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -68,7 +67,7 @@ pub async fn store(app: &App, site: SiteId, image: &[u8]) -> Result<String, Prob
 /// # Errors
 /// There is no such image, or the desk has no leader.
 pub async fn read(app: &App, site: SiteId, id: &str) -> Result<Bytes, Problem> {
-    if !is_image_id(id) || !app.cluster.has(Feature::ArticleImages) {
+    if !is_image_id(id) {
         return Err(unknown());
     }
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
@@ -132,7 +131,7 @@ pub(super) trait Desks {
 
 impl Desks for Bots {
     fn led(&self) -> Vec<SiteId> {
-        let Some(node) = self.node().filter(|node| node.has(Feature::ArticleImages)) else { return Vec::new() };
+        let Some(node) = self.node() else { return Vec::new() };
         let mut sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
         sites.retain(|site| node.router.led().any(|shard| shard.id == node.router.shard_of(Target::Desk(*site))));
         sites

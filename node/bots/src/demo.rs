@@ -9,7 +9,6 @@ use proto::log::command::{Command, MetaCommand, Target};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use proto::peer::{MetaReply, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,12 +29,10 @@ pub async fn seed(bots: Arc<Bots>) {
 }
 
 async fn try_seed(bots: &Bots) -> Option<()> {
-    let node = bots.node().filter(|node| node.has(Feature::Bots))?;
+    let node = bots.node()?;
     let site = node.with_meta(|state| Some(state.site_by_name(SITE)?.0))??;
     let item = |(name, entry)| (name, serde_json::to_string(&Entry { bots: vec![BOT.to_owned()], ..entry }).ok());
-    let has_flows = node.has(Feature::EntryFields);
-    let flows = knowledge::demo_flows().into_iter().filter(|_| has_flows);
-    let items = knowledge::demo_entries().into_iter().chain(flows).map(item).collect();
+    let items = knowledge::demo_entries().into_iter().chain(knowledge::demo_flows()).map(item).collect();
     let entries = Command::PutResources { site, kind: ItemKind::Knowledge, items };
     (bots.call(Target::Desk(site), ShardCall::Propose(entries)).await == ShardReply::Done).then_some(())?;
     let on_shop_pages =
@@ -44,7 +41,7 @@ async fn try_seed(bots: &Bots) -> Option<()> {
         display_name: "Shop assistant".into(),
         threshold: THRESHOLD,
         when: vec![on_shop_pages],
-        menu: if has_flows { MENU.map(str::to_owned).into() } else { Vec::new() },
+        menu: MENU.map(str::to_owned).into(),
         ..BotSettings::default()
     };
     let settings = serde_json::to_string(&StoredBot { settings, model_file: None }).ok()?;

@@ -12,7 +12,6 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -269,9 +268,6 @@ impl Bots {
     }
 
     fn store_last_error(self: &Arc<Self>, site: SiteId, connector: &str, error: &LlmError) {
-        if self.node().is_none_or(|node| !node.has(Feature::LlmExtra)) {
-            return;
-        }
         let last = LastError { at_ms: cluster::shard::now_ms(), detail: error.to_string() };
         let items = vec![(LastError::name(connector), Some(serde_json::to_string(&last).expect("plain data")))];
         let (bots, store) = (self.clone(), Command::PutResources { site, kind: LastError::KIND, items });

@@ -20,7 +20,6 @@ use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::bot::{BotAnswer, HandoffReason, Step};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -143,7 +142,7 @@ impl Bots {
             *started += held.elapsed();
         }
         let step = record.step.or(record.steps.last().copied()).unwrap_or(Step::Fallback);
-        let command = response.into_command(session, bot.id, shard.peek(|state, _| state.version()));
+        let command = response.into_command(session, bot.id);
         match self.call(Target::Session(session), ShardCall::Propose(command)).await {
             ShardReply::Done => {
                 metrics::histogram!("chat_bot_answer_seconds", "step" => step.name()).record(started.elapsed())
@@ -245,11 +244,6 @@ fn cache_key_text(text: &str) -> String {
 }
 
 impl Run<'_> {
-    /// Until the upgrade is finalized, the dialog has only what a `BotRecord` shows.
-    fn stores_dialog(&self) -> bool {
-        self.conversation.is_none_or(|(shard, _, _)| shard.peek(|state, _| Feature::Dialog.is_in(state.version())))
-    }
-
     /// The messages for an LLM. The first email starts with its subject, which can be a request of its own.
     fn history_up_to(&self, seq: u64) -> Vec<Turn> {
         let earlier = self.history.iter().filter(|(known, _)| *known <= seq);
@@ -287,7 +281,7 @@ impl Run<'_> {
             menu: &settings.menu,
             texts: &settings.texts,
             phrases: &self.bot.phrases,
-            is_closed: is_closed && self.stores_dialog(),
+            is_closed,
             articles_url: self.articles_url.as_deref(),
         };
         pipeline.run(&self.question, self).await

@@ -145,24 +145,9 @@ pub struct EntityPattern {
 /// What the meta group stores for a bot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct StoredBot {
-    #[serde(serialize_with = "without_unused_fields")]
     pub settings: BotSettings,
     /// The hash of an uploaded model file.
     pub model_file: Option<String>,
-}
-
-/// Nodes of earlier releases cannot read a bot that has fields they do not know.
-fn without_unused_fields<S: serde::Serializer>(settings: &BotSettings, serializer: S) -> Result<S::Ok, S::Error> {
-    let mut json = serde_json::to_value(settings).map_err(serde::ser::Error::custom)?;
-    if let Some(fields) = json.as_object_mut() {
-        fields.retain(|name, _| match name.as_str() {
-            "feedback" | "menu" | "texts" | "phrases" => settings.uses_dialog(),
-            "llm_decides" => settings.llm_decides,
-            "source_links" => !settings.source_links,
-            _ => true,
-        });
-    }
-    json.serialize(serializer)
 }
 
 /// A bot whose settings were checked, except for its patterns.
@@ -257,11 +242,6 @@ impl Bot {
 }
 
 impl BotSettings {
-    /// Whether the settings need format version 5.
-    pub fn uses_dialog(&self) -> bool {
-        self.feedback || !(self.menu.is_empty() && self.texts.is_empty() && self.phrases.is_empty())
-    }
-
     fn fault(&self) -> Option<&'static str> {
         Some(match () {
             () if self.display_name.len() > DEVICE_BYTES_MAX || self.display_name.contains(char::is_control) => {
@@ -304,7 +284,6 @@ pub struct LlmSettings {
     pub mask: bool,
     /// Fields that are added to each request, such as `reasoning_effort` or Dify's `inputs`. Null removes a field.
     /// Up to 4 KiB. It is replaced as a whole, and omitted from responses if empty.
-    // Released nodes cannot read settings with this field.
     #[serde(skip_serializing_if = "Map::is_empty")]
     #[schema(value_type = Object)]
     pub extra: Map<String, Value>,
@@ -348,20 +327,12 @@ mod tests {
     }
 
     #[test]
-    fn dialog_settings_are_stored_only_when_used() {
-        assert!(!bot(json!({})).unwrap().json.contains("feedback"));
-        let stored = bot(json!({ "feedback": true })).unwrap().json;
-        assert!(Bot::parse("shop", &stored).unwrap().settings().feedback);
-    }
-
-    #[test]
-    fn llm_decides_and_source_links_are_stored_only_when_changed() {
-        let defaults = bot(json!({ "feedback": true })).unwrap().json;
-        assert!(!defaults.contains("llm_decides") && !defaults.contains("source_links"), "{defaults}");
-        assert!(Bot::parse("shop", &defaults).unwrap().settings().source_links);
-        let stored = bot(json!({ "llm_decides": true, "source_links": false })).unwrap().json;
+    fn stored_bots_keep_their_settings_and_default_the_omitted_ones() {
+        let earlier = Bot::parse("shop", r#"{"settings":{},"model_file":null}"#).unwrap();
+        assert!(earlier.settings().source_links && !earlier.settings().llm_decides);
+        let stored = bot(json!({ "feedback": true, "llm_decides": true, "source_links": false })).unwrap().json;
         let changed = Bot::parse("shop", &stored).unwrap();
-        assert!(changed.settings().llm_decides && !changed.settings().source_links);
+        assert!(changed.settings().feedback && changed.settings().llm_decides && !changed.settings().source_links);
     }
 
     #[test]

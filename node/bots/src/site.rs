@@ -13,7 +13,6 @@ use proto::model::bot::BotDesk;
 use proto::model::connector::ConnectorKind;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -113,9 +112,6 @@ impl Bots {
     /// Returns the current knowledge base, and starts training if it has changed. `None`: the site's desk has no
     /// leader.
     pub async fn refresh(self: &Arc<Self>, site: &Arc<Site>) -> Option<Arc<KnowledgeBase>> {
-        if !self.node()?.has(Feature::Bots) {
-            return Some(Arc::default());
-        }
         let reply = self.call(Target::Desk(site.id), ShardCall::BotDesk { site: site.id }).await;
         let ShardReply::BotDesk(desk) = reply else { return None };
         let revision = desk.revision;

@@ -13,22 +13,10 @@ pub async fn use_link(cluster: &Cluster, link: &Value) -> anyhow::Result<u16> {
     Ok(call_any(cluster, "", "POST", "/v1/agents/password", Some(body)).await?.status)
 }
 
-/// Starts a node from the data of the first release, and finalizes only the version that introduced links.
-async fn cluster_at_version_2() -> anyhow::Result<Cluster> {
-    let mut cluster = Cluster::empty(&[])?;
-    let mut tar = std::process::Command::new("tar");
-    ensure!(tar.args(["-xzf", "released/v1/data.tar.gz", "-C"]).arg(cluster.dir()).status()?.success());
-    let number = cluster.add_node(Some(cluster.dir().join("data")))?;
-    cluster.run(number).await?;
-    cluster.wait_settled().await?;
-    let finalize = async || admin_call(&cluster, "POST", "/admin/v1/upgrade/finalize", &Value::Null).await.ok();
-    let finalized = wait::until("the version is finalized", DEFAULT_TIMEOUT, finalize).await?;
-    ensure!(finalized["version"] == 2, "{finalized}");
-    Ok(cluster)
-}
-
 /// Makes each change after an admin has created a link, and checks that the link sets no password.
-async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
+#[tokio::test]
+async fn link_is_invalidated_when_its_account_or_creator_changes() -> anyhow::Result<()> {
+    let cluster = &Cluster::start(1).await?;
     let (_, owner) = add_account(cluster, SITE, "the-owner", "owner").await?;
     let role = |role: &str| ("PUT", "/role", Some(json!({ "role": role })));
     let suspend = |suspended: bool| ("PUT", "/suspended", Some(json!({ "suspended": suspended })));
@@ -68,18 +56,8 @@ async fn check_links_invalidated(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-async fn link_is_invalidated_when_its_account_or_creator_changes() -> anyhow::Result<()> {
-    check_links_invalidated(&Cluster::start(1).await?).await
-}
-
-#[tokio::test]
-async fn links_are_invalidated_before_an_upgrade_is_finalized() -> anyhow::Result<()> {
-    check_links_invalidated(&cluster_at_version_2().await?).await
-}
-
-#[tokio::test]
 async fn admin_cannot_create_a_link_for_another_admin_or_for_themselves() -> anyhow::Result<()> {
-    let cluster = cluster_at_version_2().await?;
+    let cluster = Cluster::start(1).await?;
     let (adam, adam_token) = add_account(&cluster, SITE, "adam", "admin").await?;
     let (peer, _) = add_account(&cluster, SITE, "peer", "admin").await?;
     for (method, path, body, status) in [

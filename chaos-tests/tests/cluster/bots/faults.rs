@@ -1,8 +1,6 @@
-//! Tests bots across a failover, a restore and an upgrade.
+//! Tests bots across a failover and a restore.
 
 use super::*;
-use crate::support::admin_call;
-use harness::cluster::SITE;
 use harness::replicas::check_same_state;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -62,53 +60,4 @@ async fn restore_hands_off_bot_conversations() -> anyhow::Result<()> {
     let connectors = shop.get("/v1/connectors").await?;
     ensure!(connectors["connectors"][0]["has_key"] == false, "{connectors}");
     shop.ask_first(RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bots_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
-    let shop = Shop::on(crate::released::start(3).await?, SITE).await?;
-    for (path, body) in [("/v1/bots/helper", json!({})), ("/v1/knowledge/Hours", json!({ "answer": HOURS_ANSWER }))] {
-        let refused = shop.request(&shop.owner.token, "PUT", path, body).await?;
-        ensure!(refused.status >= 400 && refused.text().contains("upgrade finalize"), "{path}: {}", refused.text());
-    }
-    for (path, list) in [("/v1/bots", "bots"), ("/v1/knowledge", "entries"), ("/v1/reviews", "groups")] {
-        let response = shop.get(path).await?;
-        ensure!(response[list] == json!([]), "{path}: {response}");
-    }
-    let early = shop.visitor().await?;
-    early.send(HOURS_QUESTION).await?;
-    early.request_person().await?;
-    ensure!(shop.state(&early).await? == "waiting");
-
-    shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
-    wait::until("the new version is in force", DEFAULT_TIMEOUT, async || shop.add_entries().await.ok()).await?;
-    shop.set_bot("helper", json!({})).await?;
-    // A bot never takes a conversation that is already open.
-    early.send(RETURNS_QUESTION).await?;
-    shop.ask_first(HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
-    ensure!(shop.state(&early).await? == "waiting" && bot_messages(&shop.events(&early).await?).is_empty());
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn version_4_conversations_continue_after_the_upgrade() -> anyhow::Result<()> {
-    let cluster = crate::released::start(4).await?;
-    let site = json!({ "name": "upgraded" });
-    let add_site = async || admin_call(&cluster, "POST", "/admin/v1/sites", &site).await.ok();
-    wait::until("the site is created", DEFAULT_TIMEOUT, add_site).await?;
-    let shop = Shop::on(cluster, "upgraded").await?;
-    shop.add_entries().await?;
-    shop.set_bot("helper", json!({})).await?;
-    let (answered, missed) = (shop.visitor().await?, shop.visitor().await?);
-    shop.ask(&answered, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
-    let suggested = shop.ask(&missed, UNKNOWN[0]).await?;
-    suggested.expect_suggestions()?;
-
-    ensure!(crate::released::finalize(&shop.cluster).await?, "the data already had the newest version");
-    let thanked = shop.ask(&answered, "thanks").await?;
-    ensure!(thanked.record["step"].is_null() && thanked.record["handoff"].is_null(), "{thanked:?}");
-    shop.ask(&answered, RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)?;
-    // The last choice of the version 4 message asks for a person.
-    let last = items(&suggested.message["choices"]).len().to_string();
-    shop.ask(&missed, &last).await?.expect_handoff("requested")
 }

@@ -129,6 +129,9 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
 
     shop.put(&format!("{path}/block"), json!({})).await?;
     ensure!(shop.get(&visitor.path("")).await?["blocked_until_ms"].is_u64());
+    shop.delete(&format!("{path}/block")).await?;
+    shop.wait_for(&visitor.path(""), |shown| shown["blocked_until_ms"].is_null()).await?;
+    shop.put(&format!("{path}/block"), json!({})).await?;
     let export = shop.get(&format!("{path}/export")).await?;
     ensure!(count(&export, "earlier") == 3 && export.to_string().contains("secret"), "{export}");
     let own = shop.get(&format!("/v1/visitors/{}/export", text(&dee, "visitor")?)).await?;
@@ -150,21 +153,6 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
         ensure!(!shop.get(path).await?.to_string().contains("dee@"), "{path}");
     }
     ensure!(shop.get("/v1/customers?q=dee@home.example").await?["customers"] == json!([]));
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_customer_is_blocked_and_erased_before_the_upgrade_ends() -> anyhow::Result<()> {
-    let shop = Shop::on(crate::released::start(3).await?, SITE).await?;
-    let visitor = shop.visitor_with(&[("email", "dee@home.example")]).await?;
-    visitor.send("my secret question").await?;
-    let path = format!("/v1/customers/{}", visitor.session);
-    ensure!(shop.put(&format!("{path}/block"), json!({})).await?["blocked_until_ms"].is_u64());
-    shop.delete(&format!("{path}/block")).await?;
-    ensure!(shop.get(&path).await?["blocked_until_ms"].is_null());
-    shop.delete(&path).await?;
-    ensure!(!shop.get(&visitor.path("/events")).await?.to_string().contains("secret"));
-    ensure!(!shop.get(&path).await?.to_string().contains("dee@"));
     Ok(())
 }
 

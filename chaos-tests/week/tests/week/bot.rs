@@ -71,7 +71,7 @@ impl Site {
             articles_url: None,
         };
         let response = ready(pipeline.run(&Question::new(pending, &events, &view.facts), &*FAQ))?;
-        self.shards.apply(response.into_command(session, state.bot, proto::version::Feature::LlmDecides.since()));
+        self.shards.apply(response.into_command(session, state.bot));
         let events = self.shards.events(session);
         let added = events.iter().filter(|event| event.seq > view.head);
         let mut texts = added.filter_map(|event| text_of(event, Party::Bot(state.bot)));

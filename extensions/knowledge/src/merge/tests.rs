@@ -25,7 +25,7 @@ fn store(base: &mut Base, merged: Merged) -> [usize; 4] {
 }
 
 fn upload(base: &mut Base, name: &str, is_separate: bool, entries: Entries) -> [usize; 4] {
-    let merged = merge_file(base, &File { name, is_separate, has_origin: true, cleared: &BTreeMap::new() }, entries);
+    let merged = merge_file(base, &File { name, is_separate, cleared: &BTreeMap::new() }, entries);
     store(base, merged)
 }
 
@@ -57,14 +57,12 @@ fn a_website_cannot_change_an_answer_that_calls_an_action() {
 
 #[test]
 fn an_answer_without_a_record_of_an_import_is_kept() {
-    for has_origin in [false, true] {
-        let mut base: Base = entries(&[("Open?", "Mine")]).into_iter().collect();
-        for answer in ["First", "Second"] {
-            let file = File { name: "faq.csv", is_separate: false, has_origin, cleared: &BTreeMap::new() };
-            let merged = merge_file(&base, &file, entries(&[("Open?", answer)]));
-            assert_eq!(store(&mut base, merged), [0, 0, 0, 1]);
-            assert_eq!((base["Open?"].answer.as_str(), base["Open?"].source.is_some()), ("Mine", has_origin));
-        }
+    let mut base: Base = entries(&[("Open?", "Mine")]).into_iter().collect();
+    for answer in ["First", "Second"] {
+        let file = File { name: "faq.csv", is_separate: false, cleared: &BTreeMap::new() };
+        let merged = merge_file(&base, &file, entries(&[("Open?", answer)]));
+        assert_eq!(store(&mut base, merged), [0, 0, 0, 1]);
+        assert_eq!((base["Open?"].answer.as_str(), base["Open?"].source.is_some()), ("Mine", true));
     }
 }
 
@@ -79,8 +77,8 @@ fn only_an_explicit_false_unpublishes() {
             crate::parse(&crate::ImportOptions::default(), json.as_bytes()).unwrap();
         let mut replaced = imported.entries[0].1.clone();
         keep_new_fields(&old, &mut replaced, cleared.get("A").map_or(&[][..], Vec::as_slice));
-        let file = File { name: "faq.json", is_separate: false, has_origin: false, cleared: &cleared };
-        let merged = merge_file(&base, &file, imported.entries).entries.remove(0).1;
+        let file = File { name: "faq.json", is_separate: false, cleared: &cleared };
+        let merged = Entry { source: None, ..merge_file(&base, &file, imported.entries).entries.remove(0).1 };
         let expected = Entry { public, ..old.clone() };
         assert_eq!((&replaced, &merged), (&expected, &expected));
     }

@@ -11,7 +11,6 @@ use node_helpdesk::names::known_agent;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::credentials::Permit;
-use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
@@ -187,7 +186,7 @@ pub struct NewAgent {
 
 async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<CreatedAgent> {
     let NewAgent { site, name, password } = body.into_inner();
-    create_agent(&app, Queue::Operators, site, name, password).await
+    create_agent(&app, site, name, password).await
 }
 
 async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody>) -> Answer<SuspendBody> {

@@ -31,7 +31,6 @@ use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::email::{EmailChange, EmailLanguage};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -262,10 +261,6 @@ async fn seq_range(app: &App, view: &SessionView, wanted: TranscriptRange) -> Re
         TranscriptRange::Conversation(number) => Some(number),
         TranscriptRange::LastConversation => None,
     };
-    // Nodes of version 1 do not support partial transcripts.
-    if !app.cluster.has(Feature::PartialTranscripts) {
-        return Ok(None);
-    }
     let (events, _) = newest_with_earlier(app, view, Earlier::Continued).await?;
     match conversation(&events, number) {
         Some(part) => Ok(Some(part)),
@@ -356,9 +351,8 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
     check_open(app, view.site)?;
     // The link becomes invalid when it expires, or when the visitor's address changes. After a merge, it only
     // releases the email of the merged session.
-    let is_revoked = view.merged_into.is_some() && !app.cluster.has(Feature::MergedEmails);
     let has_other = address_of(&view).is_some_and(|known| !to.eq_ignore_ascii_case(known.as_ref()));
-    if until.is_some_and(|until| epoch_day(now_ms()) > until) || is_revoked || has_other {
+    if until.is_some_and(|until| epoch_day(now_ms()) > until) || has_other {
         return Err(invalid_link());
     }
     let site = Some(view.site);

@@ -32,7 +32,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::{CustomerChange, Trust};
 use proto::model::identity::IDENTITY_NAMES;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -158,9 +157,7 @@ async fn verified_visitor(
     let VerifiedIdentity { identity, is_email_verified, proof, until_ms, signed_by } = proven;
     let visitor = node_helpdesk::customers::derive_visitor_id(site, "user", identity.user());
     let session = session_of(site, visitor);
-    // Nodes of version 1 cannot read a token that names its key.
-    let names_key = app.cluster.with_meta(|state| Feature::VisitorLogins.is_in(state.version())) == Some(true);
-    let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
+    let proven_by = Some(IdentityKey::new(site, &signed_by));
     let token = secrets::mint_visitor_token(session, proven_by).map_err(|_| internal_error())?;
     let command = Command::Identify { session, site, visitor, token: token.hash(), proof, until_ms };
     let shard = app.cluster.router.shard_of(Target::Session(session));
@@ -173,7 +170,7 @@ async fn verified_visitor(
     }
     let view = read_session(app, session).await.ok();
     let is_stored = view.as_ref().is_some_and(|view| view.identity.as_ref() == Some(&identity));
-    if !is_stored && app.cluster.has(Feature::Identity) {
+    if !is_stored {
         let command = Command::SetIdentity { session, token: token.hash(), identity: Box::new(identity.clone()) };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Done => {}
@@ -214,9 +211,6 @@ async fn find_customer(
     session: SessionId,
     verified_email: Option<String>,
 ) -> Result<(), ErrorInfo<'static>> {
-    if !app.cluster.has(Feature::KnownCustomer) {
-        return Ok(());
-    }
     let host = NodeHost(app.clone());
     let known = host.session_details(site, session).await.ok().flatten();
     if known.is_none_or(|known| (known.trust == Trust::Verified) != verified_email.is_some()) {

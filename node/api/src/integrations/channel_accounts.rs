@@ -5,7 +5,7 @@ use super::channel_setup::{self, ChannelFinding, ChannelMenuItem};
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
-use channels::email::oauth::{self, Provider, REFRESH_TOKEN};
+use channels::email::oauth::{self, REFRESH_TOKEN};
 use channels::{Account, Findings, Settings, platforms};
 use chat::text::is_same;
 use cluster::shard::now_ms;
@@ -33,7 +33,6 @@ use proto::log::command::{AgentRole, Command, MetaCommand};
 use proto::model::channel::ChannelChange;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -268,7 +267,7 @@ async fn set(
     let old = find(&app, site, checked_name(&path.name)?).await;
     let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
     let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
-    account.settings.allows_timed_keys |= old.is_none() && app.cluster.has(Feature::TimedKeys);
+    account.settings.allows_timed_keys |= old.is_none();
     let backlog_since_ms = body.backlog_since_ms;
     update(&mut account, body)?;
     // Whoever has the secret can write as any user, and get their stored details in the texts of bots and rules.
@@ -436,25 +435,15 @@ fn servers(settings: &Settings) -> Vec<String> {
 
 fn validate(app: &App, account: &Account) -> Result<(), Problem> {
     let Settings { base_url, use_proxy, handoff_text, away_text, .. } = &account.settings;
-    channel_setup::validate(app, &account.settings)?;
+    channel_setup::validate(&account.settings)?;
     if let Some(name) = account.missing_field().filter(|_| account.settings.on) {
         return Err(Problem::refused(format!("{name} is required")));
     }
     if [base_url, handoff_text, away_text].iter().any(|text| text.len() > TEXT_BYTES_MAX) {
         return Err(Problem::refused(format!("base_url and the texts must be at most {TEXT_BYTES_MAX} bytes")));
     }
-    if Provider::of(account).is_some() && !app.cluster.has(Feature::MailboxOauth) {
-        return Err(Problem::refused("oauth is available after the upgrade is finalized"));
-    }
-    if account.get("link_users") == "on" && !app.cluster.has(Feature::KnownCustomer) {
-        return Err(Problem::refused("link_users is available after the upgrade is finalized"));
-    }
-    match account.settings.rating_text.len() {
-        1.. if !app.cluster.has(Feature::ChannelRatings) => {
-            return Err(Problem::refused("rating_text is available after the upgrade is finalized"));
-        }
-        0..=TEXT_BYTES_MAX => {}
-        _ => return Err(Problem::refused(format!("rating_text must be at most {TEXT_BYTES_MAX} bytes"))),
+    if account.settings.rating_text.len() > TEXT_BYTES_MAX {
+        return Err(Problem::refused(format!("rating_text must be at most {TEXT_BYTES_MAX} bytes")));
     }
     // The proxy resolves names itself, so this node cannot check where a request would go.
     if *use_proxy && (!app.outbound.has_proxy() || !account.has_built_in_host()) {

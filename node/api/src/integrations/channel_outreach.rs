@@ -29,7 +29,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, Party};
 use proto::model::channel::ChannelChange;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +73,7 @@ pub struct MailboxView {
     /// The name of the channel account.
     name: String,
     address: String,
-    /// Whether each thread gets its own conversation, which needs format version 5.
+    /// Always true: each thread gets its own conversation.
     threads: bool,
     /// Why the mailbox does not work now. Null if that cannot be read at the moment.
     outages: Option<MailboxOutages>,
@@ -106,7 +105,6 @@ pub struct NewEmail {
 }
 
 async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
-    let has_threads = app.cluster.has(Feature::Threads);
     let accounts = email_accounts(&app, site).await;
     let mut statuses = None;
     if !accounts.is_empty() {
@@ -115,7 +113,7 @@ async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
     }
     let view = |one: Arc<LiveAccount>| MailboxView {
         outages: statuses.as_ref().map(|statuses| outages::of(&app, statuses, &one)),
-        threads: has_threads,
+        threads: true,
         name: one.name.clone(),
         address: one.get("address").to_owned(),
     };
@@ -151,8 +149,7 @@ async fn new_email(
         Err(problem) if problem.status == 404 => None,
         view => Some(view?),
     };
-    if body.new_thread.unwrap_or_else(|| app.cluster.has(Feature::Threads)) || body.forward_of.is_some() {
-        app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
+    if body.new_thread.unwrap_or(true) || body.forward_of.is_some() {
         let mut parent = None;
         if let Some(source) = body.forward_of {
             let state = email_state(&app, site, source).await?;
@@ -212,7 +209,7 @@ pub(super) async fn queue_template(
     if let ShardReply::Sent { seq, .. } | ShardReply::Rewritten { seq, .. } =
         call_session(app, session, ShardCall::Propose(message)).await?
         && let Party::Agent(agent) = caller.party()
-        && let Some(link) = view.link.as_ref().filter(|_| app.cluster.has(Feature::Turns))
+        && let Some(link) = &view.link
     {
         let change = Box::new(ChannelChange::SentByAgent { seq, agent });
         let command = Command::Channel { session, site: caller.site, account: link.account.clone(), change };

@@ -14,7 +14,6 @@ use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -108,12 +107,9 @@ async fn publish_menu(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>
     Ok(Json(ChannelTest::new(published.err().map(|failure| failure.to_string()))))
 }
 
-pub(super) fn validate(app: &App, settings: &Settings) -> Result<(), Problem> {
+pub(super) fn validate(settings: &Settings) -> Result<(), Problem> {
     let Settings { platform, display_name, welcome_text, menu: items, .. } = settings;
-    let is_used = !(display_name.is_empty() && welcome_text.is_empty() && items.is_empty());
-    let problem = if is_used && !app.cluster.has(Feature::ChannelSettings) {
-        "display_name, welcome_text and menu are available after the upgrade is finalized".to_owned()
-    } else if display_name.chars().count() > DISPLAY_NAME_CHARS_MAX || display_name.contains(char::is_control) {
+    let problem = if display_name.chars().count() > DISPLAY_NAME_CHARS_MAX || display_name.contains(char::is_control) {
         format!("display_name must be one line of at most {DISPLAY_NAME_CHARS_MAX} characters")
     } else if welcome_text.len() > WELCOME_BYTES_MAX {
         format!("welcome_text must be at most {WELCOME_BYTES_MAX} bytes")

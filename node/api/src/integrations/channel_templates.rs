@@ -21,7 +21,6 @@ use node_sockets::calls::meta::catch_up;
 use node_sockets::calls::sessions::{self, SessionPath, read_site_session};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -193,11 +192,11 @@ async fn approved(app: &Data<App>, account: &LiveAccount, name: &str) -> Result<
     })
 }
 
-/// The accounts that can send templates. There are none until the upgrade is finalized.
+/// The accounts that can send templates.
 async fn senders(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
     catch_up(app).await;
     let mut all = accounts::of_site(app, site);
-    all.retain(|one| one.settings.on && !one.get("waba_id").is_empty() && app.cluster.has(Feature::Templates));
+    all.retain(|one| one.settings.on && !one.get("waba_id").is_empty());
     all
 }
 

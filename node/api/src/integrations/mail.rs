@@ -29,7 +29,6 @@ use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
 use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use url::Url;
@@ -180,7 +179,6 @@ async fn check_mailbox(app: &App, site: SiteId, name: &str) -> Result<String, Pr
     if name.is_empty() {
         return Ok(String::new());
     }
-    app.cluster.require(Feature::AutomaticGate).map_err(Problem::refused)?;
     let account = super::channel_accounts::find(app, site, name).await;
     let account = account.filter(|account| MailServer::smtp(account).is_some());
     let account = account.ok_or_else(|| Problem::refused("mailbox must name an email channel with an smtp_server"))?;

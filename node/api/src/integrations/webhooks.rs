@@ -5,7 +5,6 @@ use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{FromRequest, HttpMessage, HttpRequest, HttpResponse};
 use cluster::meta::{MetaState, WebhookRow};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
@@ -25,7 +24,6 @@ use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
@@ -372,7 +370,7 @@ async fn set(
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
     let subscription = Subscription::new(kinds, details == Some(true));
-    check_subscription(&app, caller.as_deref(), &subscription)?;
+    check_subscription(caller.as_deref(), &subscription)?;
     let rules = WebhookRules { url, kinds: subscription.to_stored(), give_up_s, on };
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
@@ -386,7 +384,7 @@ async fn set(
 }
 
 /// `caller` is `None` for an operator.
-fn check_subscription(app: &App, caller: Option<&Caller>, subscription: &Subscription) -> Result<(), Problem> {
+fn check_subscription(caller: Option<&Caller>, subscription: &Subscription) -> Result<(), Problem> {
     if let Some(unknown) = subscription.kinds.iter().find(|kind| !all_kinds().any(|known| known == *kind)) {
         let known = all_kinds().collect::<Vec<_>>().join(", ");
         return Err(Problem::refused(format!("kinds: unknown kind {unknown:?}: choose from {known}")));
@@ -395,10 +393,6 @@ fn check_subscription(app: &App, caller: Option<&Caller>, subscription: &Subscri
     if subscription.reveals_customers() && caller.is_some_and(|caller| !caller.can_read_conversations()) {
         let detail = "details and the kind missed also require the scope conversations:read";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
-    }
-    let is_new = subscription.reveals_customers() || subscription.names(OPENED_KIND);
-    if is_new && !app.cluster.has(Feature::WebhookDetails) {
-        return Err(Problem::refused(format!("details, opened and missed: {UPGRADE_PENDING_TEXT}")));
     }
     Ok(())
 }

@@ -15,7 +15,6 @@ use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::ops::Bound;
 use utoipa::ToSchema;
@@ -109,30 +108,24 @@ pub struct CreatedAgent {
 /// Adds an agent. If the agent already exists, sets their password.
 /// # Errors
 /// The name or the password is not allowed.
-pub async fn create_agent(
-    app: &App,
-    queue: Queue,
-    site: String,
-    name: String,
-    password: String,
-) -> Answer<CreatedAgent> {
-    let password = passwords::hash_for_site(app, queue, (&site, &name), password).await?;
+pub async fn create_agent(app: &App, site: String, name: String, password: String) -> Answer<CreatedAgent> {
+    let password = passwords::hash_for_site(app, Queue::Operators, (&site, &name), password).await?;
     catch_up(app).await;
     // `Ann` refers to an existing agent `ann`, but the command `AddAgent` matches only exact names.
     let known = read_meta(app, |state| {
         let (id, row) = state.site_by_name(&site)?;
-        Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))
+        Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, _)| agent)))
     })?;
     let notice = match &known {
-        Some((_, Some((agent, _)))) => Some(ChangeNotice::prepare(app, *agent).await),
+        Some((_, Some(agent))) => Some(ChangeNotice::prepare(app, *agent).await),
         _ => None,
     };
     let command = match known.unwrap_or((site, None)) {
         // Unlike `AddAgent`, this also revokes the agent's password link.
-        (_, Some((agent, _))) if app.cluster.has(Feature::Accounts) => {
+        (_, Some(agent)) => {
             MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change: AccountChange::Password(password) }
         }
-        (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },
+        (site, None) => MetaCommand::AddAgent { site, name, password },
     };
     let MetaReply::Agent { agent } = propose(app, command).await? else { return Err(unexpected()) };
     if let Some(notice) = notice {

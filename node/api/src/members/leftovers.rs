@@ -11,7 +11,6 @@ use node_services::resources;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::Target;
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -22,9 +21,6 @@ pub async fn watch(app: Data<App>) {
     let mut finished: BTreeMap<SiteId, BTreeSet<AgentId>> = BTreeMap::new();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        if !app.cluster.has(Feature::LargeTeams) {
-            continue;
-        }
         for (site, agents) in app.cluster.with_meta(removed_agents).unwrap_or_default() {
             let router = &app.cluster.router;
             let is_leader =

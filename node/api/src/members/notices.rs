@@ -4,7 +4,6 @@
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
@@ -20,7 +19,6 @@ use node_sockets::calls::shards::done;
 use node_sockets::notices::{self, Browser, BrowserKeys};
 use proto::ids::{AgentId, NodeId};
 use proto::log::command::AgentRole;
-use proto::model::resources::ItemKind;
 use proto::peer::ShardReply;
 use reqwest::Url;
 use serde::{Deserialize, Serialize};
@@ -78,10 +76,7 @@ pub struct PushKeys {
 }
 
 /// The caller's login, and its name.
-fn login_of(app: &App, caller: &Caller) -> Result<(Login, String), Problem> {
-    if ItemKind::PushSubscription.version() > app.cluster.version() {
-        return Err(Problem::unavailable(UPGRADE_PENDING_TEXT));
-    }
+fn login_of(caller: &Caller) -> Result<(Login, String), Problem> {
     match caller.credential {
         Credential::Login(login) => Ok((login, notices::login_text(&login.token))),
         _ => Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot receive push notifications")),
@@ -93,7 +88,7 @@ fn no_leader() -> Problem {
 }
 
 async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
-    let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let ((Login { agent, .. }, login), site, node) = (login_of(&caller)?, caller.site, app.cluster.clone());
     let found = app.on_cluster_runtime(async move {
         let key = notices::site_key(&node, site).await?.public();
         Some(PushView { key, on: notices::has(&node, site, agent, &login).await? })
@@ -103,7 +98,7 @@ async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
 
 /// Stores the browser's subscription, and notifies every node that the agent has enabled notifications.
 async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
-    let (Login { agent, generation, proof, .. }, login) = login_of(&app, &caller)?;
+    let (Login { agent, generation, proof, .. }, login) = login_of(&caller)?;
     let (site, node) = (caller.site, app.cluster.clone());
     let PushBody { endpoint, keys: PushKeys { p256dh, auth }, .. } = body.into_inner();
     let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
@@ -129,7 +124,7 @@ async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> A
 }
 
 async fn remove(app: Data<App>, caller: ReqData<Caller>) -> Result<HttpResponse, Problem> {
-    let ((Login { agent, .. }, login), site, node) = (login_of(&app, &caller)?, caller.site, app.cluster.clone());
+    let ((Login { agent, .. }, login), site, node) = (login_of(&caller)?, caller.site, app.cluster.clone());
     let removed = app.on_cluster_runtime(async move { notices::forbid(&node, site, agent, &login).await });
     done(removed.await.unwrap_or(ShardReply::Unknown))?;
     Ok(HttpResponse::NoContent().finish())

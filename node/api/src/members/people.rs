@@ -2,12 +2,11 @@
 //! Invariant: nobody can grant a role higher than their own.
 
 use super::accounts;
-use super::agents::{AgentView, Agents, CreatedAgent, RoleBody, agents_of, create_agent, with_removed};
+use super::agents::{AgentView, Agents, CreatedAgent, RoleBody, agents_of, with_removed};
 use crate::gateway::cluster_page;
 use crate::integrations::keys;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use node_base::http::problem::Problem;
 use node_base::roles::Role;
@@ -15,13 +14,11 @@ use node_helpdesk::names::agent_of;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
-use node_services::auth::login_limit::Queue;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
-use node_sockets::calls::meta::{catch_up, propose, read_meta};
+use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::AgentId;
-use proto::log::command::{AccountChange, AgentRole, MetaCommand};
-use proto::version::Feature;
+use proto::log::command::{AccountChange, AgentRole};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -166,14 +163,7 @@ async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewAgent>
         )));
     }
     read_meta(&app, |state| state.check_site_limit(caller.site))?.map_err(Problem::refused)?;
-    if app.cluster.has(Feature::Accounts) {
-        return accounts::add(&app, &caller, name, password, role).await;
-    }
-    // Before version 2, agents can only be added in this way.
-    let site = read_meta(&app, |state| state.sites.get(&caller.site).map(|row| row.name.clone()))?;
-    let site = site.ok_or_else(|| Problem::not_found("no such site"))?;
-    let Some(password) = password else { return Err(Problem::unavailable(UPGRADE_PENDING_TEXT)) };
-    create_agent(&app, Queue::Site(caller.site), site, name, password).await
+    accounts::add(&app, &caller, name, password, role).await
 }
 
 pub(super) fn higher_role_error() -> Problem {
@@ -202,11 +192,7 @@ async fn set_role(
     if before.max(AgentRole::from(role)) > caller.role() {
         return Err(higher_role_error());
     }
-    if app.cluster.has(Feature::Accounts) {
-        let by = accounts::changed_by(&caller);
-        accounts::change(&app, agent, by, AccountChange::Role(role.into())).await?;
-    } else {
-        propose(&app, MetaCommand::SetAgentRole { agent, role: role.into() }).await?;
-    }
+    let by = accounts::changed_by(&caller);
+    accounts::change(&app, agent, by, AccountChange::Role(role.into())).await?;
     Ok(Json(RoleBody { role }))
 }

@@ -6,7 +6,6 @@ use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};
 use base64ct::{Base64, Encoding};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_helpdesk::names::agent_of;
 use node_services::app::App;
@@ -160,9 +159,6 @@ async fn store_picture(
     request: &HttpRequest,
     body: Payload,
 ) -> Answer<ProfileView> {
-    if ItemKind::Picture.version() > app.cluster.version() {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
     let site = caller.site;
     let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;
     let bytes = read_picture(request, body).await?;

@@ -14,7 +14,6 @@ use node_services::http::route::Route;
 use node_services::resources;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     vec![
@@ -58,9 +57,6 @@ async fn set(
     let change = async |stored: Option<Appearance>| -> Result<Appearance, Problem> {
         let stored = stored.unwrap_or_default();
         let appearance = patch.apply(Some(&stored))?.checked()?;
-        if appearance.is_extended() {
-            app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
-        }
         check_unchanged(&request, &stored.tag(), "the appearance")?;
         appearance.for_version(app.cluster.version())
     };

@@ -20,7 +20,6 @@ use proto::log::command::{AgentRole, Command, MetaCommand, Role, Target};
 use proto::model::audit::{AuditPage, ChainPosition, OPERATORS, chain_name, has_customer_data};
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -145,7 +144,6 @@ pub struct PrunedAudit {
 async fn prune(app: Data<App>, body: Json<AuditPruning>) -> Answer<PrunedAudit> {
     let AuditPruning { site, dry_run } = body.into_inner();
     let site = site.map_or(Ok(OPERATORS), |name| site_id_by_name(&app, &name))?;
-    app.cluster.require(Feature::AuditPruning).map_err(Problem::refused)?;
     let AuditView { cut, head, .. } = page(&app, site, AuditQuery { after: None, limit: Some(1) }).await?.into_inner();
     let (mut after, mut upto) = (cut.seq, cut.seq);
     while after < head.seq {

@@ -27,7 +27,6 @@ use proto::log::command::Target;
 use proto::model::automation::RULES_CURSOR;
 use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use utoipa::ToSchema;
@@ -83,12 +82,8 @@ pub struct ImportedBatch {
 }
 
 async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
-    let mut imports: Vec<ImportRun> = Vec::new();
-    if app.cluster.has(Feature::Import) {
-        imports.extend(
-            resources::all::<ImportRun>(&app, site, ItemKind::ImportRun).await?.into_iter().map(|(_, run)| run),
-        );
-    }
+    let stored = resources::all::<ImportRun>(&app, site, ItemKind::ImportRun).await?;
+    let mut imports: Vec<ImportRun> = stored.into_iter().map(|(_, run)| run).collect();
     imports.sort_by_key(|run| std::cmp::Reverse(run.at_ms));
     Ok(Json(Imports { imports }))
 }
@@ -96,7 +91,6 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Imports> {
 async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<ImportedBatch> {
     let batch: Batch = serde_json::from_slice(&body)
         .map_err(|_| Problem::refused("the body is not a batch: use `everdesk import` of the same release"))?;
-    app.cluster.require(Feature::Import).map_err(Problem::refused)?;
     let (site, host) = (caller.site, NodeHost(app.clone()));
     // Live conversations come first. The command waits and tries again.
     shedding::admit(Work::Reports)?;
@@ -132,9 +126,6 @@ async fn add(app: Data<App>, caller: ReqData<Caller>, body: Bytes) -> Answer<Imp
 }
 
 async fn ticket_owners(app: &App, site: SiteId) -> Result<Option<Vec<AgentId>>, Problem> {
-    if !app.cluster.has(Feature::Ownership) {
-        return Ok(None);
-    }
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     ask(app, leader, &TicketOwnersRequest { site }).await
 }

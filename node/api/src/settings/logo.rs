@@ -5,7 +5,6 @@ use crate::picture_number;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use base64ct::{Base64, Encoding};
-use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::appearance::{Appearance, LOGO_ITEM};
 use node_services::attachments::{Sender, logo, read_picture};
@@ -17,7 +16,6 @@ use node_sockets::calls::meta::read_meta;
 use proto::ids::AgentId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -47,7 +45,6 @@ pub struct LogoView {
 
 /// Stores the body as the site's logo. An empty body removes the logo.
 async fn set(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, body: Payload) -> Answer<LogoView> {
-    app.cluster.require(Feature::ExtendedAppearance).map_err(Problem::refused)?;
     let site = caller.site;
     let mut permit = app.uploads.begin(site, Sender::Agent { credential: caller.hash })?;
     let upload = read_picture(&request, body).await?;

@@ -5,7 +5,6 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::meta::MetaState;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
@@ -18,7 +17,6 @@ use proto::ids::SiteId;
 use proto::log::command::{AgentRole, IdentityMode, MetaCommand, SecretBytes, SiteChange};
 use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
@@ -142,24 +140,14 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<u
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SettingsView {
     pub retention_days: u32,
-    /// Omitted until the upgrade is finalized.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expire_conversation_attributes: Option<bool>,
-    /// Omitted until the upgrade is finalized.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expire_form_answers: Option<bool>,
-    /// Omitted until the upgrade is finalized.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expire_inactive_customers: Option<bool>,
-    /// Omitted until the upgrade is finalized.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub expire_empty_sessions: Option<bool>,
+    pub expire_conversation_attributes: bool,
+    pub expire_form_answers: bool,
+    pub expire_inactive_customers: bool,
+    pub expire_empty_sessions: bool,
     pub archive_after_days: u32,
     /// Hours after which files are moved to the archive, or null if they stay on the nodes.
     pub archive_files_after_hours: Option<u32>,
-    /// Omitted until the upgrade is finalized.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub file_mib_max: Option<u32>,
+    pub file_mib_max: u32,
     pub login_idle_days: u32,
     pub login_max_days: u32,
     pub keep_logins_of_removed_keys: bool,
@@ -175,7 +163,7 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> 
 pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
     let config = state.site_configs.get(&site).copied().unwrap_or_default();
     let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
-    let expires = |kind| Feature::Expiry.is_in(state.version()).then(|| state.expiry_since_ms(site, kind).is_some());
+    let expires = |kind| state.expiry_since_ms(site, kind).is_some();
     SettingsView {
         retention_days: config.retention_days,
         expire_conversation_attributes: expires(ExpiryKind::ConversationAttributes),
@@ -184,7 +172,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
         expire_empty_sessions: expires(ExpiryKind::EmptySession),
         archive_after_days: config.archive_days,
         archive_files_after_hours: config.archive_files_hours,
-        file_mib_max: Feature::LargeFiles.is_in(state.version()).then(|| state.file_mib_max(site)),
+        file_mib_max: state.file_mib_max(site),
         login_idle_days: state.login_rules(site).idle_days,
         login_max_days: state.login_rules(site).age_days,
         keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
@@ -198,7 +186,7 @@ pub fn view(state: &MetaState, site: SiteId) -> SettingsView {
 /// The name is not valid, or the meta group is unavailable.
 pub async fn create(app: &App, name: String) -> Result<SiteId, Problem> {
     let MetaReply::Site { site } = propose(app, MetaCommand::AddSite { name }).await? else { return Err(unexpected()) };
-    if app.archive.is_configured() && app.cluster.has(Feature::LargeFiles) {
+    if app.archive.is_configured() {
         propose(app, MetaCommand::ConfigureSite { site, change: SiteChange::ArchiveFiles { hours: Some(0) } }).await?;
     }
     Ok(site)
@@ -275,14 +263,11 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let identity = identity.map(|identity| SiteChange::Identity { mode: identity.into() });
     let archive = archive_after_days.map(|days| SiteChange::Archive { days });
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
-    if file_mib_max.is_some() {
-        app.cluster.require(Feature::LargeFiles).map_err(Problem::conflict)?;
-    }
     let file_size = file_mib_max.map(|mib| SiteChange::FileSize { mib });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
     // Whoever sets a retention period expects personal data to expire too. An existing period never erases more by itself.
     let turns_retention_on = current_days == 0 && retention_days.is_some_and(|days| days > 0);
-    let default = (turns_retention_on && app.cluster.has(Feature::Expiry)).then_some(true);
+    let default = turns_retention_on.then_some(true);
     let expiry = [
         (ExpiryKind::ConversationAttributes, expire_conversation_attributes),
         (ExpiryKind::FormAnswers, expire_form_answers),
@@ -302,17 +287,12 @@ fn expiry_changes(
     caller: &Caller,
     wanted: &[(ExpiryKind, Option<bool>)],
 ) -> Result<Vec<SiteChange>, Problem> {
-    let (is_available, mut changes) = (app.cluster.has(Feature::Expiry), Vec::new());
+    let mut changes = Vec::new();
     for (kind, on) in wanted.iter().filter_map(|(kind, on)| Some((*kind, (*on)?))) {
         if on && read_meta(app, |state| state.expiry_since_ms(caller.site, kind))?.is_none() {
             check_can_erase(caller, "turning on expiry")?;
         }
-        match (is_available, on) {
-            (true, _) => changes.push(SiteChange::Expiry { kind, on }),
-            (false, true) => return Err(Problem::conflict(UPGRADE_PENDING_TEXT)),
-            // It is off already.
-            (false, false) => {}
-        }
+        changes.push(SiteChange::Expiry { kind, on });
     }
     Ok(changes)
 }

@@ -3,7 +3,6 @@
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::{Data, Json, Path};
-use node_base::http::problem::Problem;
 use node_base::http::refusal::refuse;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
@@ -13,7 +12,6 @@ use node_services::http::route::Route;
 use node_sockets::calls::meta::{propose, read_meta};
 use proto::client::ErrorCode;
 use proto::log::command::{AgentRole, MetaCommand, SiteChange};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -67,7 +65,6 @@ async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<WechatFiles> {
 }
 
 async fn set(app: Data<App>, Tenant(site): Tenant, body: Json<WechatFiles>) -> Answer<WechatFiles> {
-    app.cluster.require(Feature::WechatFiles).map_err(Problem::refused)?;
     let files = body.files.iter().map(|file| (file.name.clone(), file.content.clone())).collect();
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::WechatFiles { files } }).await?;
     Ok(body)

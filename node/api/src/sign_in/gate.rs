@@ -25,7 +25,6 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Command, Target};
 use proto::model::agent::AgentChange;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use signin::signer::Signed;
 
@@ -103,8 +102,7 @@ pub async fn admit_after_password_change(app: &App, request: &HttpRequest, login
 /// The proof for a token that replaces `login`, whose holder has just repeated a first step.
 pub(super) fn renewed_proof(app: &App, login: Login, first_step: Proof) -> Result<Proof, Problem> {
     let account = sign_in_store::account(app, login.agent)?;
-    let has_passed = login.has_passed_factor(&account) || !app.cluster.has(Feature::SignInProof);
-    Ok(if account.factors.any() && has_passed { Proof::Factor } else { first_step })
+    Ok(if account.factors.any() && login.has_passed_factor(&account) { Proof::Factor } else { first_step })
 }
 
 /// Uses a password link, and signs its agent in.
@@ -121,8 +119,7 @@ pub async fn admit_with_link(
         NewMethod::Password(_) => Proof::Password,
         NewMethod::Identity { has_second_factor, .. } => provider_proof(has_second_factor),
     };
-    // An older node would ignore the link in a ticket.
-    if app.cluster.has(Feature::SignInProof) && needs_second_step(app, site, agent, proof)? {
+    if needs_second_step(app, site, agent, proof)? {
         let generation = read_meta(app, |state| state.generation(agent))?;
         return Err(second_step(app, Ticket { agent: agent.0, generation, link: Some(link) }).await?);
     }
@@ -164,16 +161,12 @@ pub(super) async fn admit(
     }
     let address = address_text(client_address::of(request, &app.trusted_proxies));
     tracing::info!(%site, %agent, %address, proof = proof.name(), "logged in");
-    let version = app.cluster.version();
     #[allow(clippy::disallowed_methods, reason = "this is the function that issues agents' tokens")]
-    let minted = secrets::mint_agent_token(agent, generation, Feature::SignInProof.is_in(version).then_some(proof));
+    let minted = secrets::mint_agent_token(agent, generation, Some(proof));
     let secret = minted.map_err(|_| internal_error())?;
     let token = secret.hash();
-    let command = if Feature::Accounts.is_in(version) {
-        Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token, device: device_of(request) }) }
-    } else {
-        Command::AgentLogin { agent, site, name, token }
-    };
+    let change = Box::new(AgentChange::LogIn { site, name, token, device: device_of(request) });
+    let command = Command::Agent { agent, change };
     let (cluster, shard) = (app.cluster.clone(), app.cluster.router.shard_of(Target::Agent(agent)));
     match app.on_cluster_runtime(async move { cluster.router.call(shard, ShardCall::Propose(command)).await }).await {
         Some(ShardReply::Done) => Ok(LoggedIn { agent: agent.to_string(), token: secret.expose().to_owned() }),

@@ -13,7 +13,6 @@ use node_services::http::patch::Patch;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::{AgentId, SiteId};
 use proto::model::sign_in::SignInOwner;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -110,9 +109,6 @@ pub async fn set(
     catch_up(&app).await;
     let before = sign_in_store::policy(&app, site)?;
     let (policy, _) = changed(before.clone(), &patch)?;
-    if policy.trust_provider_second_factor {
-        app.cluster.require(Feature::SignInProof).map_err(Problem::refused)?;
-    }
     let client = |policy: &Policy| policy.sso.as_ref().map(|sso| (sso.issuer.clone(), sso.client_id.clone()));
     // An unchanged provider is not contacted, so that the other settings can be changed while it is down.
     if let Some(sso) = &policy.sso

@@ -19,7 +19,6 @@ use proto::ids::{Epoch, SiteId};
 use proto::log::command::Target;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -53,7 +52,6 @@ pub struct SourceSettings {
     /// Whether the source is read. Default: true.
     pub on: bool,
     /// The visibility of new entries. Changing it changes the source's entries. Omitted while it is `bots`.
-    // Nodes of format version 5 cannot read settings with this field.
     #[serde(skip_serializing_if = "Visibility::is_default")]
     pub visibility: Visibility,
     /// Whether a page's address stands for all pages in its folder, which are found by the website's sitemap or links.
@@ -121,10 +119,9 @@ impl Default for SourceSettings {
 }
 
 impl SourceSettings {
-    /// The settings of a source that is added at this format version. `default` fills in what stored ones omit.
-    pub fn initial(version: u16) -> SourceSettings {
-        let reads_websites = Feature::Websites.is_in(version);
-        SourceSettings { discover: reads_websites, robots: reads_websites, ..SourceSettings::default() }
+    /// The settings of a new source. `default` fills in what stored ones omit.
+    pub fn initial() -> SourceSettings {
+        SourceSettings { discover: true, robots: true, ..SourceSettings::default() }
     }
 
     /// Trims the URL, and adds `https://` if it starts with a host name.
@@ -135,15 +132,6 @@ impl SourceSettings {
         let is_host = host.contains('.') && host.split('.').all(is_label) || host == "localhost";
         let is_bare = is_host && !url[host.len()..].starts_with("://");
         self.url = if is_bare { format!("https://{url}") } else { url.to_owned() };
-    }
-
-    /// The format version from which nodes can read these settings.
-    pub fn version(&self) -> u16 {
-        match self.visibility {
-            _ if self.discover || self.robots => Feature::Websites.since(),
-            Visibility::Agents | Visibility::Public => Feature::AgentsOnly.since(),
-            Visibility::Bots => ConnectorKind::Source.version(),
-        }
     }
 
     /// Checks the limits, and returns the parsed URL. The error is a message for the user.
@@ -250,17 +238,6 @@ mod tests {
             ["", "help", "/help.html", "../help", "{a.b}", "http://shop.example", "mailto:a@shop.example", "a.b://c"]
         {
             assert_eq!(complete(other), other);
-        }
-    }
-
-    #[test]
-    fn new_settings_are_stored_only_while_they_are_on() {
-        let old = SourceSettings::default();
-        let json = r#"{"url":"","prefixes":[],"refresh_h":24,"headings":true,"on":true}"#;
-        assert_eq!(serde_json::to_string(&old).unwrap(), json);
-        assert!(old.version() < Feature::Websites.since());
-        for new in [SourceSettings { discover: true, ..old.clone() }, SourceSettings { robots: true, ..old }] {
-            assert_eq!(new.version(), Feature::Websites.since());
         }
     }
 

@@ -8,7 +8,6 @@ use super::{Source, SourceRun, StoredRun};
 use crate::Bots;
 use crate::entry_writes::to_items;
 use cluster::shard::now_ms;
-use knowledge::Origin;
 use knowledge::merge::{self, Missing, MostlyGone, Page};
 use node_base::http::problem::Problem;
 use node_sockets::calls::shards::done;
@@ -16,7 +15,6 @@ use proto::log::command::{Command, Target};
 use proto::model::connector::ConnectorKey;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use url::Url;
@@ -70,9 +68,8 @@ impl Runner<'_> {
         let mut items = self.bots.resources(self.key.site, ItemKind::SourcePage).await.ok_or_else(no_leader)?;
         items.retain(|item| item.name.starts_with(&prefix));
         let stored = node_services::resources::parse(items).into_iter().collect();
-        // Pages are read again once their entries can have titles.
-        let has_titles = self.bots.node().ok_or_else(no_leader)?.has(Feature::Websites);
-        let mut states = PageStates::new(&self.key.name, self.source.request ^ u64::from(has_titles) << 63, stored);
+        // The top bit invalidates the ETags from before format version 6, whose entries have no titles.
+        let mut states = PageStates::new(&self.key.name, self.source.request ^ (1 << 63), stored);
         if self.source.settings.discover {
             self.crawl.known = self.known_pages().await?;
         }
@@ -135,7 +132,6 @@ impl Runner<'_> {
         let stored = base.clone();
         let name = self.key.name.clone();
         let visibility = self.source.settings.visibility;
-        let version = self.bots.node().ok_or_else(no_leader)?.version();
         let plan = move || {
             let mut records: BTreeMap<String, String> =
                 records.into_iter().map(|item| (item.name, item.text)).collect();
@@ -143,15 +139,12 @@ impl Runner<'_> {
             let is_deleted = |page: &str, key: u32| records.contains_key(&record_name(&name, page, key));
             merge::merge_pages(&stored.entries, &name, &pages, missing, is_deleted).map(|mut merged| {
                 let mut entries = std::mem::take(&mut merged.entries);
-                if !Feature::Websites.is_in(version) {
-                    entries.iter_mut().filter_map(|(_, entry)| entry.source.as_mut()).for_each(Origin::remove_context);
-                }
                 for (_, entry) in
                     entries.iter_mut().filter(|(name, entry)| !entry.agents_only && !stored.entries.contains_key(name))
                 {
                     entry.set_visibility(visibility);
                 }
-                (to_items(version, &stored, entries.iter().map(|(name, entry)| (name, entry))), merged, changed_records)
+                (to_items(&stored, entries.iter().map(|(name, entry)| (name, entry))), merged, changed_records)
             })
         };
         let plan = self.bots.compute(plan).await.ok_or_else(|| Problem::fault("the entries could not be merged"))?;

@@ -7,7 +7,6 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path};
 use bots::{ActionOutcome, ActionResult, HttpAction, KnowledgeBase, Method};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use knowledge::Entry;
 use node_base::http::problem::Problem;
 use node_base::util::secrets::mint_plain_token;
@@ -144,9 +143,6 @@ async fn set(
     path: Path<NamePath>,
     Json(mut patch): Json<Patch<BotActionBody>>,
 ) -> Answer<BotActionView> {
-    if app.cluster.version() < ConnectorKind::Action.version() {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
     catch_up(&app).await;
     let existing = bots.action(site, checked_name(&path.name)?);
     let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });

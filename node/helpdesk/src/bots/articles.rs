@@ -15,7 +15,6 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -60,7 +59,6 @@ async fn upload_image(
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ArticleImage> {
-    app.cluster.require(Feature::ArticleImages).map_err(Problem::refused)?;
     let mut permit = app.uploads.begin(caller.site, Sender::Agent { credential: caller.hash })?;
     let upload = read_picture(&request, body).await?;
     let image = article_image(&mut permit, caller.site, upload).await?;

@@ -15,7 +15,6 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -66,7 +65,7 @@ async fn change(
         return Err(Problem::refused("send either delete, or at least one of on, public, agents_only and category"));
     }
     knowledge::check_category(category.as_deref().unwrap_or_default()).map_err(Problem::refused)?;
-    let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
+    let base = current_base(&app, &bots, site).await?;
     let prepare = move || {
         let (mut result, mut entries) = (ChangedEntries::default(), BTreeMap::<String, Entry>::new());
         for name in names {
@@ -90,18 +89,18 @@ async fn change(
         let items: Vec<(String, Option<String>)> = if delete {
             entries.into_keys().map(|name| (name, None)).collect()
         } else {
-            to_items(version, &base, entries.iter())?
+            to_items(&base, entries.iter())?
         };
         Ok::<_, Problem>((base, items, result))
     };
-    let (base, mut items, result) =
-        background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
-    if !delete && Feature::EntryFields.is_in(version) {
+    let (base, items, result) = background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
+    if delete {
+        store(&app, &bots, site, items).await?;
+    } else {
         // Writing an outdated copy could undo an edit, or publish an entry that was just made private.
-        let all = std::mem::take(&mut items);
-        run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, all).await) })
+        run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) })
             .await??;
+        current_base(&app, &bots, site).await?;
     }
-    store(&app, &bots, site, items).await?;
     Ok(Json(result))
 }

@@ -113,11 +113,8 @@ async fn find(app: &App, bots: &Bots, site: SiteId, name: &str) -> Option<Llm> {
 async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ConnectorList> {
     catch_up(&app).await;
     current_base(&app, &bots, site).await?;
-    let errors = if !app.cluster.has(Feature::LlmExtra) {
-        Vec::new()
-    } else {
-        run(&app, &bots, site, |bots, site| async move { bots.resources(site.id, LastError::KIND).await }).await?
-    };
+    let errors =
+        run(&app, &bots, site, |bots, site| async move { bots.resources(site.id, LastError::KIND).await }).await?;
     let connectors = bots.llms(site).into_iter().map(|llm| view(&bots, site, llm, &errors)).collect();
     Ok(Json(ConnectorList { connectors }))
 }
@@ -149,9 +146,6 @@ async fn set(
     }
     let read_only = ["name", "kind", "has_key", "tokens_today", "last_error"];
     let mut settings: LlmSettings = patch.ignoring(&read_only).apply(Some(&old.settings))?;
-    if !settings.extra.is_empty() {
-        app.cluster.require(Feature::LlmExtra).map_err(Problem::refused)?;
-    }
     if !settings.mask {
         app.cluster.require(Feature::LlmMask).map_err(Problem::refused)?;
     }

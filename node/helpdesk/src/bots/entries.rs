@@ -203,7 +203,7 @@ async fn set(
     entry.validate().map_err(Problem::refused)?;
     let name = name?;
     actions::check_call(&caller.who, &base, &name, &entry)?;
-    let items = to_items(app.cluster.version(), &base, [(&name, &entry)].into_iter())?;
+    let items = to_items(&base, [(&name, &entry)].into_iter())?;
     store(&app, &bots, site, items).await?;
     let (entry_name, questions) = (name.clone(), entry.questions.clone());
     let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;

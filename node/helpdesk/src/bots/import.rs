@@ -17,7 +17,6 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashMap};
 use url::Url;
@@ -104,25 +103,20 @@ async fn import(
     let permit = bots.batch_permit(site).await.ok_or_else(busy)?;
     let Parsed { content, imported: Imported { mut entries, mut warnings }, cleared } =
         document_parser::parse(&options, &bytes).await?;
-    let (base, version) = (current_base(&app, &bots, site).await?, app.cluster.version());
+    let base = current_base(&app, &bots, site).await?;
     let is_merged = mode != Some(ImportMode::Replace) && content != Content::Export;
-    let (stored, has_origin) = (base.clone(), Feature::EntryFields.is_in(version));
+    let stored = base.clone();
     let prepare = move || {
         if let Some(bot) = bot {
             entries.iter_mut().for_each(|(_, entry)| entry.bots = vec![bot.clone()]);
         }
-        if content == Content::Document && !Feature::Websites.is_in(version) {
-            entries.iter_mut().for_each(|(_, entry)| entry.source = None);
-        }
         let (count, is_separate) = (entries.len(), headings && content == Content::Document);
         let mut merged = match is_merged {
-            true => merge_file(
-                &stored.entries,
-                &File { name: &options.file_name, is_separate, has_origin, cleared: &cleared },
-                entries,
-            ),
+            true => {
+                merge_file(&stored.entries, &File { name: &options.file_name, is_separate, cleared: &cleared }, entries)
+            }
             false => {
-                let file = Some(options.file_name.as_str()).filter(|_| has_origin && content != Content::Export);
+                let file = Some(options.file_name.as_str()).filter(|_| content != Content::Export);
                 replace(&stored, entries, &cleared, file)?
             }
         };
@@ -135,7 +129,7 @@ async fn import(
             import_visibility::warn_of_publishing(&stored, &mut merged);
         }
         merged.entries.iter().try_for_each(|(name, entry)| actions::check_call(&who, &stored, name, entry))?;
-        let items = to_items(version, &stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
+        let items = to_items(&stored, merged.entries.iter().map(|(name, entry)| (name, entry)))?;
         let Merged { entries, added, changed, warnings: more, .. } = merged;
         let omitted = more.len().saturating_sub(MERGE_WARNINGS_MAX);
         warnings.extend(more.into_iter().take(MERGE_WARNINGS_MAX));
@@ -143,14 +137,15 @@ async fn import(
         let preview = entries.into_iter().take(PREVIEW_MAX).map(|(name, entry)| EntryView { name, entry }).collect();
         Ok::<_, Problem>((items, ImportResult { entries: count, added, changed, warnings, preview }))
     };
-    let (mut items, result) = work_with_permit(permit, prepare).await??;
+    let (items, result) = work_with_permit(permit, prepare).await??;
     if dry_run != Some(true) {
-        if is_merged && has_origin {
-            let all = std::mem::take(&mut items);
-            run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, all).await) })
+        if is_merged {
+            run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) })
                 .await??;
+            current_base(&app, &bots, site).await?;
+        } else {
+            store(&app, &bots, site, items).await?;
         }
-        store(&app, &bots, site, items).await?;
     }
     Ok(Json(result))
 }

@@ -27,7 +27,6 @@ use node_services::http::extractors::read_body;
 use node_sockets::calls::meta::{catch_up, propose};
 use proto::ids::SiteId;
 use proto::log::command::MetaCommand;
-use proto::version::Feature;
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -64,7 +63,6 @@ pub async fn cached_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<A
 
 /// Changes a connector, and waits until this node has the change.
 pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Problem> {
-    app.cluster.require(Feature::Bots).map_err(Problem::refused)?;
     propose(app, command).await?;
     catch_up(app).await;
     Ok(())

@@ -21,7 +21,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Party};
 use proto::model::resources::ItemKind;
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -100,9 +99,6 @@ async fn read(app: &App, site: SiteId, review: &Review) -> Result<Option<ReviewQ
 }
 
 async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<ReviewQueue> {
-    if !app.cluster.has(Feature::Bots) {
-        return Ok(Json(ReviewQueue { groups: Vec::new() }));
-    }
     let newest =
         items(&app, site, ItemKind::Review).await?.into_iter().rev().filter_map(Review::of).take(QUESTIONS_MAX);
     let (app, mut questions, mut stale) = (&*app, Vec::new(), Vec::new());

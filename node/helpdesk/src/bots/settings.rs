@@ -23,7 +23,6 @@ use proto::model::action::Act;
 use proto::model::bot::{HandoffReason, Step};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -117,17 +116,6 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot
 }
 
 async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: StoredBot) -> Answer<BotView> {
-    if stored.settings.uses_dialog() && !app.cluster.has(Feature::Dialog) {
-        return Err(Problem::refused("feedback, menu, texts and phrases are available after the upgrade is finalized"));
-    }
-    let has_new_text = stored.settings.texts.iter().any(|text| text.name.needs_version_6());
-    if has_new_text && !app.cluster.has(Feature::TypedFlows) {
-        let texts = "unchanged, waiting, no_value, unconfirmed, source and pages";
-        return Err(Problem::refused(format!("the texts {texts} can be replaced after the upgrade is finalized")));
-    }
-    if (stored.settings.llm_decides || !stored.settings.source_links) && !app.cluster.has(Feature::LlmDecides) {
-        return Err(Problem::refused("llm_decides and source_links can be changed after the upgrade is finalized"));
-    }
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     bots.check_patterns(&bots.site(site), bot.settings().patterns.clone()).await.map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: name.to_owned() };

@@ -6,7 +6,6 @@ use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::text::is_same;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use knowledge::{Entry, Visibility};
 use node_base::http::problem::Problem;
 use node_base::util::background;
@@ -130,10 +129,6 @@ fn view(name: String, source: Source, last: Option<StoredRun>) -> SourceView {
 
 async fn list(app: Data<App>, bots: Data<Bots>, Tenant(site): Tenant) -> Answer<SourceList> {
     let sources = all(&app, site).await?;
-    // Before the upgrade is finalized, there are none, and the desk's leader may not know their runs.
-    if sources.is_empty() {
-        return Ok(Json(SourceList { sources: Vec::new() }));
-    }
     let mut runs = run(&app, &bots, site, |bots, site| async move { bots.source_runs(site.id).await }).await?;
     let with_run = |(name, source): (String, Source)| {
         let last = runs.remove(&name);
@@ -153,16 +148,13 @@ async fn set(
 ) -> Answer<SourceView> {
     let (name, old, previous) = match find(&app, site, &path.name).await? {
         Some((name, source)) => (name, source.settings, source.request),
-        None => (path.name.clone(), SourceSettings::initial(app.cluster.version()), 0),
+        None => (path.name.clone(), SourceSettings::initial(), 0),
     };
     let mut settings: SourceSettings = patch.ignoring(&["name", "running", "run", "preview"]).apply(Some(&old))?;
     settings.complete_url();
     let url = settings.validate().map_err(Problem::refused)?;
     let allowed = app.outbound.allowed_for(&bots.site_name(site));
     allowed.check(&url).map_err(|reason| Problem::refused(format!("url: {reason}")))?;
-    if app.cluster.version() < settings.version() {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
-    }
     if query.dry_run == Some(true) {
         let crawl = Crawl::new(bots.clone().into_inner(), site, settings.clone(), url).for_preview();
         let busy = || Problem::unavailable("other previews of this site are still running: try again in a moment");
@@ -196,13 +188,12 @@ async fn set_visibility(
 ) -> Result<(), Problem> {
     let base = current_base(app, bots, site).await?;
     let stored = base.clone();
-    let version = app.cluster.version();
     let prepare = move || {
         let is_own = |entry: &Entry| entry.source.as_ref().is_some_and(|origin| origin.name == source);
         let own = stored.entries.iter().filter(|(_, entry)| is_own(entry));
         let mut own: Vec<(&String, Entry)> = own.map(|(name, entry)| (name, entry.clone())).collect();
         own.iter_mut().for_each(|(_, entry)| entry.follow_source(before, visibility));
-        to_items(version, &stored, own.iter().map(|(name, entry)| (*name, entry)))
+        to_items(&stored, own.iter().map(|(name, entry)| (*name, entry)))
     };
     let items = background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
     run(app, bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) }).await?
@@ -233,12 +224,10 @@ async fn preview(mut crawl: Crawl, discovers: bool) -> SourcePreview {
 /// Succeeds even if there is no such source. Its entries stay.
 async fn remove(app: Data<App>, Tenant(site): Tenant, path: Path<NamePath>) -> Result<HttpResponse, Problem> {
     let name = find(&app, site, &path.name).await?.map_or_else(|| path.name.clone(), |(name, _)| name);
-    if app.cluster.version() >= ConnectorKind::Source.version() {
-        let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
-        change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
-        for kind in [ItemKind::SourceRun, ItemKind::SourcePage] {
-            remove_where(&app, site, kind, |item| item.split('/').next() == Some(name.as_str())).await?;
-        }
+    let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
+    change_connector(&app, MetaCommand::RemoveConnector { key }).await?;
+    for kind in [ItemKind::SourceRun, ItemKind::SourcePage] {
+        remove_where(&app, site, kind, |item| item.split('/').next() == Some(name.as_str())).await?;
     }
     Ok(HttpResponse::NoContent().finish())
 }

@@ -21,7 +21,6 @@ use node_services::resources;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole::Supervisor;
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -78,19 +77,7 @@ pub struct AutomationPath {
 }
 
 async fn stored(app: &App, site: SiteId) -> Result<Vec<(String, StoredAutomation)>, Problem> {
-    // Nodes of an earlier release cannot decode the kind.
-    if !app.cluster.has(Feature::Automation) {
-        return Ok(Vec::new());
-    }
     resources::all(app, site, ItemKind::Rule).await
-}
-
-fn validate(app: &App, settings: &AutomationSettings) -> Result<(), Problem> {
-    settings.validate()?;
-    if settings.needs_version_6() {
-        app.cluster.require(Feature::RuleConditions).map_err(Problem::refused)?;
-    }
-    Ok(())
 }
 
 async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Automations> {
@@ -112,7 +99,7 @@ async fn set(
     }
     let change = async |before: Option<StoredAutomation>| {
         let settings = patch.apply(before.as_ref().map(|rule| &rule.settings))?;
-        validate(&app, &settings).map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
+        settings.validate().map(|()| StoredAutomation::replacing(before.as_ref(), settings, now_ms()))
     };
     let (name, rule) = resources::update(&app, site, ItemKind::Rule, &name, change).await?;
     Ok(Json(AutomationView { name, settings: rule.settings }))
@@ -130,8 +117,7 @@ async fn preview(
     Tenant(site): Tenant,
     Named(settings): Named<AutomationSettings>,
 ) -> Answer<AutomationPreview> {
-    validate(&app, &settings)?;
-    app.cluster.require(Feature::Automation).map_err(Problem::refused)?;
+    settings.validate()?;
     let request = RulePreviewRequest { site, settings };
     let parts: Vec<PartialPreview> = ask_leaders(&app, &request).await?;
     let mut matches: Vec<(u64, SessionId)> = parts.iter().flat_map(|part| part.matches.iter().copied()).collect();

@@ -19,7 +19,6 @@ use node_sockets::site::desk::ChannelName;
 use proto::client::SlaCounts;
 use proto::ids::{AgentId, SiteId, TeamId};
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -62,8 +61,7 @@ pub struct InboxCounts {
     pub teams: Vec<TeamCount>,
     /// Counts for each channel that has open or waiting conversations.
     pub channels: Vec<ChannelCount>,
-    /// Counts for each mailbox that is on or has open or waiting conversations, sorted by name. Empty until the upgrade
-    /// to 0.5.0 is finalized.
+    /// Counts for each mailbox that is on or has open or waiting conversations, sorted by name.
     pub mailboxes: Vec<MailboxCount>,
     /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
@@ -137,9 +135,7 @@ async fn count(app: &App, request: CountsRequest) -> Result<InboxCounts, Problem
     let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
     counts.sla = found.iter().map(|found| found.sla).sum();
     counts.channels = by_channel(&found);
-    if app.cluster.has(Feature::Mailboxes) {
-        counts.mailboxes = by_mailbox(app, request.site, &found);
-    }
+    counts.mailboxes = by_mailbox(app, request.site, &found);
     for found in found.into_iter().flat_map(|found| found.counts) {
         let agent_counts =
             found.agent.filter(|_| !request.without_agents).map(|agent| agents.entry(agent).or_insert((0, 0)));

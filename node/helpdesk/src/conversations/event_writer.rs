@@ -6,7 +6,6 @@ use crate::content::labels;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::Data;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_base::shedding::message_size;
 use node_base::util::secrets::{self, mint_plain_token};
@@ -21,7 +20,6 @@ use proto::model::action::Act;
 use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
 use proto::text::Text;
-use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -122,9 +120,6 @@ impl<'a> EventWriter<'a> {
                     opening: Default::default(),
                 };
                 Command::SendEmail { session, site: self.caller.site, email: Box::new(email) }
-            }
-            WriteKind::Encrypted(_) if !self.app.cluster.has(Feature::EndToEnd) => {
-                return Err(Problem::refused(UPGRADE_PENDING_TEXT));
             }
             WriteKind::Encrypted(content) => {
                 Command::SendEncrypted { session, site: self.caller.site, from, device, n, cid, content }

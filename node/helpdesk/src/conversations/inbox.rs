@@ -24,7 +24,6 @@ use node_sockets::site::desk::ChannelName;
 use proto::client::{InboxLine, SlaState};
 use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::AgentRole;
-use proto::version::Feature;
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -128,10 +127,6 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
 /// Validates a query, and resolves its names.
 pub async fn request_of(app: &Data<App>, site: SiteId, query: &InboxQuery) -> Result<InboxRequest, Problem> {
     let (from_ms, to_ms) = time_range(app, site, query.from, query.to, query.zone.clone()).await?;
-    // A node of an earlier release would ignore the filter, and reject the order.
-    if query.mailbox.is_some() || query.sort == Some(Sort::Due) {
-        app.cluster.require(Feature::Mailboxes).map_err(Problem::bad_request)?;
-    }
     let request = InboxRequest {
         site,
         states: states(query.state.as_deref())?,

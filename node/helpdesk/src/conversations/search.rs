@@ -23,7 +23,6 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, VisitorId};
 use proto::log::command::{AgentRole, Party};
 use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
 use utoipa::openapi::{RefOr, Schema};
@@ -239,8 +238,6 @@ impl Filters {
             label: self.label.clone(),
             // A shard can filter by only one state. Several states are filtered after the shards reply.
             standing: match states(self.state.as_deref())?[..] {
-                // Nodes of earlier versions cannot read this state.
-                [SessionState::Bot] if !app.cluster.has(Feature::Bots) => None,
                 [one] => Some(one.into()),
                 _ => None,
             },

@@ -27,7 +27,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
 use proto::model::directory::DirectoryChange;
 use proto::model::thread::EmailAddress;
-use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -50,7 +49,6 @@ async fn create(app: Data<App>, caller: ReqData<Caller>, request: HttpRequest, p
     let key = key_of(&caller, &request)?;
     let (ticket, body_hash) = Box::pin(read_ticket(&host, &request, payload)).await?;
     catch_up(&app).await;
-    app.cluster.require(Feature::Audiences).map_err(Problem::refused)?;
     let mailboxes = accounts::mailboxes(&app, caller.site);
     let mailbox = choose_mailbox(&mailboxes, ticket.mailbox.as_deref())?;
     let intake = TicketIntake::new(&host, mailbox, &key, &body_hash);

@@ -22,7 +22,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, Party};
 use proto::model::thread::EmailAddress;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
@@ -82,7 +81,6 @@ async fn merge(
     let site = caller.site;
     let view = read_site_session(&app, site, &path.session).await?;
     let session = view.session;
-    app.cluster.require(Feature::TicketMoves).map_err(Problem::refused)?;
     if session == into {
         return Err(Problem::refused("into: choose another conversation"));
     }
@@ -145,7 +143,6 @@ async fn change_customer(
     let site = caller.site;
     let view = read_site_session(&app, site, &path.session).await?;
     let session = view.session;
-    app.cluster.require(Feature::TicketMoves).map_err(Problem::refused)?;
     check_owner(&caller, &view)?;
     // The new address would receive the subject and later replies.
     if !caller.can_read_conversations() {

@@ -23,7 +23,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command};
 use proto::model::ticket::TicketChange;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -97,8 +96,7 @@ pub struct Tickets {
     /// last.
     #[schema(value_type = Option<String>)]
     pub next: Option<Place>,
-    /// Whether some tickets or numbers may be missing, because a shard has no leader or its leader runs an older
-    /// release.
+    /// Whether some tickets or numbers may be missing, because a shard has no leader.
     pub partial: bool,
 }
 
@@ -182,7 +180,6 @@ async fn mark(
         (None, None, None, Some(on)) => TicketChange::Unread(on),
         _ => return Err(Problem::refused("set exactly one of priority, waiting, spam and unread")),
     };
-    app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
     if matches!(change, TicketChange::Wait { .. } | TicketChange::Spam(true)) {
         writer.take_if_queued(None).await?;
     }

@@ -8,7 +8,6 @@ use crate::names::Named;
 use crate::routing::desk::read_desk;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
@@ -27,7 +26,6 @@ use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
@@ -303,9 +301,6 @@ async fn send(
     let kind = body.into_kind()?;
     if matches!(kind, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::refused("choices: only API keys can send choices"));
-    }
-    if matches!(kind, WriteKind::Act(Act::Reopen { conversation: 0 })) && !app.cluster.has(Feature::AgentOpensFirst) {
-        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let events = EventWriter::new(&app, &caller, &request)?;
     let session = parse_session_id(&path.session)?;

@@ -25,7 +25,6 @@ use proto::log::command::{AgentRole, Command, Target};
 use proto::model::action::Whose;
 use proto::model::customer::CustomerChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -149,15 +148,9 @@ fn checked<const N: usize>(
     details.chain(attributes.into_iter().map(attribute)).collect()
 }
 
-async fn propose(
-    app: &App,
-    caller: &Caller,
-    session: SessionId,
-    change: CustomerChange,
-) -> Result<ShardReply, Problem> {
-    app.cluster.require(Feature::CustomerChanges).map_err(Problem::conflict)?;
+async fn propose(app: &App, caller: &Caller, session: SessionId, change: CustomerChange) -> ShardReply {
     let command = Command::Customer { session, site: caller.site, change: Box::new(change) };
-    Ok(call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await)
+    call_shard(app, app.cluster.router.shard_of(Target::Session(session)), ShardCall::Propose(command)).await
 }
 
 /// Stores details in the session, or in the one that it was merged into. Returns that session.
@@ -167,10 +160,10 @@ async fn store(
     mut session: SessionId,
     change: CustomerChange,
 ) -> Result<SessionId, Problem> {
-    let mut reply = propose(app, caller, session, change.clone()).await?;
+    let mut reply = propose(app, caller, session, change.clone()).await;
     if matches!(reply, ShardReply::Refused(Refused::Changed)) {
         session = find(app, caller.site, session).await?.session;
-        reply = propose(app, caller, session, change).await?;
+        reply = propose(app, caller, session, change).await;
     }
     done(reply).map(|_| session)
 }
@@ -230,7 +223,7 @@ async fn change_customer(
         NamedBy::Address => true,
     };
     let by = caller.party();
-    let change = if root.user.is_some() && may_be_for_another && app.cluster.has(Feature::KnownCustomer) {
+    let change = if root.user.is_some() && may_be_for_another {
         CustomerChange::SetShared { by, values: values.to_vec() }
     } else {
         CustomerChange::Set { by, create: None, values: values.to_vec() }
@@ -427,7 +420,6 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
     if !(1..=IMPORT_MAX).contains(&customers.len()) {
         return Err(Problem::refused("send 1 to 500 customers per request"));
     }
-    app.cluster.require(Feature::CustomerChanges).map_err(Problem::conflict)?;
     storage_quota::check_room(&app.hub, &app.cluster, caller.site)?;
     let definitions = Definitions::of(&app, caller.site).await?;
     let shared = phones_with_several_names(&customers);
@@ -509,7 +501,7 @@ pub async fn merge(
         let detail = "merging conversations into a verified customer requires the scope conversations:read";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }
-    done(propose(&app, &caller, session, CustomerChange::Merge { into }).await?)?;
+    done(propose(&app, &caller, session, CustomerChange::Merge { into }).await)?;
     for _ in 0..MERGE_CHECKS.0 {
         if read_session(&app, into).await?.merged.contains(&session) {
             break;

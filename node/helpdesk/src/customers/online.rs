@@ -44,7 +44,6 @@ pub struct OnlineRequest {
     pub after: Option<SessionId>,
     pub limit: usize,
     /// Returns only these visitors. If empty, returns all.
-    #[serde(default)]
     pub sessions: Vec<SessionId>,
 }
 
@@ -138,8 +137,7 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -
     let partial = found.len() < nodes;
     for (_, found) in found {
         count += found.count;
-        // Nodes of earlier versions ignore the filter.
-        for online in found.visitors.into_iter().filter(|online| request.wants(online.session)) {
+        for online in found.visitors {
             add(&mut all, online);
         }
     }

@@ -30,7 +30,6 @@ use proto::model::audit::AuditAction;
 use proto::model::customer::CustomerChange;
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -121,7 +120,6 @@ async fn set_block(app: &Data<App>, caller: &Caller, session: &str, until_ms: Op
     // Only a supervisor links an anonymous visitor, and blocks them on the customer's page.
     let is_known = view.identified || view.link.is_some();
     if is_known
-        && app.cluster.has(Feature::KnownCustomer)
         // A side conversation is linked to the ticket's customer, but is with someone else.
         && !Box::pin(email_state(app, caller.site, view.session)).await?.is_some_and(|state| state.is_side)
         && let Some(root) = Box::pin(panel::known(app, caller.site, view.session)).await?.root
@@ -186,7 +184,6 @@ pub(super) async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Ve
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
 async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Result<HttpResponse, Problem> {
     let view = view_of(&app, site, &path.visitor).await?;
-    app.cluster.require(Feature::VisitorLogins).map_err(Problem::conflict)?;
     let sessions: Vec<SessionId> =
         earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session).collect();
     for &session in &sessions {
@@ -293,7 +290,7 @@ pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Op
 
 /// The IDs under which the erasure list names the session's emails, if it is an email thread.
 async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
-    let Some(link) = view.link.as_ref().filter(|_| app.cluster.has(Feature::Threads)) else {
+    let Some(link) = &view.link else {
         return Ok(Vec::new());
     };
     let request = InboundRequest { session: view.session, cid: String::new() };
@@ -314,11 +311,7 @@ pub(super) async fn record_erasures(app: &App, sessions: Vec<SessionId>, seal: O
         }
         None => MetaCommand::RecordErasures { sessions },
     };
-    match propose(app, record).await {
-        // A cluster at an older format version cannot record it. The erasure does not wait for the upgrade.
-        Err(problem) if problem.status != 422 => Err(problem),
-        Ok(_) | Err(_) => Ok(()),
-    }
+    propose(app, record).await.map(drop)
 }
 
 /// Closes a session and erases it up to its newest event, in as many steps as needed. Under a seal, the shard closes it
@@ -341,7 +334,7 @@ async fn erase_session(app: &App, view: &SessionView, seal: Option<Seal>) -> Res
             ShardReply::Refused(Refused::Changed) if seal.is_none() && tries < CLOSE_TRIES => {
                 tries += 1;
                 let (by, view) = (Party::System, read_session(app, session).await?);
-                let close = if view.link.is_some() && app.cluster.has(Feature::ChannelRatings) {
+                let close = if view.link.is_some() {
                     Command::CloseIfUnchanged { session, by, seen: view.head, reason: ERASURE_REASON.to_owned() }
                 } else {
                     Command::Close { session, by }

@@ -237,16 +237,11 @@ async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List,
 
 async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<ConversationSummary>, Option<Cursor>), Problem> {
     let view = inbox::read_page(app, request).await?;
-    let mut is_complete = !view.partial;
-    let mut times = BTreeMap::new();
-    // Conversations that were closed before version 4 have no times, and older nodes do not know the request.
-    if app.cluster.has(Feature::Sla) {
-        let sessions = view.lines.iter().map(|line| line.session).collect();
-        let request = ConversationTimesRequest { site: request.site, sessions };
-        times.extend(ask_all(app, &request).await.into_iter().flat_map(|(_, found)| found));
-        is_complete &= times.len() == view.lines.len();
-    }
-    if !is_complete {
+    let sessions = view.lines.iter().map(|line| line.session).collect();
+    let request = ConversationTimesRequest { site: request.site, sessions };
+    // Conversations that were closed before version 4 have no times.
+    let times: BTreeMap<_, _> = ask_all(app, &request).await.into_iter().flat_map(|(_, found)| found).collect();
+    if view.partial || times.len() != view.lines.len() {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
     }
     let summary = |line: InboxLine| summary_of(times.get(&line.session).copied().flatten(), line);

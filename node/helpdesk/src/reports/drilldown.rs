@@ -25,7 +25,6 @@ use proto::ids::{BotId, SessionId, ShardId, SiteId};
 use proto::log::command::{AgentRole, Target};
 use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use utoipa::{IntoParams, ToSchema};
@@ -117,7 +116,6 @@ async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<DrilldownQuery>
     if !(1..=LINES_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    app.cluster.require(Feature::Drilldown).map_err(Problem::bad_request)?;
     let query = ReportQuery { team, agent, label, channel, mailbox, ..ReportQuery::for_period(from, to, zone) };
     let plan = match variant {
         Some(variant) => variant_plan(&app, site, query, &variant).await?,

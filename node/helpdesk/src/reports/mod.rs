@@ -34,7 +34,6 @@ use proto::log::command::AgentRole;
 use proto::model::desk::Channel;
 use proto::peer::report::{Metrics, ReportKind, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 pub use query::ReportQuery;
 use query::{CheckedQuery, Format, Granularity};
 use rows::{ReportView, RowView};
@@ -85,19 +84,13 @@ impl Plan {
     pub async fn new(app: &Data<App>, site: SiteId, query: ReportQuery) -> Result<Plan, Problem> {
         let query = query.with_ids(app, site).await?;
         let (mut checked, now_ms) = (query.read()?, cluster::shard::now_ms());
-        if checked.kind == ReportKind::Channel {
-            app.cluster.require(Feature::Sla).map_err(Problem::bad_request)?;
-        }
-        if checked.kind == ReportKind::Mailbox {
-            app.cluster.require(Feature::Mailboxes).map_err(Problem::bad_request)?;
-        }
         if let Some(label) = checked.label.take() {
             checked.label = Some(labels::canonical_label(app, site, label).await);
         }
         let has_days = checked.by == Granularity::Day || query.has_dates();
         let zone = query.zone.clone().or_else(|| (!has_days).then(|| "UTC".to_owned()));
         let (zone, tz) = time_zone(app, site, zone).await?;
-        if has_days && app.cluster.has(Feature::QuarterHours) {
+        if has_days {
             checked.unit = Unit::for_days(&tz, query.times(now_ms, &tz));
         }
         let (first, end) = query.range(&checked, now_ms, &tz)?;
@@ -119,7 +112,7 @@ impl Plan {
 
     pub async fn run(&self, app: &Data<App>) -> Result<ReportView, Problem> {
         let sla = async {
-            match self.checked.kind.sla().filter(|_| app.cluster.has(Feature::Sla)) {
+            match self.checked.kind.sla() {
                 Some(kind) => self.gather(app, kind).await,
                 None => Ok(Default::default()),
             }
@@ -256,9 +249,6 @@ pub async fn totals(
     query: ReportQuery,
 ) -> Result<(BTreeMap<u128, Metrics>, bool), Problem> {
     let plan = Plan::new(app, site, query).await?;
-    if !app.cluster.has(Feature::Bots) {
-        return Ok(Default::default());
-    }
     let (sums, missing) = plan.gather(app, kind).await?;
     Ok((sums.into_iter().map(|((_, id), (_, metrics))| (id, metrics)).collect(), !missing.is_empty()))
 }

@@ -121,11 +121,6 @@ async fn set_rules(
             return Err(Problem::refused(format!("ticket_limits.capacity must be 1 to {OPEN_MAX_PER_AGENT}")));
         }
         let rules = new.rules()?;
-        if !app.cluster.has(Feature::ConditionalRules) {
-            let fault = invalid_site_field(&rules);
-            set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
-            return Ok(to_response(&Rules::of(rules)));
-        }
         if let Some(what) = invalid_site_field(&rules) {
             return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
         }

@@ -25,7 +25,6 @@ use proto::log::command::{AgentRole, Command, Target};
 use proto::model::desk::SeatState;
 use proto::model::ownership::OwnershipChange;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -187,7 +186,6 @@ async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) -> A
         RequestedState::Away => SeatState::Away,
     };
     if let Some(on) = body.out_of_office {
-        app.cluster.require(Feature::Ownership).map_err(Problem::refused)?;
         let command = Command::Ownership { site: caller.site, change: OwnershipChange::OutOfOffice { agent, on } };
         super::desk::set(&app, caller.site, command, None).await?;
     }

@@ -17,7 +17,6 @@ use node_sockets::sla::settings::{RESOURCE_NAME, SlaSettings};
 use proto::ids::SiteId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
-use proto::version::Feature;
 
 pub fn routes() -> Vec<Route<Access>> {
     vec![
@@ -40,10 +39,6 @@ pub fn routes() -> Vec<Route<Access>> {
 }
 
 async fn stored(app: &App, site: SiteId) -> Result<SlaSettings, Problem> {
-    // Nodes of earlier versions do not support this resource kind.
-    if app.cluster.version() < ItemKind::Sla.version() {
-        return Ok(SlaSettings::default());
-    }
     let stored = resources::all::<SlaSettings>(app, site, ItemKind::Sla).await?.pop();
     Ok(stored.map(|(_, settings)| settings).unwrap_or_default())
 }
@@ -66,11 +61,8 @@ async fn set(app: Data<App>, Tenant(site): Tenant, patch: Json<Patch<SlaSettings
         let mut stored = stored.unwrap_or_default();
         drop_removed_teams(&mut stored, &desk.teams);
         let mut settings = patch.apply(Some(&stored))?;
-        // Nodes of earlier versions cannot read settings that have this field.
+        // An empty list is omitted from responses.
         settings.channels.take_if(|channels| channels.is_empty());
-        if settings.channels.is_some() {
-            app.cluster.require(Feature::Tickets).map_err(Problem::refused)?;
-        }
         settings.validate(|team| desk.teams.iter().any(|known| known.team == team)).map_err(Problem::refused)?;
         Ok(settings)
     };

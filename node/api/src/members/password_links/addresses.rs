@@ -26,7 +26,6 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, TokenHash};
 use proto::model::resources::ItemKind;
 use proto::model::sign_in::SignInOwner;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -72,8 +71,7 @@ pub(crate) struct AddressBook {
 
 impl AddressBook {
     pub async fn read(app: &App, site: SiteId) -> Result<AddressBook, Problem> {
-        let is_stored = app.cluster.version() >= KIND.version();
-        let items = if is_stored { resources::items(app, site, KIND).await? } else { Vec::new() };
+        let items = resources::items(app, site, KIND).await?;
         let approved = items.iter().find(|item| item.name == APPROVED_URL_ITEM);
         let approved: Option<String> = approved.and_then(|item| serde_json::from_str(&item.text).ok());
         let addresses =
@@ -117,7 +115,7 @@ fn is_sso_only(state: &MetaState, agent: AgentId) -> bool {
 /// The site's public URL, if this node can email links for the site.
 pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Problem> {
     let (_, rules) = site_email_settings(app, site)?;
-    let can_send = app.mailer.is_some() && rules.on && app.cluster.version() >= KIND.version();
+    let can_send = app.mailer.is_some() && rules.on;
     Ok(Some(rules.base_url).filter(|url| can_send && !url.is_empty()))
 }
 
@@ -125,7 +123,7 @@ pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Proble
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem> {
-    if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) && app.cluster.version() >= KIND.version() {
+    if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) {
         let (_, rules) = site_email_settings(app, caller.site)?;
         resources::put(app, caller.site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&rules.base_url)).await?;
     }
@@ -138,13 +136,11 @@ pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem>
 /// The meta group or the shard of the site's desk has no leader.
 pub async fn remove(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
     let Some(stored) = AddressBook::read(app, site).await?.addresses.remove(&agent) else { return Ok(()) };
-    if app.cluster.has(Feature::SignInProof) {
-        let kept = sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |account| {
-            account.identity.get_or_insert(hash(site, &stored.email));
-            Ok(())
-        });
-        kept.await?;
-    }
+    let kept = sign_in_store::update::<Account, _>(app, SignInOwner::Agent(agent), |account| {
+        account.identity.get_or_insert(hash(site, &stored.email));
+        Ok(())
+    });
+    kept.await?;
     resources::put::<StoredAddress>(app, site, KIND, agent.to_string(), None).await.map(drop)
 }
 

@@ -3,8 +3,7 @@
 //! create it again.
 //!
 //! A link is `invite.STAMP.SECRET`. The stamp is a hash of the account's state and the creator's credential. The meta
-//! group stores the hash of the whole link, so nobody can change the stamp, and nodes can check it in every format
-//! version.
+//! group stores the hash of the whole link, so nobody can change the stamp.
 //! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has
 //! that address. A link that the agent requested ends with `-reset`.
 
@@ -150,7 +149,7 @@ async fn store_link(
 }
 
 /// Revokes the agent's link if `change` must invalidate it. The stamp is not enough: a role can be changed back, and
-/// older builds create links without one.
+/// links from earlier releases have none.
 /// # Errors
 /// The meta group has no leader.
 pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) -> Result<(), Problem> {

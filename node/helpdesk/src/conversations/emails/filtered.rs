@@ -12,7 +12,6 @@ use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_ses
 use node_sockets::reads::filtered::{FILTERED_PAGE_MAX, FilteredRequest, of_shard};
 use proto::ids::SessionId;
 use proto::model::thread::{FilteredLine, ThreadChange};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use utoipa::{IntoParams, ToSchema};
@@ -78,7 +77,7 @@ pub struct ReleasedEmail {
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<FilteredQuery>) -> Answer<FilteredEmails> {
     let invalid = || Problem::bad_request("after: must be the `next` value of a page");
     let after = query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?;
-    let shards = if !app.cluster.has(Feature::Threads) { Vec::new() } else { app.cluster.router.shards() };
+    let shards = app.cluster.router.shards();
     let pages = join_all(
         shards.into_iter().map(|shard| of_shard(&app, FilteredRequest { shard, site, after, has_spam: true })),
     )

@@ -19,7 +19,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, Verification};
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -63,7 +62,7 @@ pub struct EmailThreadView {
     parent: Option<SessionId>,
     /// Whether the contact's automatic emails open conversations.
     always_allowed: bool,
-    /// The Markdown that is added to your replies. May be empty. Null until an upgrade to format version 5 is finalized.
+    /// The Markdown that is added to your replies. May be empty. Null if the mailbox was deleted.
     signature: Option<String>,
     /// Whether a reply quotes the email that it answers, if all its recipients were on that email.
     quoting: bool,
@@ -144,7 +143,6 @@ pub async fn list(
     };
     let always_allowed = sender.is_some_and(|sender| sender.is_always_allowed);
     let account = state.as_ref().and_then(|state| accounts::find(&app, site, &state.account));
-    let account = account.filter(|_| app.cluster.has(Feature::Threads));
     let mut emails = emails_among(&app, site, session, &events, has_original).await?;
     if let Some((account, state)) = account.as_ref().zip(state.as_ref()) {
         for event in &events {

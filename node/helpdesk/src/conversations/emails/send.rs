@@ -24,7 +24,6 @@ use proto::log::command::Command;
 use proto::model::channel::ChannelChange;
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, Verification};
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -119,14 +118,10 @@ async fn compose(
     session: SessionId,
     body: SendEmailBody,
 ) -> Result<WriteKind, Problem> {
-    app.cluster.require(Feature::Threads).map_err(Problem::refused)?;
     // The recipients would see the customer's address and subject, and could receive later replies.
     if !caller.can_read_conversations() && (body.to.is_some() || body.cc.is_some() || !body.bcc.is_empty()) {
         let text = "to choose an email's recipients, a key needs conversations:read";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
-    }
-    if body.quote.is_some() {
-        app.cluster.require(Feature::Audiences).map_err(Problem::refused)?;
     }
     if !caller.can_read_conversations() && body.quote == Some(true) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "to set quote, a key needs conversations:read"));

@@ -11,7 +11,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::Command;
 use proto::model::customer::CustomerChange;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use std::time::Duration;
 
 /// How long a request waits for these changes.
@@ -19,11 +18,9 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Moves the rows of these contacts to the end of the list.
 pub async fn list_last(app: &App, site: SiteId, contacts: &[SessionId]) {
-    if app.cluster.has(Feature::ListedLast) {
-        let command = |session| Command::Customer { session, site, change: Box::new(CustomerChange::ListLast) };
-        let calls = contacts.iter().map(|&session| call_session(app, session, ShardCall::Propose(command(session))));
-        let _ = tokio::time::timeout(TIMEOUT, join_all(calls)).await;
-    }
+    let command = |session| Command::Customer { session, site, change: Box::new(CustomerChange::ListLast) };
+    let calls = contacts.iter().map(|&session| call_session(app, session, ShardCall::Propose(command(session))));
+    let _ = tokio::time::timeout(TIMEOUT, join_all(calls)).await;
 }
 
 /// Like [`list_last`], for those of these sessions that the list would not show.

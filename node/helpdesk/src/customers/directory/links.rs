@@ -16,7 +16,6 @@ use node_sockets::reads::customers::Customer;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
 use proto::model::directory::DirectoryChange;
-use proto::version::Feature;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -106,9 +105,7 @@ pub(crate) async fn block_customer(
     session: SessionId,
     until_ms: Option<u64>,
 ) -> Result<(), Problem> {
-    if app.cluster.has(Feature::Directory) {
-        change(app, site, DirectoryChange::Block { session, until_ms }).await?;
-    }
+    change(app, site, DirectoryChange::Block { session, until_ms }).await?;
     // The directory also blocks the members through shard mail, but that may take a moment, and a restore would not
     // repeat it.
     for member in tree(app, site, session).await?.members {

@@ -12,7 +12,6 @@ use node_sockets::reads::customers::{Customer, SessionPrefixRequest};
 use proto::ids::{SessionId, SiteId};
 use proto::model::directory::IdentifierKind::{self, Email, Phone};
 use proto::model::directory::{DirectoryQuery, Identifier, Source, Tree};
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -133,7 +132,7 @@ pub async fn wait_for_reports(app: &App, site: SiteId, stored: Vec<(SessionId, V
     let mut pending: Vec<(SessionId, Vec<u128>)> =
         stored.into_iter().map(|(session, values)| (session, hashes_of(&values))).collect();
     pending.retain(|(_, hashes)| !hashes.is_empty());
-    if pending.is_empty() || !app.cluster.has(Feature::Directory) {
+    if pending.is_empty() {
         return;
     }
     let wait = async {

@@ -1,5 +1,5 @@
 //! Reads and changes the directory, which joins a person's sessions into one customer.
-//! Invariant: only agents and API keys see links. Before version 5, every session is a customer of its own.
+//! Invariant: only agents and API keys see links.
 
 pub(super) mod contacts;
 pub mod links;
@@ -20,9 +20,8 @@ use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::shards::{call_shard, done};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
-use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Identifiers, Member, Tree};
+use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Tree};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::time::Duration;
 
 /// How long a read waits for the desk's shard.
@@ -41,9 +40,6 @@ async fn query(app: &App, site: SiteId, query: DirectoryQuery) -> Result<Directo
 
 /// Runs a query whose answer is a list of sessions.
 async fn sessions(app: &App, site: SiteId, asked: DirectoryQuery) -> Result<Vec<SessionId>, Problem> {
-    if !app.cluster.has(Feature::Directory) {
-        return Ok(Vec::new());
-    }
     match query(app, site, asked).await? {
         DirectoryAnswer::Sessions(sessions) => Ok(sessions),
         _ => Err(unexpected()),
@@ -52,14 +48,6 @@ async fn sessions(app: &App, site: SiteId, asked: DirectoryQuery) -> Result<Vec<
 
 /// The customer of each session.
 async fn trees(app: &App, site: SiteId, sessions: &[SessionId]) -> Result<Vec<Tree>, Problem> {
-    if !app.cluster.has(Feature::Directory) {
-        let alone = |session: &SessionId| {
-            let identifiers = Identifiers::default();
-            let member = Member { session: *session, parent: None, identifiers, last_thread: None, threads: 0 };
-            Tree { members: vec![member], thread_of: None, blocked_until_ms: None, sealed_ms: None }
-        };
-        return Ok(sessions.iter().map(alone).collect());
-    }
     let mut all = Vec::new();
     for page in sessions.chunks(DIRECTORY_PAGE_MAX) {
         let DirectoryAnswer::Trees(trees) = query(app, site, DirectoryQuery::Trees(page.to_vec())).await? else {
@@ -81,7 +69,6 @@ pub(crate) async fn all_sessions(app: &App, site: SiteId, session: SessionId) ->
 }
 
 pub(crate) async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
-    app.cluster.require(Feature::Directory).map_err(Problem::conflict)?;
     let invalid = match change {
         DirectoryChange::Unlink { .. } => "an email thread or a merged session cannot be unlinked",
         _ => "customers with different user IDs cannot be linked",

@@ -10,7 +10,6 @@ use node_services::app::App;
 use node_sockets::calls::meta::unexpected;
 use node_sockets::reads::known_customer::refresh_name;
 use proto::ids::{SessionId, SiteId};
-use proto::version::Feature;
 
 /// Call this after these details of the session's customer were stored.
 pub async fn refresh_if_named(app: &App, site: SiteId, session: SessionId, values: &[Detail]) -> Result<(), Problem> {
@@ -27,9 +26,6 @@ pub async fn refresh(app: &App, site: SiteId, session: SessionId) -> Result<(), 
 
 /// Copies the name of their customer to these members and their threads.
 pub(super) async fn refresh_members(app: &App, site: SiteId, members: &[SessionId]) -> Result<(), Problem> {
-    if !app.cluster.has(Feature::KnownCustomer) {
-        return Ok(());
-    }
     let sessions = list_sessions(app, site, members, SESSIONS_MAX).await?;
     let copy = |session| app.on_cluster_runtime(refresh_name(app.cluster.clone(), site, session));
     let copies = stream::iter(sessions).map(|session| async move { copy(session).await.ok_or_else(unexpected)? });

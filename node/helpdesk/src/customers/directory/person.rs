@@ -23,7 +23,6 @@ use proto::log::command::{AgentRole, Command};
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryChange, DirectoryQuery, IdentifierKind, LinkKind, Tree};
 use proto::peer::ShardCall;
-use proto::version::Feature;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -170,7 +169,7 @@ pub(crate) async fn visitor_person(app: &App, view: &SessionView) -> Result<Pers
 pub async fn erase_visitor(app: &App, view: &SessionView) -> Result<(), Problem> {
     let tree = tree(app, view.site, view.session).await?;
     let members = visitor_members(&tree, view.session);
-    // Most visitors have no identifiers, and none has before version 5.
+    // Most visitors have no identifiers.
     if tree.members.iter().any(|member| !member.identifiers.list.is_empty()) {
         change(app, view.site, DirectoryChange::Review { sessions: members.clone() }).await?;
     }
@@ -223,13 +222,6 @@ async fn count_foreign_sources(app: &App, site: SiteId, threads: &[SessionId]) -
 async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Erased> {
     wait_for_links(&app).await?;
     let root = view::root(&app, site, parse_session_id(&path.session)?).await?.1.root();
-    if !app.cluster.has(Feature::Directory) {
-        return Ok(Json(Erased {
-            erased: erase_member(&app, root, None).await?.into_iter().collect(),
-            unknown: Vec::new(),
-            warning: None,
-        }));
-    }
     change(&app, site, DirectoryChange::Seal { root }).await?;
     Ok(Json(Erased { erased: Box::pin(erase_sealed(&app, site, root)).await?, unknown: Vec::new(), warning: None }))
 }
@@ -281,13 +273,12 @@ async fn erase_thread(app: &App, site: SiteId, session: SessionId, seal: Option<
     // A thread is pinned before it is created, so its first email may still be on its way.
     let tombstone = Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) };
     call_session(app, session, ShardCall::Propose(tombstone)).await?;
-    erase_member(app, session, seal).await.map(drop)
+    erase_member(app, session, seal).await
 }
 
-async fn erase_member(app: &App, session: SessionId, seal: Option<Seal>) -> Result<Option<VisitorId>, Problem> {
-    let Some(view) = if_exists(read_session(app, session).await)? else { return Ok(None) };
-    Box::pin(erase_sessions_under(app, &view, seal)).await?;
-    Ok(Some(view.visitor))
+async fn erase_member(app: &App, session: SessionId, seal: Option<Seal>) -> Result<(), Problem> {
+    let Some(view) = if_exists(read_session(app, session).await)? else { return Ok(()) };
+    Box::pin(erase_sessions_under(app, &view, seal)).await
 }
 
 /// The seal under which a customer is erased. Several nodes may work under it at once, so every command names it.

@@ -8,7 +8,6 @@ use node_sockets::calls::ask::ask_responsive;
 use node_sockets::reads::customers::DirectoryScanRequest;
 use proto::ids::{Epoch, ShardId};
 use proto::log::command::Command;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -27,9 +26,6 @@ type PendingMail = Vec<(ShardId, u64, u64)>;
 /// # Errors
 /// A scan is still running, or a shard has no leader.
 pub(crate) async fn wait_for_links(app: &App) -> Result<(), Problem> {
-    if !app.cluster.has(Feature::Directory) {
-        return Ok(());
-    }
     let deadline = Instant::now() + WAIT_TIMEOUT;
     loop {
         let responses = Box::pin(ask_responsive(app, &DirectoryScanRequest, RESPONSE_TIMEOUT)).await;
@@ -61,7 +57,7 @@ pub(super) async fn scan_sessions(app: &App) {
     loop {
         let mut pause = IDLE_PAUSE;
         for (shard, epoch) in serving_shards(app) {
-            if complete.get(&shard.id) == Some(&epoch) || !Feature::Directory.is_in(shard.version()) {
+            if complete.get(&shard.id) == Some(&epoch) {
                 continue;
             }
             match read(&shard, |state, rows| Ok((state.next_identifier_report(rows)?, state.outbox_targets()))).await {

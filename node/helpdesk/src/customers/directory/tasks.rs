@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pause between two checks for a new epoch or version, which read no row.
+/// The pause between two checks for a new epoch, which read no row.
 pub(super) const IDLE_PAUSE: Duration = Duration::from_secs(1);
 /// The interval between checks for interrupted erasures. A new leader resumes them at once. After that, an erasure is
 /// resumed only if two consecutive checks find it in progress.

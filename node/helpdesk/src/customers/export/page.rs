@@ -21,7 +21,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody};
 use proto::model::attachment::Attachment;
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::Serialize;
 use std::ops::Range;
 use utoipa::ToSchema;
@@ -87,14 +86,12 @@ pub(super) struct Cursor {
 }
 
 impl Cursor {
-    /// From version 5, a cursor ends with the session's ID, because email threads come and go between two pages, which
-    /// moves the other sessions.
+    /// A cursor ends with the session's ID, because email threads come and go between two pages, which moves the other
+    /// sessions. Only nodes of 0.5.0 need the number at its start.
     pub fn parse(text: &str, sessions: &[SessionId]) -> Result<Cursor, Problem> {
         let invalid = || Problem::bad_request("after: must be the `next` value of an export");
-        let mut parts = text.splitn(3, '-');
-        let number: usize = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
-        let after: u64 = parts.next().and_then(|part| part.parse().ok()).ok_or_else(invalid)?;
-        let Some(id) = parts.next() else { return Ok(Cursor { number, after }) };
+        let [_, after, id] = text.splitn(3, '-').collect::<Vec<_>>()[..] else { return Err(invalid()) };
+        let after: u64 = after.parse().map_err(|_| invalid())?;
         let id: SessionId = id.parse().map_err(|_| invalid())?;
         let gone =
             || Problem::bad_request("after: this session no longer belongs to the customer: start the export again");
@@ -126,10 +123,7 @@ pub(super) async fn read_page(
         after = rest.unwrap_or(0);
         number += usize::from(rest.is_none());
     }
-    let next = sessions.get(number).map(|session| match app.cluster.has(Feature::Threads) {
-        true => format!("{number}-{after}-{session}"),
-        false => format!("{number}-{after}"),
-    });
+    let next = sessions.get(number).map(|session| format!("{number}-{after}-{session}"));
     let earlier = earlier.into_iter().flatten().filter(|(_, reader)| reader.is_contact() || additions.third_parties);
     let earlier = earlier.map(|(session, reader)| reader.session(session, additions)).collect();
     let Content { events, emails, files, .. } = content;
@@ -273,8 +267,7 @@ mod tests {
         assert_eq!(read(&cursor, &[3, 4, 5, 9]), Ok((2, 200)));
         assert_eq!(read(&cursor, &[5, 9]), Ok((0, 200)));
         assert_eq!(read(&cursor, &[3, 9]), Err(400));
-        assert_eq!(read("1-200", &[3, 5, 9]), Ok((1, 200)));
-        for invalid in ["", "1", "1-x", "1-200-", "1-200-x"] {
+        for invalid in ["", "1", "1-x", "1-200", "1-200-", "1-200-x"] {
             assert_eq!(read(invalid, &[3, 5, 9]), Err(400), "{invalid}");
         }
     }
