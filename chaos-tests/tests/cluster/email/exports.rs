@@ -58,12 +58,13 @@ async fn fill_ticket(mail: &MailSite, receipt: &str) -> anyhow::Result<String> {
     Ok(session)
 }
 
-/// The entries of a ZIP file, whose sizes and checksums must be right.
+/// The entries of a ZIP file, whose sizes and checksums must be right. `unzip` needs a Unix mode to read a name as UTF-8.
 fn unzip(bytes: &[u8]) -> anyhow::Result<BTreeMap<String, String>> {
     let archive = rawzip::ZipArchive::from_slice(bytes)?;
     let mut entries = archive.entries();
     let mut files = BTreeMap::new();
     while let Some(entry) = entries.next_entry()? {
+        ensure!(entry.external_attributes() >> 16 == 0o100_644, "an entry has no Unix mode");
         let stored = archive.get_entry(entry.wayfinder())?;
         let mut text = String::new();
         stored.verifying_reader(flate2::bufread::DeflateDecoder::new(stored.data())).read_to_string(&mut text)?;

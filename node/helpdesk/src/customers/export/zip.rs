@@ -27,6 +27,9 @@ use tokio::sync::mpsc;
 pub(super) const MEDIA_TYPE: &str = "application/zip";
 /// How much JSON is compressed before the thread serves other requests, in bytes.
 const JSON_PART_BYTES: usize = 64 << 10;
+/// A regular file that everyone can read. Without a Unix mode, an entry counts as written by MS-DOS, and `unzip` reports
+/// an error for each name outside ASCII.
+const FILE_MODE: u32 = 0o100_644;
 
 /// The content of one entry.
 type Parts = LocalBoxStream<'static, Result<Bytes, Problem>>;
@@ -152,7 +155,7 @@ impl Archive {
     async fn add(&mut self, path: &str, compression: Compression, mut parts: Parts) -> Result<(), Problem> {
         let now = UtcDateTime::from_unix((now_ms() / 1_000) as i64);
         let file = self.zip.new_file(path).compression_method(CompressionMethod::DEFLATE).last_modified(now);
-        let (entry, config) = file.start().map_err(fault)?;
+        let (entry, config) = file.unix_permissions(FILE_MODE).start().map_err(fault)?;
         let mut writer = config.wrap(DeflateEncoder::new(entry, compression));
         while let Some(part) = parts.try_next().await? {
             writer.write_all(&part).map_err(fault)?;
