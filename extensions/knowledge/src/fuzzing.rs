@@ -100,7 +100,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
     let table = "问题,答案\n可以退货吗？,可以\n";
     let encoded = [
         zip(&WORKBOOK),
-        table.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        format!("\u{feff}{table}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
         encoding_rs::GB18030.encode(table).0.into_owned(),
         b"<html><meta charset=windows-1252><h2>Caf\xe9?</h2><p>Tr\xe8s bon</p>".to_vec(),
         b"Question;Answer\nCaf\xe9 cr\xe8me?;Tr\xe8s bon\n".to_vec(),

@@ -2,7 +2,7 @@
 //! name breaks ties.
 //! Invariant: every returned entry is valid and has a unique name, and every skipped row or question has a warning.
 
-mod charset;
+mod text_file;
 
 mod csv;
 mod docx;
@@ -69,6 +69,8 @@ pub struct ImportOptions {
     pub is_fetched: bool,
     /// Whether a fetched page is read even if it is marked `noindex`.
     pub ignores_noindex: bool,
+    /// The charset in the `Content-Type` of a fetched file.
+    pub charset: Option<String>,
 }
 
 /// What a file turned out to be, and its entries.
@@ -115,7 +117,7 @@ type Result<T = (), E = ImportError> = std::result::Result<T, E>;
 /// user.
 pub fn decode_text(bytes: &[u8]) -> Result<(String, Vec<String>)> {
     let mut out = Collector::default();
-    Ok((charset::decode(bytes, &mut out)?, out.warnings))
+    Ok((text_file::read(bytes, None, &mut out)?, out.warnings))
 }
 
 /// Like [`parse`], with the default options.
@@ -158,7 +160,7 @@ pub fn parse(options: &ImportOptions, bytes: &[u8]) -> Result<Parsed> {
             return Err(unsupported("compressed files", &format!("unpack it to at most {} MiB", FILE_BYTES_MAX >> 20)));
         }
         _ => {
-            let text = charset::decode(bytes, &mut out)?;
+            let text = text_file::read(bytes, options.charset.as_deref(), &mut out)?;
             read_text(&text, stem, &extension.to_ascii_lowercase(), &mut out)?;
             if is_page(&text) || options.is_fetched && extension == "html" {
                 return web_page::check_content(&text, options.is_fetched, out.finish());

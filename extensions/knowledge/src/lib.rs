@@ -2,6 +2,7 @@
 //! a visitor's message. Everything here is a pure function.
 
 pub mod article;
+pub mod charset;
 mod choices;
 pub mod detect;
 mod entry;

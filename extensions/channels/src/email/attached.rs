@@ -1,7 +1,7 @@
 //! Turns the parts of an email that are not its text into files that an agent can open.
 //! Invariant: a part is unwrapped, stored, or named in an omission. Only signatures and Mac metadata are skipped.
 
-use super::charset;
+use knowledge::charset;
 use super::headers::one_line;
 use super::mime::Part;
 use super::reply_body::{Content, FILES_MAX};
@@ -139,7 +139,7 @@ fn remark(part: &Part<'_>, name: &str, bytes: &[u8]) -> Option<String> {
     if !matches!(subtype, "calendar" | "ics") && !name.ends_with(".ics") {
         return None;
     }
-    describe_event(&charset::decode(&bytes[..bytes.len().min(CALENDAR_BYTES_MAX)], part.parameter("charset")).0)
+    describe_event(&charset::decode(&bytes[..bytes.len().min(CALENDAR_BYTES_MAX)], part.parameter("charset")).text)
 }
 
 /// The first event of a calendar. Outlook's text has neither its time nor its place. Source: RFC 5545.

@@ -3,7 +3,8 @@
 //! Invariant: time and memory are linear in the input. An attached email is one part and is never parsed. Source: RFC
 //! 2045, RFC 2046.
 
-use super::{charset, mime_parameters};
+use super::mime_parameters;
+use knowledge::charset;
 use mail_parser::parsers::MessageStream;
 use mail_parser::{HeaderName, HeaderValue, Message, MessageParser, MimeHeaders};
 use std::borrow::Cow;
@@ -154,7 +155,7 @@ impl<'a> Part<'a> {
 /// parameters that `mail_parser` misreads. Addresses never change, because the mail server has verified the raw ones.
 fn parse_misread_fields(headers: &mut Message<'_>, raw: &[u8]) {
     use HeaderName::{ContentDisposition, ContentType, From, ReplyTo, Subject};
-    // A body can be UTF-16 or UTF-7, but a header cannot.
+    // A body can be UTF-16, but a header cannot.
     let label = headers.content_type().and_then(|kind| kind.attribute("charset")).map(str::to_ascii_lowercase);
     let label = label.filter(|label| !label.starts_with("utf"));
     let Some(root) = headers.parts.first_mut() else { return };
@@ -165,7 +166,7 @@ fn parse_misread_fields(headers: &mut Message<'_>, raw: &[u8]) {
             continue;
         }
         let utf8 = std::str::from_utf8(bytes).ok();
-        let decoded = utf8.is_none().then(|| charset::decode(bytes, label.as_deref()).0);
+        let decoded = utf8.is_none().then(|| charset::decode(bytes, label.as_deref()).text);
         let has_parameters = matches!(name, ContentType | ContentDisposition);
         let simplified = decoded.as_deref().or(utf8).filter(|_| has_parameters).and_then(mime_parameters::simplified);
         let Some(mut text) = simplified.or(decoded) else { continue };

@@ -8,7 +8,6 @@ mod attached;
 mod authentication;
 pub mod backlog;
 mod bounce;
-mod charset;
 mod chat_bounce;
 mod comparison;
 mod contact;

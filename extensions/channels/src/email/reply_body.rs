@@ -8,7 +8,8 @@ use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
 use super::reply_text::{LINES_MAX, ReplyText, SentText, decode_format_flowed, extract_reply_text, is_subject_changed};
 use super::thread::Thread;
-use super::{charset, reply_address, smime, wrapped_credentials};
+use super::{reply_address, smime, wrapped_credentials};
+use knowledge::charset;
 use host::File;
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::SessionId;
@@ -201,7 +202,7 @@ fn is_mostly_missing(html: &str, plain: &ReplyText) -> bool {
 /// Returns the visitor's text, and the reasons why it may be incomplete.
 fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &SentText) -> (ReplyText, Vec<String>) {
     let (mut all, mut room) = (String::new(), READ_BYTES_MAX);
-    let (mut is_cut, mut is_guessed, mut has_image, mut is_unclosed) = (false, false, false, false);
+    let (mut is_cut, mut is_doubtful, mut has_image, mut is_unclosed) = (false, false, false, false);
     for Text { part, bytes } in
         texts.iter().filter(|text| !text.part.is_alternative || text.part.is_html() == prefers_html)
     {
@@ -214,8 +215,8 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
             let error = std::str::from_utf8(read).err().filter(|error| error.error_len().is_none());
             read = &read[..error.map_or(read.len(), |error| error.valid_up_to())];
         }
-        let (text, guessed) = charset::decode(read, part.parameter("charset"));
-        is_guessed |= guessed;
+        let charset::Decoded { text, is_guessed, has_errors, .. } = charset::decode(read, part.parameter("charset"));
+        is_doubtful |= is_guessed || has_errors;
         has_image |= part.is_html() && text.contains("data:image/");
         all.push_str(&match () {
             () if part.is_html() => {
@@ -231,7 +232,7 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
     }
     let reasons = [
         (is_cut || all.lines().nth(LINES_MAX).is_some(), "Only the beginning of a very long email was read."),
-        (is_guessed, "The character encoding was missing or wrong, and was guessed."),
+        (is_doubtful, "The character encoding was missing or wrong, so some characters may be wrong."),
         (has_image, "An image embedded in the HTML was left out."),
         (is_unclosed && !is_cut, "An unclosed tag hides the end of the HTML."),
     ];
@@ -255,7 +256,7 @@ fn without_reply_address(text: &str, session: SessionId) -> String {
 fn html_of(texts: &[Text<'_>]) -> Option<String> {
     let parts = || texts.iter().filter(|text| text.part.is_html());
     let bytes: usize = parts().map(|text| text.bytes.len()).sum();
-    let decoded = parts().map(|text| charset::decode(&text.bytes, text.part.parameter("charset")).0);
+    let decoded = parts().map(|text| charset::decode(&text.bytes, text.part.parameter("charset")).text);
     (1..=HTML_BYTES_MAX).contains(&bytes).then(|| decoded.collect())
 }
 
@@ -275,7 +276,7 @@ fn readable(mut all: String, texts: &[Text<'_>]) -> Option<String> {
         return None;
     }
     for Text { part, bytes } in texts {
-        let (text, _) = charset::decode(bytes, part.parameter("charset"));
+        let text = charset::decode(bytes, part.parameter("charset")).text;
         let shown = if part.is_html() { html_to_text(&text) } else { String::new() };
         all.extend(["\n", text.as_str(), "\n", shown.as_str()]);
     }

@@ -304,6 +304,13 @@ fn chinese_text_labeled_as_latin_1_is_decoded() {
 }
 
 #[test]
+fn bytes_that_the_charset_lacks_are_reported() {
+    let found = content(&b"Content-Type: text/plain; charset=utf-8\n\nM\xfcnchen"[..]);
+    assert_eq!((found.text.as_str(), found.original.is_some()), ("M\u{fffd}nchen", true));
+    assert!(found.omissions.iter().any(|reason| reason.contains("character encoding")), "{:?}", found.omissions);
+}
+
+#[test]
 fn unencoded_headers_are_read_in_the_charset_of_the_body() {
     let raw = b"From: \xc0\xee\xc4\xc8 <li@example.org>\r\nSubject: \xcd\xcb\xbf\xee\r\n\
         Content-Type: text/csv; charset=gbk; name=\"\xb7\xa2\xc6\xb1.csv\"\r\n\r\n1";
@@ -392,9 +399,9 @@ fn qq_mail_html_entities_are_decoded() {
 fn text_is_decoded_for_any_charset_label() {
     for (parameters, bytes, text) in [
         ("charset=gb18030", &b"\xd0\xbb\xd0\xbb"[..], "谢谢"),
-        ("charset=gb2312", "你好".as_bytes(), "你好"),
+        ("charset=gb2312", b"\xd2\x8a\xb7e", "見積"),
         ("charset=us-ascii", "Grüße".as_bytes(), "Grüße"),
-        ("charset=utf-8", b"Viele Gr\xfc\xdfe aus M\xfcnchen", "Viele Grüße aus München"),
+        ("charset=us-ascii", b"Viele Gr\xfc\xdfe aus M\xfcnchen", "Viele Grüße aus München"),
         ("x=y", b"\xc4\xe3\xba\xc3\xa3\xac\xce\xd2\xb5\xc4\xb6\xa9\xb5\xa5", "你好，我的订单"),
         ("charset=utf-16le", b"H\0i\0", "Hi"),
         ("format=flowed", b"A long \nline.", "A long line."),

@@ -1,7 +1,7 @@
 //! Reads the text of the compressed RTF in which Outlook keeps an email's body.
 //! Invariant: time and memory are linear in the input. Source: MS-OXRTFCP, and the RTF specification 1.9.1.
 
-use super::charset;
+use knowledge::charset;
 
 /// Size of the RTF after decompression, in bytes.
 const RTF_BYTES_MAX: usize = 4 << 20;
@@ -109,7 +109,7 @@ impl Reader {
     }
 
     fn into_text(self) -> String {
-        let (text, _) = charset::decode(&self.bytes, self.charset.as_deref());
+        let text = charset::decode(&self.bytes, self.charset.as_deref()).text;
         let mut units = self.units.into_iter();
         let all: Vec<u16> =
             text.encode_utf16().filter_map(|unit| if unit == 0 { units.next() } else { Some(unit) }).collect();

@@ -2,7 +2,8 @@
 //! Invariant: time and memory are linear in the input. Source: MS-OXTNEF.
 
 use super::html_text::html_to_text;
-use super::{charset, rtf};
+use super::rtf;
+use knowledge::charset;
 
 const SIGNATURE: [u8; 4] = [0x78, 0x9f, 0x3e, 0x22];
 /// The signature and a key.
@@ -104,7 +105,7 @@ fn property(properties: &[u8], tag: [u8; 8]) -> Option<&[u8]> {
 /// `None`: the body cannot be read.
 fn body_text(plain: &[u8], properties: &[u8]) -> Option<String> {
     let decode = |bytes: &[u8], label: Option<&str>| {
-        (bytes.len() <= BODY_BYTES_MAX).then(|| charset::decode(bytes, label).0.replace('\0', ""))
+        (bytes.len() <= BODY_BYTES_MAX).then(|| charset::decode(bytes, label).text.replace('\0', ""))
     };
     if let Some(text) = property(properties, UNICODE_BODY) {
         decode(text, Some("utf-16le"))
@@ -129,5 +130,5 @@ fn long_name(properties: &[u8]) -> Option<String> {
 }
 
 fn decode_name(bytes: &[u8], label: Option<&str>) -> String {
-    charset::decode(&bytes[..bytes.len().min(NAME_BYTES_MAX)], label).0.trim_end_matches('\0').to_owned()
+    charset::decode(&bytes[..bytes.len().min(NAME_BYTES_MAX)], label).text.trim_end_matches('\0').to_owned()
 }

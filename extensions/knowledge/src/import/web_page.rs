@@ -2,7 +2,7 @@
 //! Invariant: time and memory are linear in the input, so the node can call [`page_links`] in its own process.
 
 use super::text::{is_question, one_line};
-use super::{Content, ImportError, Parsed, Result, decode_text};
+use super::{Collector, Content, ImportError, Parsed, Result, text_file};
 use html5gum::emitters::callback::{CallbackEmitter, CallbackEvent};
 use html5gum::{Span, Tokenizer};
 use std::collections::BTreeMap;
@@ -54,9 +54,9 @@ impl RobotsTag {
     }
 }
 
-/// Returns the links of an HTML page in any common encoding.
-pub fn page_links(bytes: &[u8]) -> PageLinks {
-    let scan = Scan::of(&decode_text(bytes).unwrap_or_default().0);
+/// Returns the links of an HTML page in any common encoding. `charset` is the one in its `Content-Type`.
+pub fn page_links(bytes: &[u8], charset: Option<&str>) -> PageLinks {
+    let scan = Scan::of(&text_file::read(bytes, charset, &mut Collector::default()).unwrap_or_default());
     if scan.is_nofollow { PageLinks::default() } else { scan.found }
 }
 

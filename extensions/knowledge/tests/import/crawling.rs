@@ -13,11 +13,23 @@ fn refusal(html: &str) -> String {
 fn links_come_from_the_whole_page_but_not_from_scripts() {
     let html = "<html><base href=/en/><meta http-equiv=Refresh content='0; URL=new'><nav><A HREF='a?b=1&amp;c'> Help <b>center</b></a>\
         </nav>Text<a href=#top>Up</a><script>'<a href=no>'</script><!-- <a href=no> --><footer><a href=/terms>条款</a>";
-    let found = page_links(html.as_bytes());
+    let found = page_links(html.as_bytes(), None);
     let links: Vec<_> = found.links.iter().map(|link| [link.href.as_str(), link.text.as_str()]).collect();
     assert_eq!(links, [["new", ""], ["a?b=1&c", "Help center"], ["/terms", "条款"]]);
     assert_eq!(found.base, "/en/");
-    assert_eq!(page_links("<a href=a>".repeat(6_000).as_bytes()).links.len(), 5_000);
+    assert_eq!(page_links("<a href=a>".repeat(6_000).as_bytes(), None).links.len(), 5_000);
+}
+
+#[test]
+fn http_charset_precedes_the_meta_element() {
+    for (http, meta) in [(Some("gbk"), "big5"), (None, "gb2312")] {
+        let html = format!("<html><meta charset={meta}><h2>Open?</h2>发票<footer><a href=a>发票</a>");
+        let bytes = encoding_rs::GBK.encode(&html).0;
+        let options = ImportOptions { is_fetched: true, charset: http.map(Into::into), ..ImportOptions::default() };
+        let imported = knowledge::parse(&options, &bytes).unwrap().imported;
+        assert_eq!(imported.entries[0].1.answer, "发票");
+        assert_eq!(page_links(&bytes, http).links[0].text, "发票");
+    }
 }
 
 #[test]
@@ -25,7 +37,7 @@ fn robots_none_means_noindex_and_nofollow() {
     for (content, is_forbidden) in [("NONE", true), ("noarchive, none", true), ("max-image-preview:none", false)] {
         let html = format!("<html><meta name=robots content='{content}'><h2>Open?</h2>Yes<a href=a></a>");
         assert_eq!(read_fetched(&html).0 == Content::Unindexed, is_forbidden, "{content}");
-        assert_eq!(page_links(html.as_bytes()).links.is_empty(), is_forbidden, "{content}");
+        assert_eq!(page_links(html.as_bytes(), None).links.is_empty(), is_forbidden, "{content}");
     }
 }
 

@@ -38,7 +38,7 @@ fn check(name: &str, file: impl AsRef<[u8]>, entries: &[&str], warnings: &[&str]
 fn read_fetched(file: impl AsRef<[u8]>) -> (knowledge::Content, Vec<String>) {
     let (file_name, base_url) = ("faq".into(), "https://a.example/help/faq?a=/b".into());
     let options =
-        knowledge::ImportOptions { file_name, headings: true, base_url, is_fetched: true, ignores_noindex: false };
+        knowledge::ImportOptions { file_name, headings: true, base_url, is_fetched: true, ..Default::default() };
     let parsed = knowledge::parse(&options, file.as_ref()).unwrap();
     (parsed.content, lines(&parsed.imported))
 }

@@ -34,14 +34,16 @@ fn separators_and_names_do_not_change_the_result() {
 #[test]
 fn encodings_are_recognized() {
     let text = "標準問題,答案\n可以退貨嗎？,可以";
-    let little: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let big: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-    let [gbk, big5] = [encoding_rs::GBK, encoding_rs::BIG5].map(|encoding| encoding.encode(text).0.to_vec());
-    for file in [[&[0xff, 0xfe], &little[..]].concat(), little, big, gbk, big5] {
-        check("faq.csv", file, &["可以退貨嗎？ [可以退貨嗎？] 可以"], &[]);
+    let entries = ["可以退貨嗎？ [可以退貨嗎？] 可以"];
+    for order in [u16::to_le_bytes, u16::to_be_bytes] {
+        check("faq.csv", format!("\u{feff}{text}").encode_utf16().flat_map(order).collect::<Vec<u8>>(), &entries, &[]);
+    }
+    for encoding in [encoding_rs::GBK, encoding_rs::BIG5] {
+        check("faq.csv", encoding.encode(text).0, &entries, &[encoding.name()]);
     }
     check("a.csv", b"Q,A\nCaf\xe9?,It\x92s \x805", &["Café? [Café?] It’s €5"], &["windows-1252"]);
-    check("a.csv", ["问题,答案\na,b".as_bytes(), b"\xff"].concat(), &["a [a] b\u{fffd}"], &["line 2: some characters"]);
+    check("a.csv", b"\xef\xbb\xbfQ,A\na,b\xff", &["a [a] b\u{fffd}"], &["line 2: some characters"]);
+    crate::check_refused("a.csv", b"Q\0,\0A\0\n\0a\0,\0b\0", "with text in UTF-8");
 }
 
 #[test]

@@ -243,7 +243,6 @@ mod tests {
             marked.clone().into_bytes(),
             marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-            CSV.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             encoding_rs::GBK.encode(CSV).0.into_owned(),
         ] {
             assert_eq!(parse(&bytes).unwrap(), expected());

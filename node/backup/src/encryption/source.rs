@@ -96,7 +96,7 @@ impl KeySource {
 fn parse(bytes: &[u8]) -> anyhow::Result<MasterKeys> {
     ensure!(bytes.len() as u64 <= TEXT_BYTES_MAX, "the text is larger than 64 KiB");
     // Lossy decoding is safe, because only the file's comments can be in a legacy encoding.
-    let text = saved_text::decoded(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
+    let text = saved_text::decoded_lossy(bytes);
     Ok(MasterKeys::parse(&text)?)
 }
 

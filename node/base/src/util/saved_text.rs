@@ -1,60 +1,28 @@
-//! Reads texts that people saved with an editor: as UTF-8 or UTF-16, with or without a byte order mark, and with line
-//! breaks of any system.
+//! Reads texts that people saved with an editor: as UTF-8, or as UTF-16 with a byte order mark.
 //! Invariant: a text in another encoding is refused with the reason. It is never guessed.
 
+use encoding_rs::{Decoder, UTF_8};
 use std::borrow::Cow;
 use std::io::{self, BufRead, Read};
 use std::path::Path;
 
-/// The input is binary or in a legacy encoding such as Windows-1252 or GBK. Callers prefix the message with the input's
-/// name.
+/// The input is binary, in a legacy encoding such as Windows-1252 or GBK, or UTF-16 without a byte order mark. Callers
+/// prefix the message with the input's name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("is not UTF-8: save the file with UTF-8 encoding")]
 pub struct NotUnicode;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Encoding {
-    Utf8,
-    /// Little-endian, as Windows writes it.
-    Utf16Le,
-    Utf16Be,
-}
-
-impl Encoding {
-    /// The encoding of a text that begins with these bytes, and the length of its byte order mark.
-    fn of(start: &[u8]) -> (Encoding, usize) {
-        match start {
-            [0xef, 0xbb, 0xbf, ..] => (Encoding::Utf8, 3),
-            [0xff, 0xfe, ..] => (Encoding::Utf16Le, 2),
-            [0xfe, 0xff, ..] => (Encoding::Utf16Be, 2),
-            // Without a byte order mark, a zero byte in the first character indicates UTF-16, because UTF-8 text has
-            // none.
-            [1..=255, 0, ..] => (Encoding::Utf16Le, 0),
-            [0, 1..=255, ..] => (Encoding::Utf16Be, 0),
-            _ => (Encoding::Utf8, 0),
-        }
-    }
-
-    fn decode(self, bytes: &[u8]) -> Result<Cow<'_, str>, NotUnicode> {
-        let to_code_unit: fn([u8; 2]) -> u16 = match self {
-            Encoding::Utf8 => return std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|_| NotUnicode),
-            Encoding::Utf16Le => u16::from_le_bytes,
-            Encoding::Utf16Be => u16::from_be_bytes,
-        };
-        if !bytes.len().is_multiple_of(2) {
-            return Err(NotUnicode);
-        }
-        let code_units: Vec<u16> = bytes.chunks_exact(2).map(|pair| to_code_unit([pair[0], pair[1]])).collect();
-        String::from_utf16(&code_units).map(Cow::Owned).map_err(|_| NotUnicode)
-    }
-}
-
 /// The text without its byte order mark.
 /// # Errors
-/// `NotUnicode`
+/// `NotUnicode`, also for a text with a NUL character, which no editor saves.
 pub fn decoded(bytes: &[u8]) -> Result<Cow<'_, str>, NotUnicode> {
-    let (encoding, mark) = Encoding::of(bytes);
-    encoding.decode(&bytes[mark..])
+    let (text, _, has_errors) = UTF_8.decode(bytes);
+    if has_errors || text.contains('\0') { Err(NotUnicode) } else { Ok(text) }
+}
+
+/// The text without its byte order mark, and with U+FFFD in place of invalid bytes.
+pub fn decoded_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
 /// A secret without the line break that ends it, and without blank lines after it.
@@ -84,52 +52,37 @@ pub fn read_secret_file(file: &Path) -> Result<String, String> {
 /// The lines of a text, without their line breaks.
 pub struct Lines<R> {
     input: R,
-    /// Known once the first line was read.
-    encoding: Option<Encoding>,
-    /// Longer lines are truncated.
+    decoder: Decoder,
+    /// Decoded, but not returned yet.
+    pending: String,
+    is_at_end: bool,
+    /// Longer lines are split.
     line_bytes_max: usize,
 }
 
 impl<R: BufRead> Lines<R> {
     pub fn new(input: R, line_bytes_max: usize) -> Lines<R> {
-        Lines { input, encoding: None, line_bytes_max }
+        Lines { input, decoder: UTF_8.new_decoder(), pending: String::new(), is_at_end: false, line_bytes_max }
     }
 
     /// The next line; `None` at the end of the text.
     /// # Errors
     /// The text cannot be read, or is not Unicode (`InvalidData`).
     pub fn next_line(&mut self) -> io::Result<Option<String>> {
-        let mut line = Vec::new();
-        let mut mark = 0;
-        loop {
-            let room = self.line_bytes_max.saturating_sub(line.len()) as u64;
-            let count = self.input.by_ref().take(room).read_until(b'\n', &mut line)?;
-            let encoding = *self.encoding.get_or_insert_with(|| {
-                let (encoding, bytes) = Encoding::of(&line);
-                mark = bytes;
-                encoding
-            });
-            // In UTF-16, the byte of a line break can be one half of another character.
-            let is_whole = match encoding {
-                Encoding::Utf8 => true,
-                Encoding::Utf16Le if !line.len().is_multiple_of(2) => {
-                    self.input.by_ref().take(1).read_to_end(&mut line)?;
-                    line.ends_with(&[b'\n', 0])
-                }
-                Encoding::Utf16Le => false,
-                Encoding::Utf16Be => line.len().is_multiple_of(2) && line.ends_with(&[0, b'\n']),
-            };
-            if is_whole || count == 0 {
-                if line.is_empty() {
-                    return Ok(None);
-                }
-                let not_unicode =
-                    |error: NotUnicode| io::Error::new(io::ErrorKind::InvalidData, format!("the text {error}"));
-                let text = encoding.decode(&line[mark..]).map_err(not_unicode)?;
-                let text = text.strip_suffix('\n').unwrap_or(&text);
-                return Ok(Some(text.strip_suffix('\r').unwrap_or(text).to_owned()));
+        while !self.is_at_end && !self.pending.contains('\n') && self.pending.len() < self.line_bytes_max {
+            let mut bytes = Vec::new();
+            self.input.by_ref().take(self.line_bytes_max as u64).read_until(b'\n', &mut bytes)?;
+            self.is_at_end = bytes.is_empty();
+            self.pending.reserve(self.decoder.max_utf8_buffer_length(bytes.len()).expect("a line is limited"));
+            let (_, _, has_errors) = self.decoder.decode_to_string(&bytes, &mut self.pending, self.is_at_end);
+            if has_errors || self.pending.contains('\0') {
+                return Err(io::Error::new(io::ErrorKind::InvalidData, format!("the text {NotUnicode}")));
             }
         }
+        let end = self.pending.find('\n').map_or(self.pending.len(), |at| at + 1);
+        let line: String = self.pending.drain(..end).collect();
+        let text = line.strip_suffix('\n').unwrap_or(&line);
+        Ok((end > 0).then(|| text.strip_suffix('\r').unwrap_or(text).to_owned()))
     }
 }
 
@@ -137,17 +90,12 @@ impl<R: BufRead> Lines<R> {
 mod tests {
     use super::*;
 
-    /// Encodes a text in each way that editors save it: UTF-8 and both UTF-16 byte orders, with and without a mark.
-    fn saved(text: &str) -> Vec<Vec<u8>> {
-        let little_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        let big_endian: Vec<u8> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-        let marked = |mark: &[u8], bytes: &[u8]| [mark, bytes].concat();
-        let marked = [
-            marked(b"\xef\xbb\xbf", text.as_bytes()),
-            marked(b"\xff\xfe", &little_endian),
-            marked(b"\xfe\xff", &big_endian),
-        ];
-        marked.into_iter().chain([text.as_bytes().to_vec(), little_endian, big_endian]).collect()
+    /// Encodes a text in each way that editors save it: as UTF-8, and with a mark as UTF-8 and UTF-16.
+    fn saved(text: &str) -> [Vec<u8>; 4] {
+        let marked = format!("\u{feff}{text}");
+        let little_endian = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big_endian = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        [text.into(), marked.into_bytes(), little_endian, big_endian]
     }
 
     #[test]
@@ -165,9 +113,10 @@ mod tests {
 
     #[test]
     fn legacy_encoding_is_rejected_with_advice() {
-        // The same word in Windows-1252 and in GBK, half a character of UTF-16, and a broken pair.
-        for bytes in [&b"gr\xfc\xdfe"[..], b"\xcd\xcb\xbf\xee", b"\xff\xfea", b"\xff\xfe\x00\xd8"] {
+        // Windows-1252, GBK, half a character of UTF-16, a broken pair, and UTF-16 without a mark.
+        for bytes in [&b"gr\xfc\xdfe"[..], b"\xcd\xcb\xbf\xee", b"\xff\xfea", b"\xff\xfe\x00\xd8", b"p\0w\0"] {
             assert_eq!(decoded(bytes), Err(NotUnicode), "{bytes:?}");
+            assert_eq!(Lines::new(bytes, 100).next_line().unwrap_err().kind(), io::ErrorKind::InvalidData);
         }
         assert!(NotUnicode.to_string().contains("save the file with UTF-8 encoding"));
     }
@@ -185,7 +134,5 @@ mod tests {
         }
         let mut long = Lines::new(&b"abcdef\n"[..], 4);
         assert_eq!(long.next_line().unwrap().as_deref(), Some("abcd"));
-        let legacy_error = Lines::new(&b"gr\xfc\xdfe\n"[..], 100).next_line().unwrap_err();
-        assert_eq!(legacy_error.kind(), io::ErrorKind::InvalidData);
     }
 }

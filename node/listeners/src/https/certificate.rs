@@ -148,7 +148,7 @@ fn check_match(chain: &[CertificateDer<'static>], key: &Arc<dyn SigningKey>) -> 
 
 /// Decodes a PEM file without failing, because the comments around its sections can be in any encoding.
 fn text_of(bytes: &[u8]) -> Cow<'_, str> {
-    saved_text::decoded(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes))
+    saved_text::decoded_lossy(bytes)
 }
 
 fn is_der(bytes: &[u8]) -> bool {

@@ -1,5 +1,5 @@
 //! Normalizes the encoding of JSON bodies, and restores a body that middleware has read.
-//! Invariant: a route gets UTF-8 without a byte order mark, whichever Unicode encoding the client sent.
+//! Invariant: a route gets UTF-8 without a byte order mark, also if the client sent a file that Windows saved with one.
 
 use super::json_errors::JsonText;
 use actix_web::HttpMessage;
@@ -74,18 +74,18 @@ mod tests {
     }
 
     #[actix_web::test]
-    async fn json_with_a_byte_order_mark_or_in_utf16_is_accepted() {
+    async fn json_is_read_by_its_byte_order_mark() {
         let text = "{\r\n  \"name\": \"Zoë\"\r\n}\r\n";
         let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for body in [
             text.as_bytes().to_vec(),
             [b"\xef\xbb\xbf".as_slice(), text.as_bytes()].concat(),
             [b"\xff\xfe".as_slice(), utf16.as_slice()].concat(),
-            utf16,
         ] {
             assert_eq!(read(body.clone()).await, Ok(json!({ "name": "Zoë" })), "{body:?}");
         }
-        let windows_1252 = read(b"{\"name\": \"Zo\xeb\"}".to_vec()).await;
-        assert_eq!(windows_1252, Err("the body is not UTF-8: save the file with UTF-8 encoding".to_owned()));
+        for body in [b"{\"name\": \"Zo\xeb\"}".to_vec(), utf16] {
+            assert_eq!(read(body).await, Err("the body is not UTF-8: save the file with UTF-8 encoding".to_owned()));
+        }
     }
 }

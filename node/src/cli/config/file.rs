@@ -59,27 +59,17 @@ impl ConfigFile {
                 FILE_BYTES_MAX >> 10
             )));
         }
-        let entries =
-            parse(&decode(&bytes)).map_err(|(line, reason)| FileError(format!("{shown}:{line}: {reason}")))?;
+        let text = saved_text::decoded_lossy(&bytes).replace("\r\n", "\n").replace('\r', "\n");
+        let entries = parse(&text).map_err(|(line, reason)| FileError(format!("{shown}:{line}: {reason}")))?;
         Ok(ConfigFile { path: path.to_owned(), entries })
     }
-}
-
-/// Decodes the text and normalizes line breaks to `\n`. In a legacy encoding such as GBK, every byte outside ASCII
-/// becomes U+FFFD, which is harmless in a comment and rejected anywhere else.
-fn decode(bytes: &[u8]) -> String {
-    let text = saved_text::decoded(bytes).unwrap_or_else(|NotUnicode| {
-        let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-        bytes.iter().map(|&byte| if byte.is_ascii() { char::from(byte) } else { char::REPLACEMENT_CHARACTER }).collect()
-    });
-    text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Parses the settings. On failure, returns the line number and the reason.
 fn parse(text: &str) -> Result<Vec<Entry>, (usize, String)> {
     let line_at = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
-    // PowerShell's `>>` appends UTF-16 to a file in UTF-8.
-    if let Some(at) = text.find('\0') {
+    // PowerShell's `>>` appends UTF-16 to a file in UTF-8, which leaves NUL characters.
+    if let Some(at) = text.find(['\0', char::REPLACEMENT_CHARACTER]) {
         return Err((line_at(at), format!("the line {NotUnicode}")));
     }
     let table = DeTable::parse(text).map_err(|error| {
@@ -112,9 +102,6 @@ fn setting<'a>(
     let items = value.get_ref().as_array().map_or(std::slice::from_ref(value), |items| &items[..]);
     for item in items {
         let Some(decoded) = item.get_ref().as_str() else { continue };
-        if decoded.contains(char::REPLACEMENT_CHARACTER) {
-            return Err(format!("`{name}` {NotUnicode}"));
-        }
         // "C:\temp\new" and "D:\x64" are valid TOML, but not what the author meant.
         let written = text.get(item.span()).unwrap_or_default().replace(r"\\", "");
         let has_control = decoded.contains(char::is_control);
@@ -135,7 +122,6 @@ fn syntax_error(line: &str, message: &str) -> String {
     let is_lookalike = |c: &char| "“”‘’＂＝，＃［］【】\u{a0}\u{3000}\u{200b}\u{feff}".contains(*c);
     match setting.chars().find(is_lookalike) {
         _ if message.contains("duplicate key") => "this key is already set on an earlier line: remove one".into(),
-        _ if setting.contains(char::REPLACEMENT_CHARACTER) => format!("the line {NotUnicode}"),
         Some(c) => {
             format!("`{c}` (U+{:04X}) is not TOML syntax: use plain ASCII quotes, spaces and signs", u32::from(c))
         }

@@ -107,19 +107,17 @@ fn config_files_saved_on_windows_are_read() {
     let utf16 = |order: fn(u16) -> [u8; 2], text: &str| text.encode_utf16().flat_map(order).collect::<Vec<u8>>();
     let marked = format!("\u{feff}{text}");
     let (little, big) = (utf16(u16::to_le_bytes, &marked), utf16(u16::to_be_bytes, &marked));
-    for bytes in [text.into(), marked.into_bytes(), little, big, utf16(u16::to_le_bytes, text)] {
+    for bytes in [text.into(), marked.into_bytes(), little, big] {
         let config = start(&bytes, &[]).unwrap();
         assert_eq!((config.zone.as_str(), config.shards), ("北京", 3), "{bytes:?}");
     }
-    // In GBK, the second byte of a character can be a backslash.
-    assert_eq!(start(b"# \xc5\xe4\xd6\xc3\x95\x5c\r\nshards = 3 # \xb7\xd6\xc6\xac\r\n", &[]).unwrap().shards, 3);
 }
 
 #[test]
-fn config_values_in_a_legacy_encoding_are_rejected() {
-    // GBK, GBK that is also valid UTF-8, GBK with a backslash byte, and a line appended as UTF-16.
-    for line in [&b"zone = \"\xb1\xb1\xbe\xa9\""[..], b"zone = '\xd2\xbb'", b"zone = \"\x95\x5c\"", b"z\0o\0"] {
-        let error = start(&[b"# \xc5\xe4\r\n", line].concat(), &[]).unwrap_err();
+fn config_lines_in_a_legacy_encoding_are_rejected() {
+    // GBK in a value, in a comment and with a backslash byte, and a line appended as UTF-16.
+    for line in [&b"zone = \"\xb1\xb1\xbe\xa9\""[..], b"# \xc5\xe4", b"zone = \"\x95\x5c\"", b"z\0o\0"] {
+        let error = start(&[b"shards = 3\r\n", line].concat(), &[]).unwrap_err();
         assert!(error.starts_with("FILE:2: ") && error.contains("save the file with UTF-8"), "{error}");
     }
 }

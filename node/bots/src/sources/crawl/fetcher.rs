@@ -6,6 +6,7 @@ use super::scope;
 use crate::sources::SourceSettings;
 use actix_web::http::header::HttpDate;
 use host::{FetchError, Response};
+use actix_web::mime;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, HeaderName, LOCATION, RETRY_AFTER};
 use knowledge::{Content, FILE_BYTES_MAX, ImportOptions, PageLinks, Parsed, RobotsTag};
 use node_base::util::background;
@@ -159,11 +160,13 @@ impl<C: Client> Fetcher<C> {
         let tag = RobotsTag::parse(&tags.collect::<Vec<_>>().join(","));
         let is_html = header(&response, CONTENT_TYPE).contains("html");
         let is_untyped = header(&response, CONTENT_TYPE).is_empty();
+        let charset = charset_of(&response);
         let discovers = self.discovers;
         let scan = move || {
+            let charset = charset_of(&response);
             let body = unpack(response);
             let has_links = discovers && (is_html || is_untyped && body.trim_ascii_start().starts_with(b"<"));
-            let links = || if tag.is_nofollow { PageLinks::default() } else { knowledge::page_links(&body) };
+            let links = || if tag.is_nofollow { PageLinks::default() } else { knowledge::page_links(&body, charset.as_deref()) };
             (has_links.then(links), body)
         };
         let Some((links, body)) = background::run(scan).await else {
@@ -183,6 +186,7 @@ impl<C: Client> Fetcher<C> {
             base_url: url.to_string(),
             is_fetched: true,
             ignores_noindex,
+            charset,
         };
         let fetched = match self.client.parse(&options, &body).await {
             Ok(parsed) => Fetched::File(parsed, etag),
@@ -236,6 +240,11 @@ fn unpack(response: Response) -> Vec<u8> {
     let is_packed = header(&response, CONTENT_ENCODING).to_ascii_lowercase().contains("gzip");
     let unpacked = is_packed.then(|| knowledge::gunzip(response.body(), FILE_BYTES_MAX).ok());
     unpacked.flatten().unwrap_or_else(|| response.into_body())
+}
+
+fn charset_of(response: &Response) -> Option<String> {
+    let media_type: mime::Mime = header(response, CONTENT_TYPE).parse().ok()?;
+    media_type.get_param(mime::CHARSET).map(|label| label.as_str().to_owned())
 }
 
 fn is_media(response: &Response) -> bool {

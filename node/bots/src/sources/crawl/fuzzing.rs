@@ -12,7 +12,7 @@ pub fn run(bytes: &[u8]) {
     let root = Url::parse("https://shop.example/help/").expect("the URL is valid");
     check_robots(bytes, &root);
 
-    let found = knowledge::page_links(bytes);
+    let found = knowledge::page_links(bytes, None);
     let mut source = Scope::new(root.clone(), &SourceSettings { discover: true, ..SourceSettings::default() });
     source.limit_to_folder(&root, &found);
     let base = root.join(&found.base).unwrap_or_else(|_| root.clone());

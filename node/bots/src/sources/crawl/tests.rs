@@ -344,6 +344,15 @@ async fn gzip_is_unpacked_and_robots_headers_are_honored() {
 }
 
 #[tokio::test]
+async fn page_is_read_in_the_charset_of_its_response() {
+    let site = Website::default();
+    let html: Vec<u8> = "<html><h2>Open?</h2>Yes<a href=/next></a>".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    site.add("/", response(200, &[("content-type", "text/html; Charset=\"UTF-16LE\"")], html));
+    site.page("/next", "");
+    assert_eq!(run(&mut site.crawl("/", "discover"), None).await, "/ /next");
+}
+
+#[tokio::test]
 async fn website_that_needs_javascript_is_an_error() {
     let site = Website::default();
     site.file("/", "<html><div id=app>Loading</div><script src=app.js></script>");
