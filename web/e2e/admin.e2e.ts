@@ -152,6 +152,8 @@ test('canned replies can be imported from a spreadsheet', async () => {
   const text = 'Replies\r\nText;Shortcut\r\n"Schöne Grüße; bis bald";hi\r\n;;\r\nNo shortcut;\r\n'
   const file = { name: 'replies.csv', mimeType: 'text/csv', buffer: Buffer.from(text, 'latin1') }
   await dialog().locator('input[type=file]').setInputFiles(file)
+  await dialog().getByText("This file isn't encoded as UTF-8.").waitFor()
+  await dialog().getByLabel('Encoding').selectOption('windows-1252')
   await dialog().getByText('The shortcut is missing.').waitFor()
   await button('Import 1').click()
   await dialog().getByText('1 imported').waitFor()

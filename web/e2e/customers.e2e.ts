@@ -92,6 +92,8 @@ test('a supervisor imports, finds and exports customers', async () => {
   await button('Import').click()
   const file = { name: 'list.csv', mimeType: 'text/csv', buffer: Buffer.from(lines.join('\r\n'), 'latin1') }
   await dialog().getByLabel('Choose a CSV file').setInputFiles(file)
+  await dialog().getByText("This file isn't encoded as UTF-8.").waitFor()
+  await dialog().getByLabel('Encoding').selectOption('windows-1252')
   await dialog().getByText("Row 62 “typo@” isn't a valid email address.").waitFor()
   await expectAccessible('import')
   await button('Import 61 rows').click()

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
+import { decode, ENCODINGS, type Encoding, initialEncoding } from '../../ui/import/encoding.ts'
 import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
 import { Code } from '../components/code.tsx'
@@ -56,8 +56,11 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const [rejected, setRejected] = useState<readonly RowError[]>([])
 
   useEffect(() => {
+    if (!bytes) return
     let isCurrent = true
-    if (bytes) void importer.read(decode(bytes, encoding), teams).then(next => isCurrent && setParsed(next))
+    const text = decode(bytes, encoding)
+    if (typeof text === 'string') void importer.read(text, teams).then(next => isCurrent && setParsed(next))
+    else setParsed({ rows: [], errors: [text] })
     return () => {
       isCurrent = false
     }
@@ -66,7 +69,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const choose = async (file: File) => {
     const next = await readTableFile(file)
     if (next instanceof Uint8Array) {
-      setEncoding(detectEncoding(next))
+      setEncoding(initialEncoding(next))
       setBytes(next)
     } else {
       setBytes(null)

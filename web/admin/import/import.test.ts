@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { decode, detectEncoding, type Encoding } from '../../ui/import/encoding.ts'
+import { decode, type Encoding, initialEncoding } from '../../ui/import/encoding.ts'
 import { readTableFile } from '../../ui/import/file.ts'
 import { readCanned } from './canned-import.ts'
 import { readPeople } from './people-import.ts'
@@ -29,8 +29,6 @@ function encode(text: string, encoding: Encoding, hasBom = false): Uint8Array {
   return Uint8Array.from([...text].flatMap(char => (char < '\x80' ? char.charCodeAt(0) : (codes.get(char) ?? []))))
 }
 
-const read = (bytes: Uint8Array) => readCanned(decode(bytes, detectEncoding(bytes)), teams)
-
 const chinese = 'shortcut,text,team\npolicy,"签收后 30 天内，可以免费退换",\npole,新的杆子今天寄出,Returns\n'
 const western = 'shortcut,text,team\npreis,"Schöne Grüße, das kostet 5 Euro",\ngroesse,Größe wählen,Returns\n'
 
@@ -39,7 +37,6 @@ describe('canned replies are parsed identically', () => {
     ['UTF-8', chinese, 'utf-8', false],
     ['UTF-8 with a BOM', chinese, 'utf-8', true],
     ['UTF-16 with a BOM', chinese, 'utf-16le', true],
-    ['UTF-16 without a BOM', chinese, 'utf-16le', false],
     ['big-endian UTF-16', chinese, 'utf-16be', true],
     ['GB18030', chinese, 'gb18030', false],
     ['Windows-1252', western, 'windows-1252', false],
@@ -50,9 +47,12 @@ describe('canned replies are parsed identically', () => {
     ['Shift-JIS', 'shortcut,text\n返品,返品は三十日以内です\nhi,こんにちは\n', 'shift_jis', false],
     ['EUC-KR', 'shortcut,text\n반품,반품은 삼십 일 이내에 가능합니다\nhi,안녕하세요\n', 'euc-kr', false],
   ])('from %s', async (_, text, encoding, hasBom) => {
-    const clean = await readCanned(text, teams)
-    expect(clean.rows).toHaveLength(2)
-    expect(await read(encode(text, encoding, hasBom))).toEqual(clean)
+    expect((await readCanned(text, teams)).rows).toHaveLength(2)
+    const bytes = encode(text, encoding, hasBom)
+    expect(decode(bytes, encoding)).toBe(text)
+    // A legacy encoding must be chosen, and is never misread before that.
+    const error = { row: null, text: 'csv.wrong_encoding', placeholders: { name: 'UTF-8' } }
+    expect(decode(bytes, initialEncoding(bytes))).toEqual(encoding.startsWith('utf') ? text : error)
   })
 
   it.each([
@@ -89,16 +89,6 @@ it('invalid rows are reported with their row numbers', async () => {
     [5, 'csv.duplicate'],
     [6, 'csv.unknown_team'],
   ])
-})
-
-it('curly apostrophes are not mistaken for Shift-JIS', () => {
-  expect(detectEncoding(Buffer.from('shortcut,text\nhi,It\x92s here and we\x92re glad\n', 'latin1'))).toBe(
-    'windows-1252',
-  )
-})
-
-it('a stray zero byte is not mistaken for UTF-16', () => {
-  expect(detectEncoding(Buffer.from('shortcut,text\nhi,Hel\0lo\n'))).toBe('utf-8')
 })
 
 it('a row with more cells than the header is flagged, not truncated', async () => {

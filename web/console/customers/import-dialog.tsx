@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { AttributeView } from '../../api/types.ts'
-import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
+import { decode, ENCODINGS, type Encoding, initialEncoding } from '../../ui/import/encoding.ts'
 import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
 import { FileDrop } from '../../ui/import/file-drop.tsx'
 import type { Mapping } from '../../ui/import/table.ts'
@@ -103,8 +103,13 @@ function useImportFile() {
     let isWanted = true
     const { bytes, encoding, mapping, added } = source
     setProblem(null)
+    const text = decode(bytes, encoding)
+    if (typeof text !== 'string') {
+      setRead({ source, file: failedFile(text) })
+      return
+    }
     fetchAttributes(api)
-      .then(attributes => readCustomers(decode(bytes, encoding), [...attributes, ...added], t, mapping))
+      .then(attributes => readCustomers(text, [...attributes, ...added], t, mapping))
       .then(file => isWanted && setRead({ source, file }), fail)
     return () => {
       isWanted = false
@@ -113,7 +118,7 @@ function useImportFile() {
   const choose = (chosen: File) =>
     readTableFile(chosen).then(bytes => {
       const isRead = bytes instanceof Uint8Array
-      setSource(isRead ? { bytes, encoding: detectEncoding(bytes), mapping: new Map(), added: [] } : null)
+      setSource(isRead ? { bytes, encoding: initialEncoding(bytes), mapping: new Map(), added: [] } : null)
       setRead(isRead ? null : { source: null, file: failedFile(bytes) })
     }, fail)
   const map = (index: number, key: string | null, attribute?: AttributeView) => {

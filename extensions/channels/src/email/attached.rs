@@ -1,13 +1,13 @@
 //! Turns the parts of an email that are not its text into files that an agent can open.
 //! Invariant: a part is unwrapped, stored, or named in an omission. Only signatures and Mac metadata are skipped.
 
-use knowledge::charset;
 use super::headers::one_line;
 use super::mime::Part;
 use super::reply_body::{Content, FILES_MAX};
 use super::smime::{is_signed, is_smime};
 use super::tnef::Tnef;
 use host::File;
+use knowledge::charset;
 use mail_parser::MimeHeaders;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 

@@ -5,8 +5,8 @@ use super::robots::Robots;
 use super::scope;
 use crate::sources::SourceSettings;
 use actix_web::http::header::HttpDate;
-use host::{FetchError, Response};
 use actix_web::mime;
+use host::{FetchError, Response};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, ETAG, HeaderName, LOCATION, RETRY_AFTER};
 use knowledge::{Content, FILE_BYTES_MAX, ImportOptions, PageLinks, Parsed, RobotsTag};
 use node_base::util::background;
@@ -166,7 +166,9 @@ impl<C: Client> Fetcher<C> {
             let charset = charset_of(&response);
             let body = unpack(response);
             let has_links = discovers && (is_html || is_untyped && body.trim_ascii_start().starts_with(b"<"));
-            let links = || if tag.is_nofollow { PageLinks::default() } else { knowledge::page_links(&body, charset.as_deref()) };
+            let links = || {
+                if tag.is_nofollow { PageLinks::default() } else { knowledge::page_links(&body, charset.as_deref()) }
+            };
             (has_links.then(links), body)
         };
         let Some((links, body)) = background::run(scan).await else {
