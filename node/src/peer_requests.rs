@@ -14,7 +14,7 @@ use node_admin::api::load::LoadRequest;
 use node_admin::api::log::{LogFilterRequest, SetLogFilterRequest};
 use node_admin::api::message_trace::{self, TraceRequest};
 use node_admin::api::node_requests::{
-    BrokenMailboxesRequest, EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
+    BrokenMailboxesRequest, EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningsRequest,
 };
 use node_admin::api::promotion::{self, QueuedRequest};
 use node_admin::api::replicas::{ReplicaState, ReplicasRequest};
@@ -55,7 +55,7 @@ use node_sockets::reads::customers::{
 };
 use node_sockets::reads::earlier_messages;
 use node_sockets::reads::filtered::{self, FilteredRequest};
-use node_sockets::reads::inbox::{self, ChangesRequest, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
+use node_sockets::reads::inbox::{self, CountsRequest, InboxRequest, LinesRequest, SiteChangesRequest};
 use node_sockets::reads::known_customer::{self, RouteFactsRequest, SessionDetailsRequest};
 use node_sockets::reads::lists::{self, BlockedNameRequest, ListDigestRequest};
 use node_sockets::reads::reports::{
@@ -110,7 +110,6 @@ handlers! {
     ReplicasRequest => |_| Ok(ReplicaState::all(node)),
     ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
-    WarningTextsRequest => |_| Ok(warnings::all().iter().map(ToString::to_string).collect()),
     WarningsRequest => |_| Ok(warnings::all()),
     BrokenMailboxesRequest => |_| Ok(node_channels::email::outages::sentences()),
     EncoderRequest => |_| Ok(node_bots::encoder::status()),
@@ -170,10 +169,6 @@ handlers! {
         with_earlier_messages(node, found, |found| found.lines.iter_mut().collect()).await
     },
     TicketsRequest => |request| read(node, move |node| tickets::local(node, &request)).await,
-    ChangesRequest => |request| {
-        let changes = read(node, move |node| Ok(inbox::local_changes(node, &[request])?.remove(0))).await?;
-        with_earlier_messages(node, changes, |changes| changes.lines.iter_mut().collect()).await
-    },
     SiteChangesRequest => |request| {
         let sites = read(node, move |node| inbox::local_changes(node, &request.sites)).await?;
         with_earlier_messages(node, sites, |sites| sites.iter_mut().flat_map(|site| &mut site.lines).collect()).await

@@ -41,10 +41,10 @@ pub struct Settings {
     pub allows_timed_keys: bool,
     /// When an admin last signed in at a mailbox's OAuth provider, in milliseconds since 1970.
     pub authorized_ms: u64,
-    /// An admin's newest request to import a mailbox's earlier emails. Version 6.
+    /// An admin's newest request to import a mailbox's earlier emails.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backlog: Option<crate::email::backlog::BacklogRequest>,
-    /// Set in the mailbox that emails the site's missed chat replies on nodes without an SMTP server. Version 6.
+    /// Set in the mailbox that emails the site's missed chat replies on nodes without an SMTP server.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sends_site_emails: bool,
     pub fields: BTreeMap<String, String>,

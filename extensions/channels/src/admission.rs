@@ -11,7 +11,6 @@ use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_LEFT_OUT, InboundState};
 use proto::peer::ShardReply;
-use proto::version::Feature;
 
 const DAY_MS: u64 = 86_400_000;
 pub(crate) const MAYBE_ERASED_TEXT: &str =
@@ -75,7 +74,6 @@ pub(crate) async fn leave_out(
         return Ok(left_out.clone());
     };
     let (key, mut text) = match content {
-        // Before version 5, different emails that are left out can have the same cid.
         Some(content) => {
             (format!("{cid}\nleft out\n{content}"), format!("A message was left out: {reason}.\n\n{content}"))
         }
@@ -125,17 +123,6 @@ pub(crate) async fn add_note(
     let (act, cid) = (Act::Note { text, mentions: Vec::new() }, derive_cid(key).into());
     let note = Command::Act { session, site: Some(site), from: Party::System, device: device.into(), n: 0, cid, act };
     propose(host, session, note).await
-}
-
-/// Checks that notes can have files.
-/// # Errors
-/// The upgrade is not finalized. The problem type defers only this message, so that others do not wait.
-pub(crate) fn check_note_files(host: &impl Host) -> Result<(), Error> {
-    if Feature::NoteFiles.is_in(host.version()) {
-        return Ok(());
-    }
-    let kind = Some("urn:everdesk:problem:upgrade-pending".to_owned());
-    Err(Error { kind, ..Error::new(503, "the files can be stored once the upgrade is finalized: try again") })
 }
 
 /// Makes the session remember a cid under this device, without storing a message.

@@ -12,7 +12,6 @@ use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::DEVICE;
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 
 /// How many of the newest events are searched for a quoted message.
 const SEARCHED_EVENTS_MAX: u64 = 1_000;
@@ -41,7 +40,7 @@ impl Referred {
         context: Context,
     ) -> Result<Referred, Error> {
         let mut found = Referred { site, session, context, seq: None, emoji: None, is_repeated: false };
-        if found.context.quoted.is_empty() || !Feature::ChannelContext.is_in(host.version()) {
+        if found.context.quoted.is_empty() {
             return Ok(found);
         }
         let (state, cid) = (host.find_message(session, &derive_cid(id)).await?, derive_cid(&found.context.quoted));

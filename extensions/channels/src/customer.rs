@@ -11,7 +11,6 @@ use proto::model::channel::InboundState;
 use proto::model::customer::{CopiedAttributes, CustomerChange, SenderAddress, SessionDetails, Trust};
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Identifier, IdentifierKind, Member, Source, Tree};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -29,8 +28,6 @@ pub trait CustomerSource: Sync {
     ) -> impl Future<Output = Result<Option<SessionDetails>, Error>> + Send;
 
     fn tested_facts(&self, site: SiteId) -> impl Future<Output = Result<Vec<String>, Error>> + Send;
-
-    fn has(&self, feature: Feature) -> bool;
 }
 
 impl<H: Host> CustomerSource for H {
@@ -44,10 +41,6 @@ impl<H: Host> CustomerSource for H {
 
     async fn tested_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
         self.condition_facts(site).await
-    }
-
-    fn has(&self, feature: Feature) -> bool {
-        feature.is_in(self.version())
     }
 }
 
@@ -110,9 +103,6 @@ async fn refresh_as(
     trust: Option<Trust>,
     is_new: bool,
 ) -> Result<(), Error> {
-    if !source.has(Feature::KnownCustomer) {
-        return Ok(());
-    }
     let facts = source.tested_facts(site).await?;
     if !is_new && !facts.iter().any(|fact| names_attribute(fact)) {
         return Ok(());
@@ -137,8 +127,7 @@ async fn store_copy(
     Ok(())
 }
 
-/// Prepares the routing of an email from the contact of this session. Before version 6, a session stores no copy, so
-/// this returns the attributes that the email must carry.
+/// Prepares the routing of an email from the contact of this session.
 /// # Errors
 /// All are temporary.
 pub(crate) async fn route_email(
@@ -146,14 +135,8 @@ pub(crate) async fn route_email(
     to: Visitor,
     state: &InboundState,
     trust: Trust,
-) -> Result<Vec<(String, String)>, Error> {
-    if host.has(Feature::KnownCustomer) || trust != Trust::Verified {
-        let refreshed = refresh_as(host, to.site, to.session, Some(trust), !state.is_linked).await;
-        return refreshed.map(|()| Vec::new()).map_err(temporary);
-    }
-    let Some(own) = host.details(to.site, to.session).await.map_err(temporary)? else { return Ok(Vec::new()) };
-    let known = complete(host, to.site, to.session, &SessionDetails { trust, ..own }).await.map_err(temporary)?;
-    Ok(known.internal.attributes().clone().into_iter().collect())
+) -> Result<(), Error> {
+    refresh_as(host, to.site, to.session, Some(trust), !state.is_linked).await.map_err(temporary)
 }
 
 /// When the block of the sender's customer ends, in milliseconds since 1970. The sender's session may not exist yet.
@@ -164,9 +147,6 @@ pub(crate) async fn blocked_until_ms(
     sender: Visitor,
     address: SenderAddress,
 ) -> Result<Option<u64>, Error> {
-    if !host.has(Feature::KnownCustomer) {
-        return Ok(None);
-    }
     let tree = find_tree(host, sender.site, sender.session, Some(&address)).await.map_err(temporary)?;
     Ok(tree.and_then(|tree| tree.blocked_until_ms).filter(|until_ms| *until_ms > host.now_ms()))
 }
@@ -190,7 +170,7 @@ async fn complete(
     session: SessionId,
     own: &SessionDetails,
 ) -> Result<KnownCustomer, Error> {
-    if own.trust == Trust::Failed || !source.has(Feature::Directory) {
+    if own.trust == Trust::Failed {
         return Ok(KnownCustomer::alone(own));
     }
     // Only a supervisor links an anonymous visitor.

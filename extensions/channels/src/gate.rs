@@ -14,7 +14,6 @@ use proto::model::channel::{ChannelChange, FailureReason, QueuedSend};
 use proto::model::directory::{DirectoryChange, IdentifierKind};
 use proto::model::email::AutomaticEmail;
 use proto::peer::ShardCall;
-use proto::version::Feature;
 
 /// Why an email over the limits of its address is not sent.
 pub const TOO_MANY_TEXT: &str = "the address has received too many automatic emails";
@@ -109,7 +108,7 @@ pub struct Recipient<'a> {
 pub async fn count_email(host: &impl Host, to: Recipient<'_>) -> Result<Option<Permit>, Error> {
     let Recipient { site, address, session, number, is_unverified } = to;
     let hash = chat::identifier_hash(site, IdentifierKind::Email, &without_tag(address));
-    let Some(address) = hash.filter(|_| Feature::AutomaticGate.is_in(host.version())) else {
+    let Some(address) = hash else {
         return Ok(Some(Permit(())));
     };
     let change = Box::new(DirectoryChange::CountEmail(AutomaticEmail { address, session, number, is_unverified }));
@@ -127,7 +126,7 @@ pub(crate) async fn allow_acknowledgment(
     session: SessionId,
     cid: &str,
 ) -> Result<(), Error> {
-    if account.get("acknowledgment") == "on" && Feature::AutomaticGate.is_in(host.version()) {
+    if account.get("acknowledgment") == "on" {
         inbound::change(host, account, session, ChannelChange::AllowAcknowledgment { cid: cid.to_owned() }).await?;
     }
     Ok(())

@@ -2,7 +2,7 @@
 //! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event
 //! again changes nothing.
 
-use crate::admission::{Written, add_note, admit, leave_out, remember, visitor_of};
+use crate::admission::{Written, add_note, admit, leave_out, visitor_of};
 use crate::context::Referred;
 use crate::customer;
 use crate::describe::shortened;
@@ -15,7 +15,6 @@ use crate::review::{add_file_note, is_for_review, leave_out_for_review};
 use crate::successor::{self, Delivered};
 use crate::wire::one_line;
 use crate::{Account, Client, Failure, LeftOut, Reason, Reference, user_link, window};
-use chat::admission::DEVICE_QUEUED;
 use futures_util::future::{Either, select};
 use host::{Error, Host};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
@@ -420,8 +419,7 @@ pub(crate) async fn copy_or_defer(
             None => store_file(host, site, session, &file, Err(full.detail)).await,
         },
         Err(error) => Err(error),
-        // Before version 5, a shard does not remember the cid by itself, and its version can lag behind the cluster's.
-        Ok(_) => remember(host, session, DEVICE_QUEUED, &file.cid).await.map(|()| false),
+        Ok(_) => Ok(false),
     }
 }
 

@@ -202,12 +202,19 @@ fn edit_received_before_original_replaces_it() {
 
 #[test]
 fn a_long_text_becomes_several_messages_once_even_across_an_upgrade() {
-    for versions in [[4, 4], [4, 5], [5, 5]] {
+    let text = "好".repeat(TEXT_BYTES_MAX);
+    for is_from_version_4 in [false, true] {
         let fixture = fixture();
-        for version in versions {
-            fixture.host.state().version = Some(version);
-            deliver(&fixture, "m1", 0, Content::text("好".repeat(TEXT_BYTES_MAX))).unwrap();
-            assert_eq!(messages(&fixture).len(), 4, "{versions:?}");
+        let session = visitor_of(&fixture.account, "u1").session;
+        let mut rest = text.len();
+        for part in crate::admission::parts(&text).into_iter().filter(|_| is_from_version_4) {
+            let cid = if rest == text.len() { derive_cid("m1") } else { derive_cid(&format!("m1\nrest {rest}")) };
+            ready(send(&fixture.host, session, (Party::Visitor, DEVICE, cid), part.into(), Vec::new(), None)).unwrap();
+            rest -= part.len();
+        }
+        for _ in 0..2 {
+            deliver(&fixture, "m1", 0, Content::text(text.clone())).unwrap();
+            assert_eq!(messages(&fixture).len(), 4, "{is_from_version_4}");
         }
     }
 }

@@ -9,7 +9,6 @@ use proto::log::command::{Command, Party, Target};
 use proto::model::bot::HandoffReason;
 use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// Stores a text, as several messages if it is long. Returns whether any of them is new.
@@ -21,10 +20,11 @@ pub(crate) async fn send_text(
     text: &str,
     mut reply_to: Option<u64>,
 ) -> Result<bool, Error> {
-    let is_numbered = from == Party::Visitor && Feature::NumberedParts.is_in(host.version());
+    let is_numbered = from == Party::Visitor;
     let (mut rest, mut is_new) = (text.len(), false);
     for (number, part) in parts(text).into_iter().enumerate() {
         let mut cid = if number == 0 { derive_cid(id) } else { derive_cid(&format!("{id}\nrest {rest}")) };
+        // A text that was stored before version 5 keeps the cids of its parts.
         if number > 0 && is_numbered && host.find_message(session, &cid).await?.earlier.is_none() {
             cid = text_cid(id, number);
             if host.find_message(session, &cid).await?.is_erased {

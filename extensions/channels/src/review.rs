@@ -1,7 +1,7 @@
 //! Keeps a platform's message that may have been erased before a restore in private notes, for agents to review.
 //! Invariant: the notes have its whole text and its files. They open no conversation and reach no bot.
 
-use crate::admission::{MAYBE_ERASED_TEXT, add_note, check_note_files, leave_out, parts};
+use crate::admission::{MAYBE_ERASED_TEXT, add_note, leave_out, parts};
 use crate::inbound::{FILES_MAX, copy_or_defer};
 use crate::message::{derive_cid, part_cid, propose};
 use crate::wire::one_line;
@@ -71,7 +71,6 @@ pub(crate) async fn add_file_note(
     text: String,
     attachments: Vec<AttachmentId>,
 ) -> Result<bool, Error> {
-    check_note_files(host)?;
     let (from, device, cid, mentions) = (Party::System, DEVICE.into(), cid.into(), Vec::new());
     let note = Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments };
     Ok(matches!(propose(host, session, note).await?, ShardReply::Sent { dup: false, .. }))

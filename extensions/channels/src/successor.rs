@@ -11,7 +11,6 @@ use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, DEVICE};
 use proto::model::directory::DirectoryChange;
 use proto::peer::{Page, ShardCall, ShardReply};
-use proto::version::Feature;
 
 /// Adds the session of `user` to the customer of `parent`. With `only_if_new`, an existing session is left alone, so
 /// that receipts do not undo a supervisor's separation.
@@ -22,7 +21,7 @@ pub(crate) async fn join(
     only_if_new: bool,
 ) -> Result<(), Error> {
     let (site, session) = (account.site, visitor_of(account, &user.user).session);
-    let applies = account.platform.spec().name == "whatsapp" && Feature::Directory.is_in(host.version());
+    let applies = account.platform.spec().name == "whatsapp";
     if !applies || session == parent || user.user.is_empty() {
         return Ok(());
     }
@@ -51,7 +50,7 @@ pub(crate) async fn copy_template(
     Delivered { session: original, seq, id }: Delivered<'_>,
 ) -> Result<(), Error> {
     let session = visitor_of(account, &user.user).session;
-    let applies = account.platform.spec().name == "whatsapp" && Feature::Audiences.is_in(host.version());
+    let applies = account.platform.spec().name == "whatsapp";
     if !applies || session == original || !host.find_message(session, "-").await?.is_linked {
         return Ok(());
     }
@@ -98,7 +97,7 @@ mod tests {
     fn answer_under_a_user_id_quotes_its_template_and_is_its_agents() {
         let fixture = Fixture::new("whatsapp", &[("template_name", "blue_coat")]);
         let account = &fixture.account;
-        let host = ShardHost::new(Feature::Audiences.since());
+        let host = ShardHost::new();
         let user = Sender::new("BR.1");
         let phone = ready(open(&host, account, &Sender::new("15550100199"))).unwrap();
         let session = ready(open(&host, account, &user)).unwrap();

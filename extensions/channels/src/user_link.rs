@@ -44,11 +44,10 @@ mod tests {
     use crate::email::shard_host::ShardHost;
     use crate::testing::{Fixture, ready};
     use crate::{Content, Context, InboundEvent, Sender, inbound};
-    use proto::version::Feature;
 
     #[test]
     fn api_user_joins_the_customer_with_their_id_only_if_the_account_says_so() {
-        let host = ShardHost::new(Feature::KnownCustomer.since());
+        let host = ShardHost::new();
         let mut members = Vec::new();
         for (id, setting) in [("m1", "off"), ("m2", "on"), ("m3", "on")] {
             let fixture = Fixture::new("api", &[("link_users", setting)]);

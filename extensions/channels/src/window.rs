@@ -7,7 +7,6 @@ use crate::inbound::change;
 use host::{Error, Host};
 use proto::ids::SessionId;
 use proto::model::channel::{ChannelChange, InboundState};
-use proto::version::Feature;
 
 /// The age at which a message counts as late, in milliseconds. The margin allows for clock skew.
 const LATE_MS: u64 = 60_000;
@@ -15,7 +14,7 @@ const LATE_MS: u64 = 60_000;
 /// Whether a message that the visitor sent at this time would open a window that is too long.
 pub fn is_late(host: &impl Host, account: &Account, at_ms: u64) -> bool {
     let is_old = at_ms > 0 && host.now_ms().saturating_sub(at_ms) > LATE_MS;
-    is_old && account.platform.spec().window_ms.is_some() && Feature::ChannelContext.is_in(host.version())
+    is_old && account.platform.spec().window_ms.is_some()
 }
 
 /// Corrects the window after a late message was stored under these cids. `before` was read before it was stored.

@@ -6,6 +6,7 @@ use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::channel::{ChannelChange, InboundState, ReplyAddress};
 use proto::model::customer::SessionDetails;
+use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
 use proto::peer::{ShardCall, ShardReply};
 use std::collections::VecDeque;
 
@@ -23,9 +24,8 @@ pub type Filter = fn(&str) -> Result<String, Error>;
 #[derive(Default)]
 pub struct FakeState {
     pub now_ms: u64,
-    /// `None`: the newest format version.
-    pub version: Option<u16>,
-    /// By default, messages and actions are appended once for each `cid`, and every other call returns `Done`.
+    /// By default, messages and actions are appended once for each `cid`, the directory has no pins, and
+    /// every other call returns `Done`.
     pub responder: Option<Responder>,
     pub moderation_error: Option<Error>,
     pub storage_error: Option<Error>,
@@ -41,7 +41,7 @@ pub struct FakeState {
     pub links: Vec<(SessionId, ReplyAddress)>,
     /// The results of the next outbound requests.
     pub responses: VecDeque<Result<Response, FetchError>>,
-    /// The appended `Send`, `Act`, `NoteWithFiles` and `Notice` commands, in order.
+    /// The appended `Send`, `SendEmail`, `Act`, `NoteWithFiles` and `Notice` commands, in order.
     pub events: Vec<Command>,
     /// The stored files, with their keys.
     pub files: Vec<(String, File)>,
@@ -63,7 +63,13 @@ impl Host for FakeHost {
         if let Some(reply) = state.responder.as_ref().and_then(|responder| responder(&call)) {
             return reply;
         }
-        let ShardCall::Propose(command) = call else { return Ok(ShardReply::Done) };
+        let command = match call {
+            ShardCall::Propose(command) => command,
+            ShardCall::Directory { query: DirectoryQuery::Pins(hashes), .. } => {
+                return Ok(ShardReply::Directory(DirectoryAnswer::Pins(vec![None; hashes.len()])));
+            }
+            _ => return Ok(ShardReply::Done),
+        };
         if let Command::Channel { session, change, .. } = &command
             && let ChannelChange::Open { to, .. } = &**change
         {
@@ -87,7 +93,9 @@ impl Host for FakeHost {
     async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
         let state = self.state();
         let earlier = (1..).zip(&state.events).find_map(|(seq, event)| match event {
-            Command::Send { device, .. } if dedup_key(event) == Some((session, cid)) => Some((device.to_string(), seq)),
+            _ if dedup_key(event) != Some((session, cid)) => None,
+            Command::Send { device, .. } => Some((device.to_string(), seq)),
+            Command::SendEmail { email, .. } => Some((email.device.clone(), seq)),
             _ => None,
         });
         Ok(InboundState {
@@ -146,10 +154,6 @@ impl Host for FakeHost {
         self.state().now_ms
     }
 
-    fn version(&self) -> u16 {
-        self.state().version.unwrap_or(proto::version::VERSION_MAX)
-    }
-
     fn takeover(&self, _: SessionId) -> crate::Takeover {
         self.state().takeover
     }
@@ -161,6 +165,7 @@ fn dedup_key(command: &Command) -> Option<(SessionId, &str)> {
         | Command::Act { session, cid, .. }
         | Command::NoteWithFiles { session, cid, .. }
         | Command::Notice { session, cid, .. } => Some((*session, cid)),
+        Command::SendEmail { session, email, .. } => Some((*session, email.parts.first()?.cid.as_str())),
         _ => None,
     }
 }

@@ -88,7 +88,7 @@ pub trait Host: Send + Sync {
         session: SessionId,
     ) -> impl Future<Output = Result<Option<SessionDetails>, Error>> + Send;
 
-    /// The facts that the conditions of the site's routes, bots and experiments test. Requires version 6.
+    /// The facts that the conditions of the site's routes, bots and experiments test.
     /// # Errors
     /// The shard of the site's desk has no leader.
     fn condition_facts(&self, site: SiteId) -> impl Future<Output = Result<Vec<String>, Error>> + Send;
@@ -140,9 +140,6 @@ pub trait Host: Send + Sync {
 
     /// The node's time, in milliseconds since 1970.
     fn now_ms(&self) -> u64;
-
-    /// The cluster's format version.
-    fn version(&self) -> u16;
 
     /// Check this before storing a message that a platform or a mailbox has kept.
     fn takeover(&self, session: SessionId) -> Takeover;

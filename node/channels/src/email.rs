@@ -45,7 +45,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::channel::{ChannelChange, DEVICE, FailureReason};
 use proto::peer::ShardReply;
-use proto::version::Feature;
 use smtp::Link;
 use std::sync::Arc;
 
@@ -84,7 +83,7 @@ pub async fn receive(
     match at.filter(|_| !email.has_reply_address) {
         Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
         // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
-        None if email.is_malformed() && app.cluster.has(Feature::Threads) => {
+        None if email.is_malformed() => {
             Box::pin(store(app, &accounts[0], email)).await.map(|_| None)
         }
         None => Ok(None),
@@ -285,7 +284,7 @@ async fn deliver(
 ) -> Result<Option<ChannelChange>, Failure> {
     let (site, task_app) = (account.site, app.clone());
     let live = accounts::find(app, site, &account.name).ok_or_else(|| Failure::retry("the channel was deleted"))?;
-    let copy = sent_copy::SentCopy::of(app, account, &message);
+    let copy = sent_copy::SentCopy::of(account, &message);
     let delivery = async move {
         let refused = Box::pin(link.deliver(&task_app, &live, message)).await?;
         count(&live, "out", "sent");

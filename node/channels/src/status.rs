@@ -73,7 +73,7 @@ pub struct Statuses(Vec<Item>);
 
 impl Statuses {
     pub async fn read(app: &App, site: SiteId) -> Result<Statuses, Problem> {
-        Ok(Statuses(if app.cluster.version() < KIND.version() { Vec::new() } else { items(app, site, KIND).await? }))
+        items(app, site, KIND).await.map(Statuses)
     }
 
     /// `what` is `cursor`, `received`, `error` or `dropped`.

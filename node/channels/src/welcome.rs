@@ -73,7 +73,7 @@ async fn send(app: Data<App>, account: Arc<LiveAccount>, welcome: Welcome) {
     }
 }
 
-/// If the leader does not answer, as during an upgrade, this node decides alone.
+/// If the leader does not answer, this node decides alone.
 async fn is_first(app: &App, account: &LiveAccount, welcome: &Welcome) -> bool {
     let request = ClaimWelcomeRequest { key: welcome.key(account) };
     let shard = app.cluster.router.shard_of(Target::Session(welcome.session(account)));

@@ -18,7 +18,7 @@ use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange};
 use proto::model::channel::DEVICE_EMAIL;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
+use proto::version::SERVED_MIN;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -289,7 +289,7 @@ async fn recall_removes_the_note_that_quotes_the_email() {
         let act = Act::Note { text: "signature".into(), mentions: Vec::new() };
         Command::Act { session, site, from: Party::System, device, n: 0, cid, act }
     };
-    node.propose(Command::SetShardVersion { version: Feature::Threads.since() }).await;
+    node.propose(Command::SetShardVersion { version: SERVED_MIN }).await;
     node.send_message(1, 1, "first email").await;
     node.send_message(1, 2, "second email").await;
     node.propose(note(1)).await;

@@ -2,7 +2,6 @@
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
 use crate::app::App;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use node_base::http::problem::Problem;
 use node_sockets::calls::ask::{ask_within, leader_of};
 use node_sockets::calls::meta::read_meta;
@@ -12,7 +11,6 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use xxhash_rust::xxh3::xxh3_64;
@@ -57,7 +55,7 @@ pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>,
 
 async fn items_for(app: &App, site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> Result<Vec<Item>, Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
-    match done(call_shard(app, shard, resources_call(&app.cluster, site, kind, agent)).await)? {
+    match done(call_shard(app, shard, resources_call(site, kind, agent)).await)? {
         ShardReply::Resources(items) => Ok(items),
         _ => Err(node_sockets::calls::meta::unexpected()),
     }
@@ -79,7 +77,6 @@ pub async fn put<T: Serialize>(
     value: Option<&T>,
 ) -> Result<String, Problem> {
     let text = value.map(encode).transpose()?;
-    check_version(app, kind)?;
     if kind == ItemKind::Blocked
         && let Ok(stored) = blocked_name(app, site, &name).await
     {
@@ -107,7 +104,6 @@ pub async fn update<T: Serialize + DeserializeOwned>(
     name: &str,
     change: impl AsyncFn(Option<T>) -> Result<T, Problem>,
 ) -> Result<(String, T), Problem> {
-    check_version(app, kind)?;
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     for _ in 0..ATTEMPTS_MAX {
         let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, name)).await?;
@@ -116,11 +112,8 @@ pub async fn update<T: Serialize + DeserializeOwned>(
         let value = change(before.and_then(|text| serde_json::from_str(text).ok())).await?;
         let item = Item { name: name.to_owned(), text: encode(&value)? };
         chat::check_personal_limits(app.cluster.version(), kind, &stored, &item).map_err(Problem::refused)?;
-        let items = vec![(item.name.clone(), before.map(|text| xxh3_64(text.as_bytes())), item.text.clone())];
-        let mut command = Command::ReplaceResources { site, kind, items };
-        if command.version() > app.cluster.version() {
-            command = Command::PutResource { site, kind, name: item.name, text: Some(item.text) };
-        }
+        let items = vec![(item.name, before.map(|text| xxh3_64(text.as_bytes())), item.text)];
+        let command = Command::ReplaceResources { site, kind, items };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
             ShardReply::Refused(Refused::Changed) => {}
             reply => return done(reply).map(|_| (name.to_owned(), value)),
@@ -135,10 +128,6 @@ fn encode<T: Serialize>(value: &T) -> Result<String, Problem> {
         return Err(Problem::refused("the item must be at most 16384 bytes in total"));
     }
     Ok(text)
-}
-
-fn check_version(app: &App, kind: ItemKind) -> Result<(), Problem> {
-    if kind.version() > app.cluster.version() { Err(Problem::refused(UPGRADE_PENDING_TEXT)) } else { Ok(()) }
 }
 
 /// Finds an entry's stored name without reading the blocklist, which can be much longer than other lists.
@@ -167,10 +156,8 @@ pub async fn remove_agent_resources(app: &App, site: SiteId, agent: AgentId) -> 
 pub async fn remove_personal_orphans(app: &App, site: SiteId) -> Result<(), Problem> {
     for (kind, personal) in [(ItemKind::Canned, ItemKind::PersonalCanned), (ItemKind::View, ItemKind::PersonalView)] {
         remove_orphans(app, site, kind, None).await?;
-        if app.cluster.has(Feature::LargeTeams) {
-            let is_removed = |owner: AgentId| app.cluster.with_meta(|state| state.is_removed(owner)) == Some(true);
-            remove_where(app, site, personal, |name| chat::resource_owner(kind, name).is_some_and(is_removed)).await?;
-        }
+        let is_removed = |owner: AgentId| app.cluster.with_meta(|state| state.is_removed(owner)) == Some(true);
+        remove_where(app, site, personal, |name| chat::resource_owner(kind, name).is_some_and(is_removed)).await?;
     }
     Ok(())
 }
@@ -198,14 +185,8 @@ async fn remove_orphans(
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
-    for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
-        if app.cluster.has(Feature::Bots) {
-            remove_where(app, site, kind, |_| true).await?;
-            continue;
-        }
-        for Item { name, .. } in items(app, site, kind).await? {
-            write(app, site, kind, name, None).await?;
-        }
+    for kind in ItemKind::ALL {
+        remove_where(app, site, kind, |_| true).await?;
     }
     Ok(())
 }
@@ -242,7 +223,6 @@ pub async fn write_many(
     kind: ItemKind,
     all: Vec<(String, Option<String>)>,
 ) -> Result<(), Problem> {
-    app.cluster.require(Feature::Bots).map_err(Problem::refused)?;
     let (shard, mut all) = (app.cluster.router.shard_of(Target::Desk(site)), all.into_iter().peekable());
     while all.peek().is_some() {
         let (mut items, mut bytes) = (Vec::new(), 0);

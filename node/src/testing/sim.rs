@@ -19,7 +19,6 @@ use proto::log::command::{Command, MetaCommand, NodeState, Party, Target};
 use proto::model::agent::AgentChange;
 use proto::model::desk::{SeatRules, TeamRules};
 use proto::peer::{MetaReply, Page, Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -218,12 +217,8 @@ impl SimNode {
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
         let token = secrets::mint_agent_token(agent, generation, None)?;
-        let command = if self.cluster.has(Feature::Accounts) {
-            let change = AgentChange::LogIn { site, name, token: token.hash(), device: String::new() };
-            Command::Agent { agent, change: Box::new(change) }
-        } else {
-            Command::AgentLogin { agent, site, name, token: token.hash() }
-        };
+        let change = AgentChange::LogIn { site, name, token: token.hash(), device: String::new() };
+        let command = Command::Agent { agent, change: Box::new(change) };
         let router = &self.cluster.router;
         Ok(to_response(match router.call(router.shard_of(Target::Agent(agent)), ShardCall::Propose(command)).await {
             ShardReply::Done => Ok(json!({ "agent": agent.to_string(), "token": token.expose() })),

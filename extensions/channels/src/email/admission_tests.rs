@@ -2,11 +2,17 @@
 
 use super::tests::{MAILBOX, PASS, accept_after, email, fixture, stored};
 use super::*;
-use crate::testing::ready;
+use crate::testing::{Fixture, ready};
 use proto::peer::ShardCall;
 
 fn with_headers(headers: &str) -> Incoming {
     Incoming::read(format!("{headers}\nSubject: Order 7\n\nHello").into()).unwrap()
+}
+
+fn first_headers(fixture: &Fixture) -> EmailHeaders {
+    let first = fixture.host.state().events[0].clone();
+    let Command::SendEmail { email, .. } = first else { panic!("not an email") };
+    email.headers
 }
 
 #[test]
@@ -29,8 +35,8 @@ fn emails_from_groups_and_forms_belong_to_their_unverified_contact() {
         let arrival = accept_after(&fixture, &[], with_headers(&format!("{PASS}{headers}")));
         let (session, to) = fixture.host.state().links[0].clone();
         assert_eq!(session, visitor_of(&fixture.account, "mia@home.example").session, "{headers}");
-        assert_eq!(arrival, Arrival::Message(session, Stored { seq: 1, dup: false }), "{headers}");
-        assert_eq!((to.address.as_str(), to.is_verified), ("mia@home.example", false), "{headers}");
+        assert!(matches!(arrival, Arrival::Message(_, Stored { seq: 1, dup: false })), "{headers}");
+        assert_eq!((to.address.as_str(), first_headers(&fixture).is_verified()), ("mia@home.example", false), "{headers}");
         assert_eq!(stored(&fixture)[0], "channel-direct: Hello", "{headers}");
     }
 }
@@ -41,11 +47,11 @@ fn a_verified_generated_email_opens_a_conversation_without_bots() {
     assert!(ticket.is_relayed);
     accept_after(&fixture, &[], ticket);
     assert_eq!(stored(&fixture), ["channel-direct: Ticket 5", "subject: Order 7"]);
-    assert!(fixture.host.state().links[0].1.is_verified);
+    assert!(first_headers(&fixture).is_verified());
 }
 
 #[test]
-fn automatic_replies_and_bulk_mail_become_notes() {
+fn automatic_replies_and_bulk_mail_are_left_out_under_their_sender() {
     let fixture = fixture();
     for (id, header) in (1..).zip([
         "Auto-Submitted: auto-replied",
@@ -54,11 +60,10 @@ fn automatic_replies_and_bulk_mail_become_notes() {
         "X-Apple-Action: VACATION",
     ]) {
         let arrival = accept_after(&fixture, &[], email(&format!("{header}\r\n"), id, "Away"));
-        let Arrival::Ignored(LeftOut { session: Some(_), seq, .. }) = arrival else { panic!("{arrival:?}") };
-        assert_eq!(seq, Some(u64::from(id)));
+        let is_left_out = matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Automatic, session: Some(_), .. }));
+        assert!(is_left_out, "{arrival:?}");
     }
-    let is_note = |text: &String| text.starts_with("note: A message was left out") && text.ends_with("Order 7\n\nAway");
-    assert_eq!(stored(&fixture).into_iter().filter(is_note).count(), 4);
+    assert_eq!(stored(&fixture), [""; 0]);
     assert_eq!(fixture.host.state().links.len(), 1);
 }
 
@@ -83,12 +88,12 @@ fn an_email_forwarded_from_the_mailbox_or_a_group_keeps_its_text() {
         let (fixture, raw) = (fixture(), format!("{headers}\nSubject: Mug\n\n{forward}"));
         for _ in 0..2 {
             let arrival = accept_after(&fixture, &[], Incoming::read(raw.clone().into()).unwrap());
-            let Arrival::Ignored(LeftOut { code, session, seq, .. }) = arrival else { panic!("{arrival:?}") };
-            assert_eq!((code, seq), (Reason::OwnAddress, Some(1)));
+            let Arrival::Ignored(LeftOut { code, session, .. }) = arrival else { panic!("{arrival:?}") };
+            assert_eq!(code, Reason::OwnAddress);
             assert_eq!(session, Some(visitor_of(&fixture.account, "mia@home.example").session));
         }
-        let stored = stored(&fixture);
-        assert!(stored.len() == 1 && stored[0].starts_with("note: ") && stored[0].contains("is broken"), "{stored:?}");
+        let state = fixture.host.state();
+        assert!(matches!(&state.files[..], [(_, original)] if original.bytes.ends_with(b"My mug is broken")));
     }
 }
 
@@ -114,12 +119,12 @@ fn a_groups_email_finds_its_mailbox_by_delivered_to() {
 }
 
 #[test]
-fn the_subject_is_filtered_in_the_attribute_and_the_thread() {
+fn the_subject_is_filtered_in_the_attribute_and_the_headers() {
     let fixture = fixture();
     fixture.host.state().filter = Some(|text| Ok(text.replace('7', "*")));
     accept_after(&fixture, &[], email(PASS, 1, "Hello"));
     assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order *"]);
-    assert_eq!(fixture.host.state().links[0].1.thread, "Order *\n1@example.org");
+    assert_eq!(first_headers(&fixture).subject, "Order *");
 }
 
 #[test]
@@ -127,7 +132,8 @@ fn a_rejected_email_is_left_out_without_its_subject() {
     let fixture = fixture();
     fixture.host.state().filter = Some(|_| Err(Error::new(422, "blocked content")));
     assert!(matches!(accept_after(&fixture, &[], email(PASS, 1, "Hello")), Arrival::Refused(_, 422)));
-    assert_eq!(stored(&fixture), ["note: A message was refused: blocked content."]);
+    assert_eq!(stored(&fixture), [""; 0]);
+    assert!(fixture.host.state().files.is_empty());
     assert_eq!(fixture.host.state().links[0].1.thread, "");
 }
 
@@ -153,10 +159,12 @@ fn an_email_does_not_wait_for_the_archive() {
         matches!(call, ShardCall::History { .. }).then(|| Err(Error::new(503, "the archive is unavailable")))
     }));
     let deliver = |id: u32| ready(accept(&fixture.host, &fixture.account, email(PASS, id, "Hello"), MAILBOX));
-    deliver(1).unwrap();
-    // Only a repeated delivery needs the archive, and it holds up no other email.
+    let session = visitor_of(&fixture.account, "ada@example.org").session;
+    let sender = (Party::Visitor, DEVICE, message_cid("1@example.org", 0));
+    ready(crate::message::send(&fixture.host, session, sender, "Hello".into(), Vec::new(), None)).unwrap();
+    // Only the repeated delivery of an email without a pin needs the archive, and it holds up no other email.
     let error = deliver(1).unwrap_err();
     assert!(error.is_temporary() && !error.is_outage(), "{error}");
-    assert_eq!(stored(&fixture), ["channel: Hello", "subject: Order 7"]);
+    assert_eq!(fixture.host.state().events.len(), 1);
     assert!(matches!(deliver(2), Ok(Arrival::Message(_, Stored { dup: false, .. }))));
 }

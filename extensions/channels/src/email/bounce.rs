@@ -12,9 +12,8 @@ use crate::{Account, LeftOut, Reason};
 use host::{Error, Host};
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::channel::{ChannelChange, Delivery, DeliveryState, FailureReason};
+use proto::model::channel::{ChannelChange, Delivery, DeliveryState};
 use proto::peer::Page;
-use proto::version::Feature;
 
 /// How many of a session's latest events are searched for the email that bounced.
 const BOUNCE_SCAN_MAX: u64 = 10_000;
@@ -62,11 +61,7 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         }
         let resends = deliveries.iter().filter(|one| one.of == seq && one.state == DeliveryState::Queued).count();
         let attempt = resends as u32;
-        let change = if Feature::Tickets.is_in(host.version()) {
-            ChannelChange::Bounced { seq, attempt, recipients: recipients.clone(), detail: detail.clone() }
-        } else {
-            ChannelChange::Failed { seq, attempt, reason: FailureReason::Unreachable, detail: detail.clone() }
-        };
+        let change = ChannelChange::Bounced { seq, attempt, recipients: recipients.clone(), detail: detail.clone() };
         match inbound::change(host, account, session, change).await {
             Ok(_) => outcomes.push(Outcome::Undelivered { session, seq, detail: detail.clone() }),
             Err(error) if error.is_temporary() => return Err(error),
@@ -77,7 +72,7 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
 }
 
 async fn find_session(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Option<SessionId>, Error> {
-    if bounce.session.is_some() || !Feature::MailFolders.is_in(host.version()) {
+    if bounce.session.is_some() {
         return Ok(bounce.session);
     }
     Ok(read_pins(host, account, vec![sent_pin(account, &bounce.message_id)]).await?.pop().flatten())

@@ -8,7 +8,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::email::{BouncedEmail, EmailChange};
 use proto::peer::ShardCall;
-use proto::version::Feature;
 
 /// A report that an email to a chat's visitor was not delivered.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,13 +42,10 @@ impl ChatBounce {
         })
     }
 
-    /// Returns false if the site has no such chat, or the cluster's version is too old.
+    /// Returns false if the site has no such chat.
     /// # Errors
     /// A temporary failure: deliver the report again.
     pub async fn record(self, host: &impl Host, site: SiteId) -> Result<bool, Error> {
-        if !Feature::ChatBounces.is_in(host.version()) {
-            return Ok(false);
-        }
         let ChatBounce { session, first, to, is_confirmation, reason } = self;
         let change = EmailChange::Bounced(Box::new(BouncedEmail { session, site, first, to, is_confirmation, reason }));
         match host.call(Target::Session(session), ShardCall::Propose(Command::Email { change })).await {

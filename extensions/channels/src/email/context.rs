@@ -1,7 +1,6 @@
 //! Reads an email's body against the latest events of its session, and writes the texts that accompany it.
 //! Invariant: no incoming email waits for the archive.
 
-use super::headers::one_line;
 use super::incoming::Incoming;
 use super::inline_images;
 use super::mailbox::Mailbox;
@@ -23,13 +22,6 @@ use proto::peer::{Page, ShardCall, ShardReply};
 pub(super) const HOUR_MS: u64 = 3_600_000;
 /// The conversation attribute with the subject.
 pub(super) const SUBJECT: &str = "subject";
-
-/// What agents see of an email that was left out.
-pub(super) fn summary(email: &Incoming, content: &Content) -> String {
-    let files: String =
-        content.files.iter().map(|file| format!("File, not kept: {}\n", one_line(&file.name))).collect();
-    format!("Subject: {}\n{files}\n{}{}", email.thread.subject, content.text, content.remarks())
-}
 
 pub(super) fn unverified_text(email: &Incoming, is_from: bool) -> String {
     if is_from {
@@ -67,14 +59,6 @@ pub(super) async fn history_page(
         Err(error) if error.is_temporary() => Err(error),
         _ => Ok(Vec::new()),
     }
-}
-
-/// The device of the visitor's message with this cid.
-pub(super) fn find_message_device<'a>(events: &'a [Event], wanted: &str) -> Option<&'a str> {
-    events.iter().find_map(|event| match &event.body {
-        EventBody::Message { from: Party::Visitor, device, cid, .. } if &**cid == wanted => Some(&**device),
-        _ => None,
-    })
 }
 
 pub(super) fn count_recent(events: &[Event], now_ms: u64) -> usize {

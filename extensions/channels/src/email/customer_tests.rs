@@ -14,7 +14,7 @@ const FAIL: &str = "Authentication-Results: mx.shop.example; dmarc=fail header.f
 
 /// A route names the plan, and the directory knows Mia. It receives no later mail.
 fn with_mia() -> Desk {
-    let host = ShardHost::new(Feature::KnownCustomer.since());
+    let host = ShardHost::new();
     let when = vec![Condition { fact: "attribute.plan".into(), test: Predicate::Is(vec!["gold".into()]) }];
     let routes = vec![Route { when, team: None, skills: Vec::new(), priority: 9 }];
     host.apply(Command::PutSite { site: SITE, rules: SiteRules { routes, ..SiteRules::default() } }).unwrap();

@@ -4,13 +4,13 @@
 
 use super::comparison::{Verdict, find_recalled};
 use super::headers::{address, one_line};
-use super::identity::{Candidate, Identity, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
+use super::identity::{Candidate, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
 use super::intake::Arrival;
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::{Content, TRIMMED_HEADING};
 use super::reply_text::SentText;
-use crate::admission::{Written, admit, check_note_files, parts, unless_final};
+use crate::admission::{Written, admit, parts, unless_final};
 use crate::inbound::derive_cid;
 use host::{Error, File, Host, Visitor};
 use lettre::Address;
@@ -22,14 +22,12 @@ use proto::model::channel::{self, DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
 use proto::model::thread::{EmailPart, EmailSend};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
-use std::sync::Arc;
 
 /// The device name of replies by email.
 pub const DEVICE: &str = DEVICE_EMAIL;
 /// The name of the attachment with the original email.
 pub(super) const ORIGINAL_NAME: &str = chat::ORIGINAL_EMAIL_NAME;
-/// The name of the attachment with the trimmed lines, before version 5.
+/// The name of the attachment with the trimmed lines of an email that was stored before version 5.
 pub(super) const TRIMMED_NAME: &str = "trimmed-content.txt";
 /// Replaces an empty text whose original was not kept.
 pub(super) const NO_TEXT: &str = "[This email has no new text]";
@@ -70,10 +68,9 @@ pub async fn deliver(
     let recipient = verified_recipient(host, to, &reply).await?;
     let from = one_line(&reply.from);
     let stored = match check_still_valid(to, &reply, &recipient, host.now_ms()) {
-        Ok(()) => async { Box::pin(store_reply(host, to, Arc::new(reply), sent.await?)).await }.await,
+        Ok(()) => async { Box::pin(store_reply(host, to, reply, sent.await?)).await }.await,
         Err(reason) => {
-            if Feature::Turns.is_in(host.version())
-                && unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some()
+            if unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some()
             {
                 return Err(reason);
             }
@@ -149,9 +146,9 @@ async fn note_refused(
 }
 
 /// There is no Filtered list for replies, so one that may be a duplicate becomes a note.
-async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sent: SentText) -> Result<Stored, Error> {
+async fn store_reply(host: &impl Host, to: &Conversation, reply: Reply, sent: SentText) -> Result<Stored, Error> {
     let sender = Visitor { site: to.site, session: to.session, id: to.visitor, is_on_platform: false };
-    let mut candidate = Candidate {
+    let candidate = Candidate {
         sender,
         key: short_hash(format!("reply\n{}\n{}", to.session, reply.id).as_bytes()),
         thread_pins: Vec::new(),
@@ -161,35 +158,28 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Arc<Reply>, sen
         original: reply.raw.clone(),
         received_ms: 0,
         is_released: false,
-        duplicate_of: None,
     };
-    loop {
-        let identity = Box::pin(identify(host, &candidate, |_: SessionId, _: &[Event]| sent.clone())).await?;
-        let (id, reply, sent) = (identity.id.as_str(), reply.clone(), sent.clone());
-        let mut content = host.parse(move || reply.content(&sent)).await??;
-        let state = host.find_message(to.session, &message_cid(id, 0)).await?;
-        if identity.verdict == Some(Verdict::Removed) {
-            let cid = derive_cid(&format!("{id}\nremoved"));
-            let text = format!("An email reply was left out: {REMOVED_TEXT}.");
-            add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await?;
-        }
-        if identity.verdict == Some(Verdict::Removed)
-            || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await?
-        {
-            return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
-        }
-        if identity.verdict == Some(Verdict::Unsure) {
-            let heading = format!("An email reply was left out: {UNSURE_TEXT}.");
-            Box::pin(store_as_notes(host, (sender, DEVICE), id, &heading, content)).await?;
-            let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
-            return Ok(Stored { seq: first.map(|(_, seq)| seq).or(candidate.duplicate_of).unwrap_or(0), dup: true });
-        }
-        let stored = Box::pin(store(host, (to.site, to.session, DEVICE), &identity, content, None)).await?;
-        if !identity.needs_comparison(stored) {
-            return Ok(stored);
-        }
-        candidate.duplicate_of = Some(stored.seq);
+    let identity = Box::pin(identify(host, &candidate, |_: SessionId, _: &[Event]| sent.clone())).await?;
+    let id = identity.id.as_str();
+    let mut content = host.parse(move || reply.content(&sent)).await??;
+    let state = host.find_message(to.session, &message_cid(id, 0)).await?;
+    if identity.verdict == Verdict::Removed {
+        let cid = derive_cid(&format!("{id}\nremoved"));
+        let text = format!("An email reply was left out: {REMOVED_TEXT}.");
+        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await?;
     }
+    if identity.verdict == Verdict::Removed
+        || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await?
+    {
+        return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
+    }
+    if identity.verdict == Verdict::Unsure {
+        let heading = format!("An email reply was left out: {UNSURE_TEXT}.");
+        Box::pin(store_as_notes(host, (sender, DEVICE), id, &heading, content)).await?;
+        let first = host.find_message(to.session, &message_cid(&candidate.id, 0)).await?.earlier;
+        return Ok(Stored { seq: first.map_or(0, |(_, seq)| seq), dup: true });
+    }
+    Box::pin(store(host, (to.site, to.session, DEVICE), id, content, None)).await
 }
 
 /// Stores the text and files of an email as private notes, which reach no bot. Returns the seq of the first note.
@@ -200,9 +190,6 @@ pub(super) async fn store_as_notes(
     heading: &str,
     mut content: Content,
 ) -> Result<u64, Error> {
-    if content.original.is_some() || !content.files.is_empty() {
-        check_note_files(host)?;
-    }
     mask(host, from, &mut content).await?;
     let (site, session, id) = (from.site, from.session, format!("{id}\nunsure"));
     let (files, has_original) = Box::pin(store_files(host, (site, session, Party::System), &id, &mut content)).await?;
@@ -358,16 +345,10 @@ pub(super) async fn mask(host: &impl Host, from: Visitor, content: &mut Content)
 pub(super) async fn store(
     host: &impl Host,
     (site, session, device): (SiteId, SessionId, &str),
-    identity: &Identity,
+    id: &str,
     mut content: Content,
     whole: Option<Box<EmailSend>>,
 ) -> Result<Stored, Error> {
-    let id = identity.id.as_str();
-    // Before version 5, a recall deletes the message's files, but would keep a note.
-    if !Feature::Threads.is_in(host.version()) && !content.trimmed.is_empty() {
-        let bytes = format!("{TRIMMED_HEADING}{}", std::mem::take(&mut content.trimmed)).into_bytes();
-        content.files.push(File { name: TRIMMED_NAME.into(), bytes });
-    }
     // A recall deletes the files, so a repeated delivery must not upload them again.
     let files = content.files.len() + usize::from(content.original.is_some());
     if let Some(seq) = Box::pin(find_recalled(host, (site, session), id, files)).await? {
@@ -399,10 +380,6 @@ pub(super) async fn store(
         }
         None => send_each(host, (session, device), all).await?,
     };
-    // The stored message may be another email's, so the notes wait for the comparison.
-    if identity.needs_comparison(stored) {
-        return Ok(stored);
-    }
     if !content.trimmed.is_empty() {
         let noted = Box::pin(add_trimmed(host, (site, session), stored.seq, &content.trimmed)).await;
         if unless_final(noted)?.is_none() {
@@ -415,11 +392,8 @@ pub(super) async fn store(
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
-        // From version 5, a recall of the message finds this note by its cid.
-        let cid = match host.version() {
-            version if Feature::Threads.is_in(version) => chat::omission_note_cid(stored.seq),
-            _ => derive_cid(&format!("{id}\nnote")),
-        };
+        // A recall of the message finds this note by its cid.
+        let cid = chat::omission_note_cid(stored.seq);
         add_note_or(Notice::EmailIncomplete, host, (site, session), cid, text).await?;
     }
     Ok(stored)
@@ -497,7 +471,7 @@ async fn send_each(
         let (from, device, cid, text) = (Party::Visitor, device.into(), cid.into(), text.into());
         let send = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments };
         let stored = append(host, session, send).await.map_err(|error| match error.status {
-            409 => Error::new(503, "the cluster has just been upgraded: deliver the email again"),
+            409 => Error::new(503, "the conversation has just changed: deliver the email again"),
             _ => error,
         })?;
         (seq, dup) = (seq.or(Some(stored.seq)), dup && stored.dup);

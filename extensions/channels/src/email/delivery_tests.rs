@@ -5,7 +5,6 @@ use crate::email::{Received, Wrapping, read};
 use futures_util::FutureExt;
 use host::FakeHost;
 use proto::log::command::{EventBody, Party};
-use proto::model::directory::DirectoryAnswer;
 use proto::peer::Refused;
 
 const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nBlue, please.\r\n\
@@ -26,8 +25,6 @@ fn reply_to_ada(sender: &str, body: &str) -> (Conversation, Reply) {
 }
 
 fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
-    // The fake host has no directory.
-    host.state().version.get_or_insert(4);
     let (to, reply) = reply_to_ada(sender, body);
     let (address, name) = ("desk@shop.example".into(), "Shop".into());
     let sent = SentText { address, name, session: to.session.to_string(), ..SentText::default() };
@@ -87,17 +84,6 @@ fn a_reply_that_may_be_a_duplicate_is_noted_once_with_its_files() {
 }
 
 #[test]
-fn a_possible_duplicate_with_files_waits_until_notes_can_have_files() {
-    let host = host_with_first_reply();
-    host.state().version = Some(3);
-    let error = deliver_from(&host, "ada@example.org").unwrap_err();
-    assert!(error.is_temporary() && !error.is_outage(), "{error}");
-    assert_eq!(events(&host).len(), 1);
-    deliver_body(&host, "ada@example.org", "\r\nGreen.").unwrap();
-    assert!(events(&host)[1].ends_with("Green."));
-}
-
-#[test]
 fn a_possible_duplicate_in_an_encrypted_conversation_leaves_only_the_fixed_notice() {
     let host = host_with_first_reply();
     let refusal = || Error::new(422, Refused::PlainText.error_parts().2);
@@ -130,8 +116,9 @@ fn a_forged_reply_address_is_refused_before_the_body_is_parsed() {
 }
 
 #[test]
-fn a_reply_from_another_sender_leaves_one_note_a_day() {
+fn a_blocked_reply_from_another_sender_leaves_one_note_a_day() {
     let host = FakeHost::default();
+    host.state().moderation_error = Some(Error::new(403, "blocked"));
     for now_ms in [0, 1, 86_400_000] {
         host.state().now_ms = now_ms;
         assert_eq!(deliver_from(&host, "eve@example.org").unwrap_err().status, 403);
@@ -143,7 +130,6 @@ fn a_reply_from_another_sender_leaves_one_note_a_day() {
 #[test]
 fn a_refused_reply_is_noted_once_for_review_unless_it_is_blocked() {
     let host = FakeHost::default();
-    host.state().version = Some(Feature::Turns.since());
     for _ in 0..2 {
         assert_eq!(deliver_from(&host, "ada@work.example").unwrap_err().status, 403);
     }
@@ -252,20 +238,9 @@ fn quoting(typed: &str) -> String {
     format!("\r\nBlue.\r\n\r\n{typed} 3 nov. skrev Shop <desk@shop.example>:\r\n> {link}")
 }
 
-fn no_pins(call: &ShardCall) -> Option<Result<ShardReply, Error>> {
-    matches!(call, ShardCall::Directory { .. }).then(|| Ok(ShardReply::Directory(DirectoryAnswer::Pins(Vec::new()))))
-}
-
-fn host_at_version_5() -> FakeHost {
-    let host = FakeHost::default();
-    host.state().version = Some(5);
-    host.state().responder = Some(Box::new(no_pins));
-    host
-}
-
 #[test]
 fn trimmed_lines_are_filtered_and_stored_once_without_a_file() {
-    let host = host_at_version_5();
+    let host = FakeHost::default();
     host.state().filter = Some(|text| Ok(text.replace("4111", "****")));
     for _ in 0..2 {
         deliver_body(&host, "ada@example.org", &quoting("kort 4111")).unwrap();
@@ -287,34 +262,19 @@ fn trimmed_lines_that_a_filter_rejects_are_reported() {
 fn trimmed_lines_that_cannot_be_written_are_retried_or_reported() {
     let lines = format!("{TRIMMED_HEADING}Den 3 nov. skrev Shop <desk@shop.example>:");
     for (status, note) in [(503, lines.as_str()), (422, TRIMMED_REFUSED)] {
-        let host = host_at_version_5();
+        let host = FakeHost::default();
         host.state().responder = Some(Box::new(move |call| {
-            let ShardCall::Propose(Command::Act { device, .. }) = call else { return no_pins(call) };
+            let ShardCall::Propose(Command::Act { device, .. }) = call else { return None };
             (device.as_str() != channel::DEVICE_LEFT_OUT).then(|| Err(Error::new(status, "no")))
         }));
         let stored = deliver_body(&host, "ada@example.org", &quoting("Den"));
         assert_eq!(stored.is_err(), status == 503);
         if stored.is_err() {
-            host.state().responder = Some(Box::new(no_pins));
+            host.state().responder = None;
             deliver_body(&host, "ada@example.org", &quoting("Den")).unwrap();
         }
         assert_eq!(events(&host), ["message: Blue. (0 files)".to_owned(), format!("note: {note}")]);
     }
-}
-
-#[test]
-fn trimmed_lines_are_not_added_to_another_email_that_won_a_race() {
-    let host = host_with_first_reply();
-    let history = host.state().responder.take().unwrap();
-    // The first email is stored only after this one has looked for it.
-    host.state().events.clear();
-    host.state().responder = Some(Box::new(move |call| match call {
-        ShardCall::Propose(Command::Send { .. }) => Some(Ok(ShardReply::Sent { seq: 1, ts_ms: 0, dup: true })),
-        _ => history(call),
-    }));
-    deliver_body(&host, "ada@example.org", &quoting("Den")).unwrap();
-    let [note] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
-    assert!(note.contains(UNSURE_TEXT) && note.contains("Den 3 nov."), "{note}");
 }
 
 #[test]
@@ -327,7 +287,7 @@ fn too_many_trimmed_lines_keep_the_original() {
 
 #[test]
 fn trimmed_lines_have_no_reply_address() {
-    let (host, zero) = (host_at_version_5(), "A".repeat(26));
+    let (host, zero) = (FakeHost::default(), "A".repeat(26));
     let addresses = format!("r+{zero}.{0}@shop r+{zero}- {0}@shop", "B".repeat(26));
     deliver_body(&host, "ada@example.org", &quoting(&addresses)).unwrap();
     let all = events(&host).concat();

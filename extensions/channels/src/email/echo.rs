@@ -1,12 +1,10 @@
 //! Adds an email from the mailbox's Sent folder to the thread that it answers.
 //! Invariant: it starts no thread, and the emails that Everdesk sent itself are never stored again.
 
-use super::comparison::Verdict;
 use super::context::{history, read_body, sent_text};
 use super::delivery::{Stored, drop_unfiltered, mask, message_cid, store};
 use super::erased_recipients::remove_erased_from_repeat;
 use super::headers::address;
-use super::identity::Identity;
 use super::incoming::Incoming;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
@@ -38,8 +36,8 @@ pub async fn accept_sent(
         return Ok(None);
     }
     // The suffix keeps it apart from a copy in the inbox.
-    let identity = Identity { id: format!("{}\nsent", email.id), verdict: Some(Verdict::Different) };
-    let cid = message_cid(&identity.id, 0);
+    let id = format!("{}\nsent", email.id);
+    let cid = message_cid(&id, 0);
     let pins = [sent_pin(account, &email.id), message_pin(account, &email.id)];
     let search = ThreadSearch { account, cid: &cid, recipients: &recipients };
     let Some(place) = Box::pin(search.locate(host, &email, pins)).await? else { return Ok(None) };
@@ -72,7 +70,7 @@ pub async fn accept_sent(
         is_released: false,
         opening: Opening::default(),
     });
-    Box::pin(store(host, (account.site, session, DEVICE), &identity, content, Some(whole))).await.map(Some)
+    Box::pin(store(host, (account.site, session, DEVICE), &id, content, Some(whole))).await.map(Some)
 }
 
 /// The Message-ID that Everdesk gave this email, even if a server has replaced it. `None`: someone else wrote it.

@@ -23,7 +23,7 @@ fn bounce_of(id: u32) -> Incoming {
 
 impl Desk {
     fn with_folders() -> Desk {
-        Desk { host: ShardHost::new(Feature::MailFolders.since()), account: mailbox() }
+        Desk { host: ShardHost::new(), account: mailbox() }
     }
 
     fn echo(&self, email: Incoming) -> Option<Stored> {
@@ -178,7 +178,8 @@ fn reply_to_an_email_from_a_mail_program_skips_bots() {
     let is_for_bots = |id: u32, headers: &str| {
         let session = desk.receive(email(MIA, id, &format!("{PASS}{headers}"), "When will it arrive?"));
         let events = desk.host.events(session);
-        find_message_device(&events, &message_cid(&format!("{id}@example.org"), 0)).unwrap() == DEVICE
+        let cid = message_cid(&format!("{id}@example.org"), 0);
+        events.iter().filter_map(|event| event.body.sent_by()).find(|(.., known)| *known == cid).unwrap().1 == DEVICE
     };
     assert!(is_for_bots(1, ""));
     assert!(is_for_bots(2, &answering(1)));

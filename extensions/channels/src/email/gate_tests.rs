@@ -49,7 +49,7 @@ impl Desk {
     fn with_acknowledgment(setting: &str) -> Desk {
         let mut account = mailbox();
         account.settings.fields.insert("acknowledgment".into(), setting.into());
-        Desk { host: ShardHost::new(Feature::AutomaticGate.since()), account }
+        Desk { host: ShardHost::new(), account }
     }
 
     /// Receives an email, and runs a rule that answers it twice.

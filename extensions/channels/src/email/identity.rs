@@ -1,9 +1,9 @@
 //! Tells a repeated delivery from a different email with the same Message-ID, which scanners and forms reuse.
-//! Invariant: the first content keeps the plain Message-ID as its ID, and any other gets its hash appended. From
-//! version 5 on, the choice is pinned, so it outlasts a recall or an erasure.
+//! Invariant: the first content keeps the plain Message-ID as its ID, and any other gets its hash appended. The
+//! choice is pinned, so it outlasts a recall or an erasure.
 
 use super::comparison::{Verdict, compare, find_imported};
-use super::delivery::{Stored, message_cid};
+use super::delivery::message_cid;
 use super::mime::Part;
 use super::placement::{put_site_pin, read_site_pins};
 use super::reply_text::SentText;
@@ -14,7 +14,6 @@ use proto::ids::SessionId;
 use proto::log::command::Event;
 use proto::model::channel::InboundState;
 use proto::model::directory::Pin;
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// Why an email with `Verdict::Removed` is left out.
@@ -42,23 +41,13 @@ pub(super) struct Candidate {
     pub received_ms: u64,
     /// Whether an agent has released it from the Filtered list.
     pub is_released: bool,
-    /// The message that its session has just returned for this Message-ID. See [`Identity::needs_comparison`].
-    pub duplicate_of: Option<u64>,
 }
 
 pub(super) struct Identity {
     /// The ID under which the email is stored.
     pub id: String,
-    /// How it relates to the first email with its Message-ID. `None`: none was found, and nothing reserves the ID.
-    pub verdict: Option<Verdict>,
-}
-
-impl Identity {
-    /// Whether the session took the email for a duplicate of one that it was not compared with. Before version 5,
-    /// another node may have stored that one meanwhile, and a leader of an earlier release does not report it.
-    pub fn needs_comparison(&self, stored: Stored) -> bool {
-        stored.dup && self.verdict.is_none()
-    }
+    /// How it relates to the first email with its Message-ID.
+    pub verdict: Verdict,
 }
 
 /// `sent` gives the text that the email may quote from these events of a session.
@@ -69,22 +58,19 @@ pub(super) async fn identify(
     email: &Candidate,
     sent: impl FnOnce(SessionId, &[Event]) -> SentText + Send,
 ) -> Result<Identity, Error> {
-    let (site, has_pins, cid) = (email.sender.site, Feature::Threads.is_in(host.version()), message_cid(&email.id, 0));
-    let plain = |verdict: Option<Verdict>| Identity { id: email.id.clone(), verdict };
-    let seq_in = |state: &InboundState| state.earlier.as_ref().map(|(_, seq)| *seq).or(email.duplicate_of);
-    if !has_pins && seq_in(&host.find_message(email.sender.session, &cid).await?).is_none() {
-        return Ok(plain(None));
-    }
+    let site = email.sender.site;
+    let plain = |verdict: Verdict| Identity { id: email.id.clone(), verdict };
+    let seq_in = |state: &InboundState| state.earlier.as_ref().map(|(_, seq)| *seq);
     let (raw, original) = (email.raw.clone(), email.original.clone());
     let Some((hash, date_ms)) = host.parse(move || fingerprint(&raw, &original)).await? else {
-        return Ok(plain(Some(Verdict::Same)));
+        return Ok(plain(Verdict::Same));
     };
     // Pins outlast an erasure. Without the Message-ID, which does not, the hash cannot confirm a guess at the content.
     let hash = short_hash(format!("{}\n{hash:x}", email.id).as_bytes());
     let other_id = format!("{}\ncontent {hash:x}", email.id);
     let identity = |verdict: Verdict| match verdict {
-        Verdict::Same | Verdict::Removed | Verdict::Imported(..) => plain(Some(verdict)),
-        Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict: Some(verdict) },
+        Verdict::Same | Verdict::Removed | Verdict::Imported(..) => plain(verdict),
+        Verdict::Different | Verdict::Unsure => Identity { id: other_id.clone(), verdict },
     };
     // These pins hold the hash in place of a thread. The second marks content that differs from an unpinned email.
     let (keys, value) = ([email.key, email.key ^ hash], SessionId(hash));
@@ -94,12 +80,12 @@ pub(super) async fn identify(
         _ => None,
     };
     let hashes: Vec<u128> = keys.into_iter().chain(email.thread_pins.iter().copied()).collect();
-    let pins = if has_pins { read_site_pins(host, site, hashes).await? } else { Vec::new() };
+    let pins = read_site_pins(host, site, hashes).await?;
     if let Some(verdict) = pinned(&pins) {
         return Ok(identity(verdict));
     }
     let session = pins.iter().skip(keys.len()).find_map(|pin| *pin).unwrap_or(email.sender.session);
-    let mut state = host.find_message(session, &cid).await?;
+    let mut state = host.find_message(session, &message_cid(&email.id, 0)).await?;
     let (imported, subject) = if seq_in(&state).is_none() && session != email.sender.session {
         Box::pin(find_imported(host, Visitor { session, ..email.sender }, &state, &email.id)).await?.unzip()
     } else {
@@ -122,7 +108,7 @@ pub(super) async fn identify(
         }
     };
     // Neither a doubt nor a match with an import is pinned, or the next delivery would be stored.
-    if !has_pins || verdict == Verdict::Unsure || imported.is_some() && verdict != Verdict::Different {
+    if verdict == Verdict::Unsure || imported.is_some() && verdict != Verdict::Different {
         return Ok(identity(verdict));
     }
     let (key, expected) = if verdict == Verdict::Different { (keys[1], verdict) } else { (keys[0], Verdict::Same) };

@@ -3,7 +3,6 @@
 use super::*;
 use crate::email::placement::{read_pins, relink};
 use proto::client::limits::ATTACHMENTS_PER_MESSAGE_MAX;
-use proto::version::Feature;
 
 const RELAYED: &str = "Received: from relay.example\r\nDelivered-To: help@shop.example\r\n";
 const LATER: &str = "Date: Mon, 3 Nov 2025 09:04:00 +0000\r\n";
@@ -36,10 +35,7 @@ impl Desk {
 
     /// A desk that stored this email before it was upgraded.
     fn upgraded(body: &str) -> Desk {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-        assert!(desk.stores("", body));
-        desk.host.set_version(Feature::Threads.since());
-        desk
+        Desk::with_old_email(&email(MIA, 1, "", body))
     }
 
     /// The number of files in each of the sender's notes that has any.
@@ -91,30 +87,13 @@ fn erased_emails_with_one_message_id_do_not_come_back() {
 }
 
 #[test]
-fn possible_duplicate_becomes_one_note_before_finalization() {
-    for hides_deliveries in [false, true] {
-        for pair in similar_pairs() {
-            let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-            *desk.host.hides_deliveries.lock() = hides_deliveries;
-            let [first, second] = pair;
-            let session = desk.receive(first.clone());
-            let note = || match desk.try_accept(second.clone()).unwrap() {
-                Arrival::Ignored(left_out) => left_out.seq.unwrap(),
-                other => panic!("{other:?}"),
-            };
-            assert_eq!(note(), note());
-            assert_eq!((desk.receive(first), desk.texts(session).len()), (session, 1), "{second:?}");
-        }
-    }
-}
-
-#[test]
 fn possible_duplicate_keeps_its_files_once_wherever_its_first_delivery_dies() {
     let files = "--b\r\nContent-Type: application/pdf\r\n\r\n1\r\n".repeat(ATTACHMENTS_PER_MESSAGE_MAX + 1);
     let second = email(MIA, 1, MIXED, &format!("--b\r\n\r\nScan\r\n{files}--b--"));
     for commands in 0.. {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-        assert!(desk.stores("", "One"));
+        let desk = Desk::upgraded("One");
+        // The Filtered list keeps no original that a filter would change.
+        desk.host.fake.state().filter = Some(|text| Ok(text.replace("Scan", "****")));
         *desk.host.commands_left.lock() = Some(commands);
         let is_complete = desk.try_accept(second.clone()).is_ok();
         *desk.host.commands_left.lock() = None;
@@ -144,18 +123,10 @@ fn possible_duplicate_saves_files_in_a_note_if_its_original_is_dropped() {
 }
 
 #[test]
-fn automatic_emails_with_one_message_id_each_get_a_note_before_finalization() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-    assert!(!["One", "Two", "One"].iter().any(|body| desk.stores(AWAY, body)));
-    assert_eq!(desk.host.events(desk.sender(MIA)).iter().filter(|event| event.body.note().is_some()).count(), 2);
-}
-
-#[test]
 fn email_that_may_repeat_one_from_version_4_is_filtered_until_it_is_released() {
     for [first, mut second] in similar_pairs() {
-        let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-        let session = desk.receive(first.clone());
-        desk.host.set_version(Feature::Threads.since());
+        let desk = Desk::with_old_email(&first);
+        let session = desk.sender(MIA);
         let counts = || (desk.texts(session).len(), desk.filtered().len());
         for _ in 0..2 {
             assert!(matches!(desk.try_accept(second.clone()).unwrap(), Arrival::Ignored(_)));
@@ -275,10 +246,9 @@ fn email_whose_hash_a_restore_lost_is_compared_with_its_thread() {
             original,
             received_ms: 0,
             is_released: false,
-            duplicate_of: None,
         };
         let sent = |_: SessionId, _: &[Event]| crate::email::SentText::default();
         ready(identify(&desk.host, &candidate, sent)).unwrap().verdict
     };
-    assert_eq!(["Two", "One"].map(verdict), [Some(Verdict::Unsure), Some(Verdict::Same)]);
+    assert_eq!(["Two", "One"].map(verdict), [Verdict::Unsure, Verdict::Same]);
 }

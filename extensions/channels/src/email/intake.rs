@@ -6,7 +6,7 @@ use super::bounce;
 use super::comparison::Verdict;
 use super::contact::{Contact, forwarded_sender};
 use super::context::{
-    HOUR_MS, count_recent, find_message_device, history, read_body, sent_text, set_subject, summary, unverified_text,
+    HOUR_MS, count_recent, history, read_body, sent_text, set_subject, unverified_text,
 };
 use super::delivery::{
     self, Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, passes_filters, store, store_as_notes,
@@ -19,7 +19,7 @@ use super::incoming::Incoming;
 use super::placement::{EMAILS_PER_HOUR_MAX, Place, Placement, import_pin, may_be_erased, open_thread, pin_of, relink};
 use super::reply_body::{Content, readable_text};
 use super::thread::Thread;
-use crate::admission::{MAYBE_ERASED_TEXT, leave_out, remember_left_out, visitor_of};
+use crate::admission::{MAYBE_ERASED_TEXT, remember_left_out, visitor_of};
 use crate::inbound::{self, Outcome};
 use crate::{Account, LeftOut, Reason, Sender};
 use host::{Error, Host, Visitor};
@@ -29,7 +29,6 @@ use proto::model::bot::HandoffReason;
 use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, InboundState, ReplyAddress};
 use proto::model::experiment::Opening;
 use proto::model::thread::{EmailHeaders, EmailSend, Verification};
-use proto::version::Feature;
 
 const OWN_ADDRESS_TEXT: &str = "the channel's own address or a group sent this email, and it names no other sender";
 const JUNK_TEXT: &str = "it is in the mailbox's Junk folder";
@@ -56,12 +55,12 @@ pub async fn accept(
     sent_from: &str,
 ) -> Result<Arrival, Error> {
     Box::pin(remove_erased_from_repeat(host, account, &mut email)).await?;
-    let (has_headers, own) = (Feature::Threads.is_in(host.version()), [account.get("address"), sent_from]);
+    let own = [account.get("address"), sent_from];
     let forwarder = || email.forwarder.clone().map(|address| Contact { address, name: String::new() });
     let contact = email.contact(own).or_else(forwarder);
     let author = contact.as_ref().map_or("", |contact| contact.address.as_str());
     let pin = |purpose: &str| pin_of(account, purpose, &format!("{author}\n{}", email.id));
-    let mut candidate = Candidate {
+    let candidate = Candidate {
         sender: visitor_of(account, author),
         key: pin("content"),
         thread_pins: vec![pin("email"), import_pin(author, &email.id)],
@@ -71,35 +70,29 @@ pub async fn accept(
         original: email.original.clone(),
         received_ms: email.received_ms,
         is_released: email.is_released,
-        duplicate_of: None,
     };
-    let arrival = loop {
-        let sent = |session: SessionId, events: &[Event]| sent_text(account, session, events, sent_from);
-        let identity = if email.report.is_some() {
-            Identity { id: email.id.clone(), verdict: Some(Verdict::Different) }
-        } else {
-            Box::pin(identify(host, &candidate, sent)).await?
-        };
-        if identity.verdict == Some(Verdict::Removed) {
-            return Ok(Arrival::Ignored(LeftOut::new(&email.cid(), Reason::Erased, REMOVED_TEXT)));
-        }
-        email.id.clone_from(&identity.id);
-        let doubt = match identity.verdict {
-            Some(Verdict::Imported(session, seq)) => break Arrival::Message(session, Stored { seq, dup: true }),
-            Some(Verdict::Unsure) => Some(UNSURE_TEXT),
+    let sent = |session: SessionId, events: &[Event]| sent_text(account, session, events, sent_from);
+    let Identity { id, verdict } = if email.report.is_some() {
+        Identity { id: email.id.clone(), verdict: Verdict::Different }
+    } else {
+        Box::pin(identify(host, &candidate, sent)).await?
+    };
+    if verdict == Verdict::Removed {
+        return Ok(Arrival::Ignored(LeftOut::new(&email.cid(), Reason::Erased, REMOVED_TEXT)));
+    }
+    email.id = id;
+    let arrival = if let Verdict::Imported(session, seq) = verdict {
+        Arrival::Message(session, Stored { seq, dup: true })
+    } else {
+        let doubt = match verdict {
+            Verdict::Unsure => Some(UNSURE_TEXT),
             _ => may_be_erased(host, account, author, email.arrived_ms()).then_some(MAYBE_ERASED_TEXT),
         };
-        let intake = Intake { host, account, sent_from, has_headers, doubt, identity: &identity };
-        match Box::pin(intake.sort(email.clone(), contact.clone())).await? {
-            Arrival::Message(_, stored) if identity.needs_comparison(stored) => {
-                candidate.duplicate_of = Some(stored.seq)
-            }
-            arrival => break arrival,
-        }
+        let intake = Intake { host, account, sent_from, doubt };
+        Box::pin(intake.sort(email.clone(), contact.clone())).await?
     };
     let contact = contact.unwrap_or_default();
     match &arrival {
-        _ if !has_headers => {}
         Arrival::Message(..) => Box::pin(filtered::remove(host, account, &email, &contact)).await?,
         Arrival::Ignored(left_out) | Arrival::Refused(left_out, _) if left_out.code != Reason::Erased => {
             Box::pin(filtered::keep(host, account, (email, contact), left_out)).await?;
@@ -113,11 +106,8 @@ struct Intake<'a, H> {
     host: &'a H,
     account: &'a Account,
     sent_from: &'a str,
-    /// False until the upgrade to version 5 is finalized. Until then, there are no threads and no Filtered list.
-    has_headers: bool,
     /// Why an agent must decide whether the email is stored.
     doubt: Option<&'static str>,
-    identity: &'a Identity,
 }
 
 /// An email that may be stored.
@@ -151,14 +141,14 @@ impl<H: Host> Intake<'_, H> {
         };
         let (sender, visitor) = (sender_of(contact.clone()), visitor_of(account, &contact.address));
         let state = host.find_message(visitor.session, &cid).await?;
-        let own = Place { visitor, state, is_thread: false, is_pinned: !self.has_headers };
+        let own = Place { visitor, state, is_thread: false, is_pinned: false };
         let placement = Placement::new(account, &contact.address, &email, own.clone());
         if Box::pin(placement.was_erased(host, &contact.address)).await? {
             let reason = "the sender or the thread was erased after this email arrived";
             return Ok(Arrival::Ignored(LeftOut::new(&cid, Reason::Erased, reason)));
         }
         let stored = async {
-            let place = if self.has_headers { placement.locate(host, &contact.address).await? } else { own.clone() };
+            let place = placement.locate(host, &contact.address).await?;
             if email.is_junk && !place.continues_thread() {
                 return Box::pin(self.leave_out_junk(&cid, &sender, &own, &place)).await;
             }
@@ -170,7 +160,7 @@ impl<H: Host> Intake<'_, H> {
         let stored: Result<Arrival, Error> = Box::pin(stored).await;
         match stored {
             Err(error) if !error.is_temporary() => {
-                let left_out = self.leave_out(&sender, &own.state, LeftOut::refused(&cid, &error), None).await?;
+                let left_out = self.leave_out(&sender, &own.state, LeftOut::refused(&cid, &error)).await?;
                 Ok(Arrival::Refused(left_out, error.status))
             }
             result => result,
@@ -193,7 +183,7 @@ impl<H: Host> Intake<'_, H> {
         if content.text.is_empty() {
             content.text.clone_from(&email.thread.subject);
         }
-        content.html = content.html.take().filter(|_| self.has_headers && place.state.earlier.is_none());
+        content.html = content.html.take().filter(|_| place.state.earlier.is_none());
         // Threads have the block and the rate limits of their sender.
         let address = proto::model::customer::SenderAddress::Email(sender.user.clone());
         let customer_ms = Box::pin(crate::customer::blocked_until_ms(host, own.visitor, address)).await?;
@@ -216,13 +206,13 @@ impl<H: Host> Intake<'_, H> {
             _ if !doubt.is_empty() => {
                 return Box::pin(self.leave_out_unsure(&email, sender, own, content, doubt)).await.map(Err);
             }
-            (_, Some(why)) if (self.has_headers || email.refusal.is_some()) && !is_exempt => unreadable(&cid, why),
+            (_, Some(why)) if !is_exempt => unreadable(&cid, why),
             _ => return Ok(Ok(Box::new(Admitted { email, content, events, has_text, is_exempt }))),
         };
-        let text = summary(&email, &content);
+        let text = format!("{}{}", content.text, content.remarks());
         let left_out = match forwarded_sender(&text, addresses).filter(|_| !has_contact).map(sender_of) {
-            Some(customer) => Box::pin(self.leave_out_forward(&customer, email.arrived_ms(), left_out, &text)).await?,
-            None => self.leave_out(sender, &own.state, left_out, Some(&text)).await?,
+            Some(customer) => Box::pin(self.leave_out_forward(&customer, email.arrived_ms(), left_out)).await?,
+            None => self.leave_out(sender, &own.state, left_out).await?,
         };
         Ok(Err(match email.refusal {
             Some(status) => Arrival::Refused(left_out, status),
@@ -250,12 +240,8 @@ impl<H: Host> Intake<'_, H> {
         let is_from = email.from.as_ref() == Some(&contact.address);
         let verification = email.verify(&contact.address, authserv);
         headers.author.clone_from(&contact.address);
-        if verification.since() <= host.version() || verification == Verification::Passed {
-            headers.verification = verification;
-        }
-        // During an upgrade, an older leader does not report earlier deliveries.
+        headers.verification = verification;
         let earlier = place.state.earlier.as_ref().map(|(device, _)| device.as_str());
-        let earlier = earlier.or(find_message_device(&events, &cid));
         let is_over_limit =
             earlier.is_none() && (is_flood || count_recent(&events, host.now_ms()) >= EMAILS_PER_HOUR_MAX as usize);
         let is_contact = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
@@ -284,13 +270,11 @@ impl<H: Host> Intake<'_, H> {
         }
         // A session recognizes a duplicate only on the same device.
         let device = earlier.unwrap_or(if is_for_bots { DEVICE } else { DEVICE_WITHOUT_BOTS });
-        let mut whole = self.has_headers.then(|| self.command(&email, headers, device, placement));
-        if let Some(whole) = whole.as_mut().filter(|_| is_contact && earlier.is_none()) {
-            let trust = whole.headers.verification.into();
-            let routed = crate::customer::route_email(host, place.visitor, &place.state, trust);
-            whole.customer_attributes = Box::pin(routed).await?;
+        if is_contact && earlier.is_none() {
+            Box::pin(crate::customer::route_email(host, place.visitor, &place.state, verification.into())).await?;
         }
-        let stored = Box::pin(store(host, (account.site, session, device), self.identity, content, whole)).await?;
+        let whole = self.command(&email, headers, device, placement);
+        let stored = Box::pin(store(host, (account.site, session, device), id, content, Some(whole))).await?;
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
         set_subject(host, account, (session, &events), id, first.map_or(&subject, |known| &known.subject)).await?;
@@ -316,9 +300,7 @@ impl<H: Host> Intake<'_, H> {
             subject = subject_line(&new);
             headers.subject.clone_from(&subject);
         }
-        if self.has_headers {
-            mask(self.host, from, &mut admitted.content).await?;
-        }
+        mask(self.host, from, &mut admitted.content).await?;
         Ok((subject, headers))
     }
 
@@ -378,18 +360,9 @@ impl<H: Host> Intake<'_, H> {
         })
     }
 
-    /// The email appears in the Filtered list, or as a note while there is no such list.
-    async fn leave_out(
-        &self,
-        from: &Sender,
-        state: &InboundState,
-        left_out: LeftOut,
-        text: Option<&str>,
-    ) -> Result<LeftOut, Error> {
-        if self.has_headers {
-            return remember_left_out(self.host, (self.account, from), state, left_out).await;
-        }
-        Box::pin(leave_out(self.host, (self.account, from), state, left_out, text)).await
+    /// Records in the sender's session that the email was left out. [`accept`] then adds it to the Filtered list.
+    async fn leave_out(&self, from: &Sender, state: &InboundState, left_out: LeftOut) -> Result<LeftOut, Error> {
+        remember_left_out(self.host, (self.account, from), state, left_out).await
     }
 
     /// An email that is already in a conversation stays there.
@@ -398,7 +371,7 @@ impl<H: Host> Intake<'_, H> {
             return Ok(known_arrival(place, cid));
         }
         let left_out = LeftOut::new(cid, Reason::Junk, JUNK_TEXT);
-        remember_left_out(self.host, (self.account, sender), &own.state, left_out).await.map(Arrival::Ignored)
+        self.leave_out(sender, &own.state, left_out).await.map(Arrival::Ignored)
     }
 
     /// Leaves out an email for review. Agents get it as private notes, unless the Filtered list keeps its original.
@@ -412,9 +385,9 @@ impl<H: Host> Intake<'_, H> {
     ) -> Result<Arrival, Error> {
         let (host, raw) = (self.host, email.raw.clone());
         let left_out = LeftOut::new(&message_cid(&email.id, 0), Reason::Other, reason);
-        let mut left_out = remember_left_out(host, (self.account, sender), &own.state, left_out).await?;
+        let mut left_out = self.leave_out(sender, &own.state, left_out).await?;
         let text = host.parse(move || readable_text(&raw)).await?;
-        let keeps_original = self.has_headers && passes_filters(host, own.visitor, text.as_deref()).await?;
+        let keeps_original = passes_filters(host, own.visitor, text.as_deref()).await?;
         if left_out.session.is_some() && !keeps_original {
             let heading = format!("A message was left out: {reason}.\n\nSubject: {}", email.thread.subject);
             let noted = store_as_notes(host, (own.visitor, delivery::DEVICE), &email.id, &heading, content);
@@ -429,14 +402,13 @@ impl<H: Host> Intake<'_, H> {
         customer: &Sender,
         received_ms: u64,
         left_out: LeftOut,
-        text: &str,
     ) -> Result<LeftOut, Error> {
         let session = visitor_of(self.account, &customer.user).session;
         let state = self.host.find_message(session, &left_out.cid).await?;
         if state.is_erased || self.host.takeover(session).has_erased(received_ms) {
             return Ok(LeftOut::new(&left_out.cid, Reason::Erased, "the forwarded email's sender was erased"));
         }
-        self.leave_out(customer, &state, left_out, Some(text)).await
+        self.leave_out(customer, &state, left_out).await
     }
 }
 

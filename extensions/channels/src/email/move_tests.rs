@@ -14,7 +14,7 @@ const USER: SessionId = SessionId(9);
 
 impl Desk {
     pub(super) fn with_moves() -> Desk {
-        Desk { host: ShardHost::new(Feature::TicketMoves.since()), account: mailbox() }
+        Desk { host: ShardHost::new(), account: mailbox() }
     }
 
     fn deliver_mail(&self) {

@@ -46,12 +46,12 @@ pub struct Batch {
     /// Markdown. May be empty.
     pub signature: String,
     texts: Vec<String>,
-    /// `None` before version 5.
+    /// `None` if the session has no mailbox.
     html: Option<String>,
     quote: Option<Quote>,
     is_automatic: bool,
     is_thread: bool,
-    /// `None` before version 5.
+    /// `None` if the session has no mailbox.
     headers: Option<ReplyHeaders>,
 }
 

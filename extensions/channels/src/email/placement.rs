@@ -19,7 +19,6 @@ use proto::model::channel::InboundState;
 use proto::model::directory::{DirectoryAnswer, DirectoryChange, DirectoryQuery, Pin, SenderQuota, Tree};
 use proto::model::thread::{EmailAddress, EmailThread, NewThread, ThreadChange, ThreadOrigin};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// How many emails per hour bots answer for one sender. Further ones go to agents, which ends a loop with an
@@ -80,7 +79,7 @@ impl<'a> Placement<'a> {
         if self.is_erased(host, sender) || self.is_erased(host, SessionId(self.pins[0])) {
             return Ok(true);
         }
-        if self.sender.is_pinned || !host.takeover(sender).follows(self.received_ms) {
+        if !host.takeover(sender).follows(self.received_ms) {
             return Ok(false);
         }
         let place = unless_final(self.locate(host, author).await)?;
@@ -209,7 +208,7 @@ impl<'a> Placement<'a> {
     /// Returns whether there is one.
     pub async fn link_to_cited(&self, host: &impl Host, place: &Place) -> Result<bool, Error> {
         let Visitor { site, session, .. } = place.visitor;
-        let is_new = place.is_thread && place.state.head == 0 && Feature::Audiences.is_in(host.version());
+        let is_new = place.is_thread && place.state.head == 0;
         let Some(original) = self.references.iter().find_map(|id| session_in(id)).filter(|_| is_new) else {
             return Ok(false);
         };
@@ -249,7 +248,7 @@ pub async fn start_thread(
     }
 }
 
-/// Makes a new thread a side conversation of `original`. It stays an ordinary thread before version 6.
+/// Makes a new thread a side conversation of `original`.
 /// # Errors
 /// The shard has no leader.
 pub async fn mark_as_side(
@@ -258,10 +257,8 @@ pub async fn mark_as_side(
     session: SessionId,
     original: SessionId,
 ) -> Result<(), Error> {
-    if Feature::Audiences.is_in(host.version()) {
-        let change = Box::new(ThreadChange::Link(ThreadOrigin { original, is_side: true, owner: None }));
-        propose(host, session, Command::Thread { session, site, change }).await?;
-    }
+    let change = Box::new(ThreadChange::Link(ThreadOrigin { original, is_side: true, owner: None }));
+    propose(host, session, Command::Thread { session, site, change }).await?;
     Ok(())
 }
 

@@ -165,7 +165,6 @@ fn started_email_cannot_be_undone_and_is_the_same_for_a_new_leader() {
 #[test]
 fn overdue_composed_email_can_be_canceled_until_it_starts() {
     let desk = Desk::new();
-    desk.host.set_version(6);
     let thread = desk.receive(email(MIA, 1, "", "Hello"));
     let started = desk.compose(thread, "Started");
     assert!(desk.log(thread, desk.next_email(thread).0));
@@ -278,11 +277,11 @@ fn erased_recipient_of_a_forward_gets_no_email_until_they_return() {
     assert_eq!([plain, composed].map(|session| desk.count_recipients(session).unwrap()), [(1, 0), (3, 0)]);
 }
 
-/// A mailbox at version 6 that quotes.
+/// A mailbox that quotes.
 fn quoting_desk() -> Desk {
     let mut account = mailbox();
     account.settings.fields.insert("quoting".into(), "on".into());
-    Desk { host: ShardHost::new(Feature::Audiences.since()), account }
+    Desk { host: ShardHost::new(), account }
 }
 
 /// The text and the HTML of an email.
@@ -292,12 +291,9 @@ fn bodies(raw: &str) -> [String; 2] {
 }
 
 #[test]
-fn verification_is_stored_from_version_6_and_follows_the_contact() {
+fn verification_is_stored_and_follows_the_contact() {
     let fail = PASS.replace("dmarc=pass", "dmarc=fail");
     let state = |desk: &Desk, thread| ready(desk.host.find_message(thread, "")).unwrap().email.unwrap().verification;
-    let old = Desk::new();
-    let thread = old.receive(email(MIA, 1, &fail, "Hello"));
-    assert_eq!([old.headers(thread)[0].headers.verification, state(&old, thread)], [Verification::Unrecorded; 2]);
     let desk = quoting_desk();
     let thread = desk.receive(email(MIA, 1, WITH_NOA, "Hello"));
     assert_eq!(state(&desk, thread), Verification::Unknown);

@@ -11,12 +11,13 @@ use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::model::channel::InboundState;
 use proto::model::customer::SessionDetails;
 use proto::peer::{Page, ShardCall, ShardReply};
+use proto::version::SERVED_MIN;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) struct ShardHost {
-    /// Has the filter, the moderation and the version.
+    /// Has the filter and the moderation.
     pub fake: FakeHost,
     shard: Mutex<(Shard, RowMap)>,
     objects: Mutex<BTreeMap<String, Archived>>,
@@ -24,8 +25,6 @@ pub(crate) struct ShardHost {
     pub clock_ms: Mutex<u64>,
     /// How many more commands succeed. `None`: all.
     pub commands_left: Mutex<Option<usize>>,
-    /// Whether it reports no earlier deliveries, like a leader of an earlier release.
-    pub hides_deliveries: Mutex<bool>,
     /// The cluster's erasure list, with times in milliseconds since 1970.
     pub erasures: Mutex<BTreeMap<SessionId, u64>>,
     /// When the cluster was restored, in milliseconds since 1970. 0: never.
@@ -35,7 +34,12 @@ pub(crate) struct ShardHost {
 }
 
 impl ShardHost {
-    pub fn new(version: u16) -> ShardHost {
+    pub fn new() -> ShardHost {
+        ShardHost::at_version(SERVED_MIN)
+    }
+
+    /// For data that an earlier release stored.
+    pub fn at_version(version: u16) -> ShardHost {
         let rows = RowMap::new();
         let shard = Mutex::new((Shard::open(ShardId(1), 1, &rows).unwrap(), rows));
         let host = ShardHost {
@@ -44,7 +48,6 @@ impl ShardHost {
             objects: Mutex::default(),
             clock_ms: Mutex::new(1_000),
             commands_left: Mutex::new(None),
-            hides_deliveries: Mutex::new(false),
             erasures: Mutex::default(),
             restored_ms: 0,
             unreadable: Mutex::new(None),
@@ -54,7 +57,6 @@ impl ShardHost {
     }
 
     pub fn set_version(&self, version: u16) {
-        self.fake.state().version = Some(version);
         self.apply(Command::SetShardVersion { version }).unwrap();
     }
 
@@ -154,7 +156,6 @@ impl Host for ShardHost {
     }
 
     async fn find_message(&self, session: SessionId, cid: &str) -> Result<InboundState, Error> {
-        let cid = if *self.hides_deliveries.lock() { "" } else { cid };
         Ok(self.read(|shard, rows| shard.inbound_state(rows, session, cid)).unwrap())
     }
 
@@ -205,10 +206,6 @@ impl Host for ShardHost {
 
     fn now_ms(&self) -> u64 {
         *self.clock_ms.lock()
-    }
-
-    fn version(&self) -> u16 {
-        self.fake.version()
     }
 
     fn takeover(&self, session: SessionId) -> Takeover {

@@ -13,7 +13,7 @@ use proto::model::channel::ChannelChange;
 use proto::model::customer::CustomerChange;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Pin};
 use proto::model::thread::{FilteredLine, HeadersEvent, ThreadChange};
-use proto::version::Feature;
+use proto::version::SERVED_MIN;
 
 #[path = "customer_tests.rs"]
 mod customer_tests;
@@ -60,7 +60,22 @@ fn answering(id: u32) -> String {
 
 impl Desk {
     fn new() -> Desk {
-        Desk { host: ShardHost::new(Feature::Threads.since()), account: mailbox() }
+        Desk { host: ShardHost::new(), account: mailbox() }
+    }
+
+    /// A desk that stored this email of Mia's as version 4 did: in her own session, without a pin or headers.
+    fn with_old_email(email: &Incoming) -> Desk {
+        let desk = Desk { host: ShardHost::at_version(4), account: mailbox() };
+        let Desk { host, account } = &desk;
+        let mut sender = sender_of(Contact { address: MIA.to_owned(), name: String::new() });
+        sender.to.thread = email.thread.stored();
+        ready(inbound::open(host, account, &sender)).unwrap();
+        let session = desk.sender(MIA);
+        let (content, _) = read_body(email, session, sent_text(account, session, &[], MAILBOX));
+        ready(store(host, (account.site, session, DEVICE_WITHOUT_BOTS), &email.id, content, None)).unwrap();
+        ready(set_subject(host, account, (session, &[]), &email.id, &email.thread.subject)).unwrap();
+        host.set_version(SERVED_MIN);
+        desk
     }
 
     fn try_accept(&self, email: Incoming) -> Result<Arrival, Error> {
@@ -247,41 +262,15 @@ fn erasure_between_pin_and_message_refuses_the_email() {
 }
 
 #[test]
-fn conversation_from_version_4_continues_and_a_late_intake_retries() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-    let old = desk.receive(email(MIA, 1, "", "Old"));
+fn conversation_from_version_4_continues() {
+    let desk = Desk::with_old_email(&email(MIA, 1, "", "Old"));
+    let old = desk.sender(MIA);
     let ours = format!("In-Reply-To: <{}>\r\n", desk.reply(old, "rest").2);
-    desk.host.set_version(Feature::Threads.since());
-    desk.host.fake.state().version = Some(4);
-    assert_eq!(desk.try_accept(email(MIA, 2, &answering(1), "Late")).unwrap_err().status, 503);
-    desk.host.set_version(Feature::Threads.since());
     for email in [email(MIA, 1, "", "Old"), email(MIA, 2, &answering(1), "Late"), email(MIA, 3, &ours, "Thanks")] {
         assert_eq!(desk.receive(email), old);
     }
     assert_eq!(desk.texts(old), ["Old", "Late", "Thanks"]);
     assert_ne!(desk.receive(email(MIA, 4, "", "New topic")), old);
-}
-
-#[test]
-fn trimmed_lines_are_a_file_that_a_recall_deletes_before_version_5() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
-    let session = desk.receive(email(MIA, 1, "", "Hello"));
-    desk.reply(session, "rest");
-    let body = format!("Thanks!\n\nOn 3 Nov, Shop <{MAILBOX}> wrote:\n> Our answer");
-    for _ in 0..2 {
-        assert_eq!(desk.receive(email(MIA, 2, "", &body)), session);
-    }
-    assert_eq!(desk.texts(session), ["Hello", "Thanks!"]);
-    let events = desk.host.events(session);
-    assert!(!events.iter().any(|event| event.body.note().is_some_and(|(_, text, _)| text.contains("wrote:"))));
-    let message = events.iter().find(|event| !event.body.attachments().is_empty()).unwrap();
-    let file = message.body.attachments()[0].id;
-    let stored = || desk.host.read(|shard, rows| shard.attachment(rows, session, file)).unwrap();
-    let lines = format!("Trimmed from the email:\nOn 3 Nov, Shop <{MAILBOX}> wrote:");
-    assert_eq!(stored().unwrap().attachment.bytes, lines.len() as u64);
-    let (from, device, act) = (Party::Visitor, "web".into(), Act::Recall { seq: message.seq });
-    desk.host.apply(Command::Act { session, site: None, from, device, n: 0, cid: "r".into(), act }).unwrap();
-    assert!(stored().is_none());
 }
 
 #[test]
@@ -322,10 +311,6 @@ fn repeated_delivery_does_not_bring_back_the_files_of_a_recalled_email() {
 #[test]
 fn reply_reopens_a_closed_thread_with_its_labels() {
     let desk = Desk::new();
-    let sender = visitor_of(&desk.account, MIA);
-    let values = vec![("plan".to_owned(), Some("gold".to_owned()))];
-    let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(sender.id), values });
-    desk.host.apply(Command::Customer { session: sender.session, site: sender.site, change }).unwrap();
     let session = desk.receive(email(MIA, 1, PASS, "Hello"));
     let (site, act) = (Some(desk.account.site), Act::Label { label: "vip".into(), on: true });
     let label = Command::Act { session, site, from: Party::System, device: "d".into(), n: 0, cid: "l".into(), act };
@@ -336,13 +321,6 @@ fn reply_reopens_a_closed_thread_with_its_labels() {
     let view = desk.host.read(|shard, rows| shard.session(rows, session)).unwrap().unwrap();
     assert!(view.open.is_some_and(|open| open.number == 1) && view.labels == ["vip"]);
     assert_eq!(view.facts, [("email".to_owned(), MIA.to_owned())]);
-    let mails = desk.host.read(|shard, rows| shard.outbox(rows, ShardId(1), 0, 100)).unwrap();
-    let plan = ("attribute.plan".to_owned(), "gold".to_owned());
-    assert!(
-        mails
-            .iter()
-            .any(|(_, mail)| matches!(mail, Mail::RequestAssignment { request, .. } if request.facts.contains(&plan)))
-    );
 }
 
 #[test]
@@ -498,11 +476,9 @@ fn session_of_a_sender_gets_its_answers_but_no_new_topic() {
 
 #[test]
 fn released_email_is_no_duplicate_of_its_placeholder() {
-    let desk = Desk { host: ShardHost::new(4), account: mailbox() };
     let mut parts = email(MIA, 1, "Content-Type: multipart/mixed; boundary=b\r\n", &"--b\r\n\r\nx\r\n".repeat(300));
-    let session = desk.receive(parts.clone());
-    assert!(desk.texts(session)[0].contains("could not be read"));
-    desk.host.set_version(Feature::Threads.since());
+    let desk = Desk::with_old_email(&parts);
+    assert!(desk.texts(desk.sender(MIA))[0].contains("could not be read"));
     parts.release(None);
     parts.separate_from_placeholder(filtered::UNREADABLE);
     assert!(matches!(desk.try_accept(parts).unwrap(), Arrival::Message(_, Stored { dup: false, .. })));

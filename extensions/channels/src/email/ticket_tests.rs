@@ -8,7 +8,7 @@ use proto::model::thread::EmailAddress;
 const QUESTION: &str = "Where is my order?";
 
 fn desk() -> Desk {
-    Desk { host: ShardHost::new(Feature::Audiences.since()), account: mailbox() }
+    Desk { host: ShardHost::new(), account: mailbox() }
 }
 
 fn submit(desk: &Desk, key: &str, text: &str) -> Result<SessionId, Error> {

@@ -13,7 +13,6 @@ use proto::ids::{AgentId, NodeId};
 use proto::log::command::{Command, TokenHash};
 use proto::model::agent::AgentChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use std::sync::{Arc, Weak};
 use tokio_util::task::TaskTracker;
@@ -122,10 +121,8 @@ impl AgentActorState {
         self.waiting = true;
         self.grace += 1;
         let agent = self.context.agent;
-        if Feature::Accounts.is_in(self.context.shard.version()) {
-            let change = Box::new(AgentChange::Unreachable);
-            self.context.shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
-        }
+        let change = Box::new(AgentChange::Unreachable);
+        self.context.shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
         let number = self.grace;
         // The timer ends with the actor.
         drop(myself.send_after(PRESENCE_GRACE, move || AgentMessage::GraceExpired(number)));

@@ -14,7 +14,6 @@ use proto::ids::AgentId;
 use proto::log::command::{Command, TokenHash};
 use proto::model::agent::{AgentChange, Login};
 use proto::peer::{Refused, ShardReply};
-use proto::version::Feature;
 use std::sync::Arc;
 
 const DAY_MS: u64 = 86_400_000;
@@ -30,7 +29,7 @@ pub fn is_valid(node: &ClusterNode, agent: AgentId, view: &AgentView, token: &To
     if !view.tokens.iter().any(|known| same_hash(known, token)) {
         return false;
     }
-    // A login from format version 1 has no timestamps until it is used under version 2.
+    // A login from format version 1 has no timestamps until its next use.
     let Some(login) = view.logins.iter().find(|login| login.token == *token) else { return true };
     let found = node.with_meta(|state| (state.login_rules(view.site), is_linked(state, view.site, agent)));
     let (rules, is_linked) = found.unwrap_or_default();
@@ -49,7 +48,7 @@ fn is_within_lifetime(login: &Login, rules: LoginRules, is_linked: bool, now_ms:
 pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: TokenHash) {
     let known = view.logins.iter().find(|login| login.token == token);
     let is_due = known.is_none_or(|login| login.seen_ms + LAST_USE_UPDATE_INTERVAL_MS <= now_ms());
-    if is_due && Feature::Accounts.is_in(shard.version()) {
+    if is_due {
         let change = Box::new(AgentChange::Seen { token });
         shard.propose(&Command::Agent { agent, change }, ReplyTo::Nobody);
     }

@@ -8,7 +8,6 @@ use proto::ids::{AgentId, Epoch};
 use proto::log::command::{Command, Target};
 use proto::model::agent::AgentChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -41,9 +40,6 @@ pub async fn follow(handle: Weak<NodeHandle>) {
 }
 
 async fn check_accounts(node: &Arc<ClusterNode>, applied: &mut SentSeatAccess) {
-    if !node.has(Feature::Accounts) {
-        return;
-    }
     let barred: Vec<AgentId> = node
         .with_meta(|state| state.agents.keys().filter(|agent| !state.is_assignable(**agent)).copied().collect())
         .unwrap_or_default();

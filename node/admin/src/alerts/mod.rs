@@ -48,8 +48,6 @@ struct Alert {
 pub struct Report {
     level: u8,
     open_breakers: Vec<String>,
-    /// Older nodes do not report this.
-    #[serde(default)]
     is_disk_full: bool,
 }
 

@@ -21,7 +21,6 @@ use proto::ids::NodeId;
 use proto::log::command::MetaCommand;
 use proto::log::command::Role::{Admin, Monitor};
 use proto::model::backup::{BackupChange, BackupPlan};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::time::Duration;
@@ -116,7 +115,6 @@ async fn set(app: Data<App>, patch: Json<Patch<BackupSchedule>>) -> Answer<Backu
     let stored = show(app.clone()).await?.into_inner().schedule;
     let BackupSchedule { location, every_s, keep } = patch.apply(stored.as_ref())?;
     let mut plan = BackupPlan { location, every_s, keep };
-    app.cluster.require(Feature::BackupSchedule).map_err(Problem::refused)?;
     check_backup_plan(&plan).map_err(Problem::refused)?;
     isolation::check().map_err(Problem::conflict)?;
     if is_inside(&plan.location, app.cluster.data_dir()) {
@@ -208,7 +206,7 @@ pub(super) fn is_failing(app: &App) -> bool {
 
 /// The advice for the status. There is none while a schedule would be refused.
 pub(super) fn advice(app: &App) -> Vec<String> {
-    if !app.cluster.has(Feature::BackupSchedule) || isolation::is_active() {
+    if isolation::is_active() {
         return Vec::new();
     }
     advise(&schedule::current(&app.cluster), now_ms())

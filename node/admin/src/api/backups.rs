@@ -15,7 +15,6 @@ use node_sockets::calls::ask::ask_responsive;
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::log::command::{MetaCommand, Role};
 use proto::model::restore_record::RestoreRecord;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -100,7 +99,6 @@ pub struct ForgottenLocation {
 /// Stops updating the erasure list at a location. The backups there are not deleted.
 async fn forget(app: Data<App>, body: Json<ForgottenLocation>) -> Result<HttpResponse, Problem> {
     let location = body.into_inner().location;
-    app.cluster.require(Feature::RestoreRecords).map_err(Problem::refused)?;
     catch_up(&app).await;
     if !read_meta(&app, |state| state.backup_locations().iter().any(|(known, _)| *known == location))? {
         return Err(Problem::refused("location: the cluster has no backup location with this name"));

@@ -20,7 +20,6 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, Role, SiteChange};
 use proto::model::desk::SiteRules;
 use proto::model::restore_record::RestoreRecord;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -89,9 +88,7 @@ async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -
 
 /// Records the erasure for restores. This also deletes the identities of the agents who have been removed so far.
 async fn record_erasure(app: &App, site: SiteId) -> Result<(), Problem> {
-    if app.cluster.has(Feature::RestoreRecords) {
-        propose(app, MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site } }).await?;
-    }
+    propose(app, MetaCommand::RecordForRestore { record: RestoreRecord::SiteErased { site } }).await?;
     Ok(())
 }
 

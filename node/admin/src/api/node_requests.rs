@@ -7,15 +7,6 @@ use node_listeners::https::HttpsStatus;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// Requests a node's warnings as sentences. Older nodes support only this form.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct WarningTextsRequest;
-
-impl PeerRequest for WarningTextsRequest {
-    const NAME: &str = "warnings";
-    type Response = Vec<String>;
-}
-
 /// Requests a node's warnings with their causes.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct WarningsRequest;

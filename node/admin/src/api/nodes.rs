@@ -6,7 +6,7 @@ use super::replicas::gather;
 use super::shards::ShardView;
 use super::verdict::{HealthAssessment, WarningView, assess};
 use crate::api::node_requests::{
-    BrokenMailboxesRequest, EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningTextsRequest, WarningsRequest,
+    BrokenMailboxesRequest, EncoderRequest, HttpsRequest, UnreachablePeersRequest, WarningsRequest,
 };
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
@@ -184,23 +184,18 @@ pub async fn collect_status(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardV
 
 async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive(&app, &WarningsRequest, WARNINGS_TIMEOUT);
-    let legacy_warnings = ask_responsive(&app, &WarningTextsRequest, WARNINGS_TIMEOUT);
     let node = app.cluster.clone();
     let collected = app.on_cluster_runtime(Box::pin(async move { collect_status(&node).await }));
     let encoders = ask_responsive(&app, &EncoderRequest, WARNINGS_TIMEOUT);
     let https = ask_responsive(&app, &HttpsRequest, WARNINGS_TIMEOUT);
     let mailboxes = Box::pin(ask_responsive(&app, &BrokenMailboxesRequest, WARNINGS_TIMEOUT));
     let erasure_lists = Box::pin(super::backups::erasure_list_warning(&app, WARNINGS_TIMEOUT));
-    let (collected, reported, legacy_warnings, encoders, https, erasure_lists, mailboxes) =
-        tokio::join!(collected, warnings, legacy_warnings, encoders, https, erasure_lists, mailboxes);
+    let (collected, reported, encoders, https, erasure_lists, mailboxes) =
+        tokio::join!(collected, warnings, encoders, https, erasure_lists, mailboxes);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
     let (nodes, shards, link_warnings) =
         collected.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
-    let legacy_warnings =
-        legacy_warnings.into_iter().filter(|(node, _)| reported.iter().all(|(known, _)| known != node));
-    let mut texts: Vec<String> =
-        legacy_warnings.flat_map(|(node, list)| list.into_iter().map(move |text| format!("{node}: {text}"))).collect();
     let node_warnings =
         reported.into_iter().flat_map(|(node, list)| list.into_iter().map(move |what| (Some(node), what)));
     let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
@@ -213,7 +208,7 @@ async fn cluster(app: Data<App>) -> Answer<ClusterView> {
         .map(|(node, what)| WarningView::new(node, what))
         .chain(link_warnings)
         .collect();
-    texts.extend(node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster));
+    let texts = node_sockets::site::storage_quota::warnings(&app.hub, &app.cluster);
     let mut health = assess(&nodes, &shards, causes, texts);
     health.backups_failing = super::backup_schedule::is_failing(&app);
     let upgrade = super::upgrade::advice(&app);

@@ -16,8 +16,6 @@ use std::time::Duration;
 
 /// The timeout for another node's replica status, so that a hung node does not delay the results of the others.
 const REPLICA_STATUS_TIMEOUT: Duration = Duration::from_millis(600);
-/// Leaders of older builds report lag only in entries. With more than this, a replica is behind.
-const LAG_ENTRIES_MAX: u64 = 500;
 
 /// A node's report about one of its replicas.
 #[derive(Debug, Serialize, Deserialize)]
@@ -28,14 +26,10 @@ pub struct ReplicaState {
     applied: Option<u64>,
     state_hash: Option<u64>,
     serving: bool,
-    /// Nodes of older builds do not send this.
-    #[serde(default = "yes")]
     is_led: bool,
     bytes: (u64, u64),
     lags: Vec<(ReplicaId, Option<u64>, Option<bool>)>,
-    /// Nodes of older builds do not send this.
-    #[serde(default)]
-    progress: Option<Progress>,
+    progress: Progress,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,7 +37,6 @@ struct Progress {
     replica: Option<ReplicaId>,
     is_current: bool,
     /// Whether the node serves no clients yet, because not all of its replicas have caught up since its start.
-    #[serde(default)]
     is_starting: bool,
     voter_sets: Vec<BTreeSet<u64>>,
     /// In the order of `ReplicaState::lags`.
@@ -55,10 +48,6 @@ struct Member {
     node: NodeId,
     is_in_sync: bool,
     copy: Option<CopyView>,
-}
-
-fn yes() -> bool {
-    true
 }
 
 impl ReplicaState {
@@ -85,13 +74,13 @@ impl ReplicaState {
         let lags = replicas.iter().map(|replica| (replica.replica, replica.lag, replica.voter)).collect();
         let member =
             |of: ReplicaStatus| Member { node: of.node, is_in_sync: of.is_in_sync, copy: of.copy.map(copy_view) };
-        let progress = Some(Progress {
+        let progress = Progress {
             replica,
             is_current,
             is_starting,
             voter_sets,
             members: replicas.into_iter().map(member).collect(),
-        });
+        };
         ReplicaState { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags, progress }
     }
 }
@@ -138,24 +127,14 @@ fn apply_leader(shard: &mut ShardView, leader: &ReplicaState) {
     // This node may have been partitioned. If so, it learns here that another node leads the shard.
     shard.serving &= leader.epoch == shard.epoch;
     (shard.leader, shard.epoch) = (leader.leader, leader.epoch);
-    if let Some(progress) = &leader.progress {
-        let view = |(&(replica, lag, voter), member): (_, &Member)| ReplicaView {
-            lag,
-            caught_up: member.is_in_sync,
-            copy: member.copy.clone(),
-            ..ReplicaView::new(replica, member.node, voter)
-        };
-        shard.replicas = leader.lags.iter().zip(&progress.members).map(view).collect();
-        shard.voter_sets.clone_from(&progress.voter_sets);
-        return;
-    }
-    for &(replica, lag, voter) in &leader.lags {
-        if let Some(known) = shard.replicas.iter_mut().find(|known| known.replica == replica) {
-            (known.lag, known.voter, known.caught_up) = (lag, voter, lag.is_some_and(|lag| lag <= LAG_ENTRIES_MAX));
-        }
-    }
-    let voters = leader.lags.iter().filter(|(_, _, voter)| *voter == Some(true));
-    shard.voter_sets = vec![voters.map(|(replica, ..)| u64::from(replica.0)).collect()];
+    let view = |(&(replica, lag, voter), member): (_, &Member)| ReplicaView {
+        lag,
+        caught_up: member.is_in_sync,
+        copy: member.copy.clone(),
+        ..ReplicaView::new(replica, member.node, voter)
+    };
+    shard.replicas = leader.lags.iter().zip(&leader.progress.members).map(view).collect();
+    shard.voter_sets.clone_from(&leader.progress.voter_sets);
 }
 
 /// Completes this node's view of a shard with the responses of the nodes that hold it.
@@ -172,7 +151,7 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     }
     for replica in &mut shard.replicas {
         let own = answers.iter().find(|(node, _)| *node == replica.node).map(|(_, state)| *state);
-        replica.caught_up &= own.is_some_and(|own| own.progress.as_ref().is_none_or(|progress| progress.is_current));
+        replica.caught_up &= own.is_some_and(|own| own.progress.is_current);
         if Mutant::HealthIgnoresLag.is_on() {
             (replica.caught_up, replica.copy) = (true, None);
         }
@@ -182,16 +161,16 @@ fn merge(shard: &mut ShardView, answers: &[(NodeId, &ReplicaState)]) {
     }
 }
 
-/// Nodes of older builds do not report replica IDs, so for them any replica of the shard is a match.
+/// A report without a replica ID matches any replica of its shard.
 fn has_replica(replicas: &[ReplicaState], shard: ShardId, replica: ReplicaId) -> bool {
     let mut reports = replicas.iter().filter(|own| own.shard == shard);
-    reports.any(|own| own.progress.as_ref().and_then(|progress| progress.replica).is_none_or(|id| id == replica))
+    reports.any(|own| own.progress.replica.is_none_or(|id| id == replica))
 }
 
 /// Whether the node that reported these replicas is still starting. Every running member has a replica of the meta
 /// group.
 fn is_starting(replicas: &[ReplicaState]) -> bool {
-    replicas.is_empty() || replicas.iter().any(|state| state.progress.as_ref().is_some_and(|own| own.is_starting))
+    replicas.is_empty() || replicas.iter().any(|state| state.progress.is_starting)
 }
 
 /// Reads every node and shard, including each node's report on its own replicas. Call it on the cluster's runtime.
@@ -251,6 +230,7 @@ mod tests {
             let reported = json!({
                 "shard": "g1", "leader": leader, "epoch": epoch, "serving": false, "is_led": is_led,
                 "bytes": [0, 0], "lags": [],
+                "progress": { "is_current": true, "is_starting": false, "voter_sets": [], "members": [] },
             });
             let own: ReplicaState = serde_json::from_value(reported).unwrap();
             let mut shard = view(Some(NodeId(1)), 2);
@@ -263,20 +243,5 @@ mod tests {
         assert!(!has_leader(None, 2, false), "it has restarted");
         assert!(!has_leader(Some("n3"), 3, false), "its successor is down");
         assert!(!has_leader(Some("n2"), 1, true), "it runs from a copy that is older than its term");
-    }
-
-    #[test]
-    fn lag_decides_caught_up_when_the_leader_is_an_older_build() {
-        let state = |serving: bool| -> ReplicaState {
-            let lags = json!([["r1", 0, true], ["r2", 3, true], ["r3", 4_511, true]]);
-            let reported =
-                json!({ "shard": "g1", "leader": "n1", "epoch": 2, "serving": serving, "bytes": [0, 0], "lags": lags });
-            serde_json::from_value(reported).unwrap()
-        };
-        let mut shard = view(None, 0);
-        let (leader, follower) = (state(true), state(false));
-        merge(&mut shard, &[(NodeId(1), &leader), (NodeId(2), &follower), (NodeId(3), &follower)]);
-        assert_eq!(shard.replicas.iter().map(|replica| replica.caught_up).collect::<Vec<_>>(), [true, true, false]);
-        assert_eq!(shard.voter_sets, [BTreeSet::from([1, 2, 3])]);
     }
 }

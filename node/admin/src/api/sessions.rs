@@ -84,7 +84,7 @@ async fn close(app: Data<App>, session: Path<String>) -> Answer<SessionView> {
     let session = parse_session_id(&session)?;
     let view = read_session(&app, session).await?;
     let close = Close { session, by: Party::System, seen: view.head, read: view.head, reason: String::new() };
-    change(&app, session, close.command(&app.cluster)).await
+    change(&app, session, close.command()).await
 }
 
 /// Applies a command to a session, and returns the updated session.

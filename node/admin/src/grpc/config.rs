@@ -1,10 +1,8 @@
 //! Reads and writes the settings of the cluster or of a site as names and values, with a revision.
 
 use actix_web::HttpResponse;
-use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};
 use cluster::meta::{CLUSTER_SETTINGS, MetaState, STALE_REVISION};
-use cluster::node::UPGRADE_PENDING_TEXT;
 use grpc::Config;
 use node_api::settings::site;
 use node_base::http::problem::Problem;
@@ -15,7 +13,6 @@ use node_services::http::json_errors;
 use node_sockets::calls::meta::{META_TIMEOUT, propose, read_meta};
 use proto::ids::SiteId;
 use proto::log::command::{ConfigChange, MetaCommand};
-use proto::version::Feature;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -30,9 +27,6 @@ pub async fn catch_up(app: &App) -> Result<(), Problem> {
     let node = app.cluster.clone();
     if app.on_cluster_runtime(async move { node.meta_catch_up(META_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot reach a majority of the cluster: try another node"));
-    }
-    if !app.cluster.has(Feature::Revisions) {
-        return Err(Problem::new(StatusCode::PRECONDITION_FAILED, UPGRADE_PENDING_TEXT));
     }
     Ok(())
 }

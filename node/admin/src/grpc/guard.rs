@@ -149,7 +149,6 @@ pub fn status_of(problem: Problem) -> Status {
         401 => Code::Unauthenticated,
         403 => Code::PermissionDenied,
         409 => Code::Aborted,
-        412 => Code::FailedPrecondition,
         429 => Code::ResourceExhausted,
         503 => Code::Unavailable,
         400..500 => Code::InvalidArgument,

@@ -276,7 +276,7 @@ async fn set(
     }
     validate(&app, &account)?;
     if let Some(since_ms) = backlog_since_ms {
-        account.settings.backlog = Some(backlog::request(&app, &account, since_ms)?);
+        account.settings.backlog = Some(backlog::request(&account, since_ms)?);
     } else if old.as_ref().is_some_and(|old| old.get("address") != account.get("address")) {
         account.settings.backlog = None;
     }
@@ -316,7 +316,7 @@ async fn test(
 ) -> Answer<ChannelTest> {
     let account = find(&app, site, &path.name).await.ok_or_else(|| Problem::not_found("no such channel"))?;
     if let Some(since_ms) = body.backlog_since_ms {
-        backlog::request(&app, &account, since_ms)?;
+        backlog::request(&account, since_ms)?;
         return Ok(Json(match Box::pin(backlog::preview(&app, &account, since_ms)).await {
             Ok(preview) => ChannelTest { backlog: Some(preview), ..ChannelTest::new(None) },
             Err(reason) => ChannelTest::new(Some(reason)),

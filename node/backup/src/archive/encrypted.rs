@@ -15,7 +15,6 @@ use proto::ids::{SessionId, ShardId};
 use proto::log::command::Command;
 use proto::model::archive::{ArchiveChange, FileObject};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
@@ -242,7 +241,7 @@ impl Archive {
     /// Asks the shard's leader whether the object is still used, and deletes it if not. Retries until both have worked.
     pub(super) async fn delete_if_unused(&self, node: &ClusterNode, shard: ShardId, name: &str) {
         let session = name.split('/').nth(2).and_then(|id| id.parse::<SessionId>().ok());
-        let Some(session) = session.filter(|_| node.has(Feature::ConfirmUsed)) else {
+        let Some(session) = session else {
             tracing::warn!(
                 object = name,
                 "a rewrite was interrupted: if this session was just erased, delete the object"

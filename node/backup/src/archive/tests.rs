@@ -16,7 +16,7 @@ use proto::log::command::{Command, EventBody, Party, SecretBytes};
 use proto::model::archive::{ArchiveChange, ArchivedObject, ArchivedRange, FILE_OBJECT_BYTES};
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
+use proto::version::SERVED_MIN;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,6 +57,7 @@ impl Node {
         let (archive, data) = (Archive::open(place.path().to_str()).unwrap(), tempfile::tempdir().unwrap());
         let cluster = bare_node::start_without_actors(data.path(), RealArchive(archive.clone())).await;
         let node = Node { cluster, archive, _data: [data, place] };
+        wait_until(|| node.cluster.version() >= SERVED_MIN).await;
         let (session, site, visitor) = (SESSION, SITE, VisitorId(1));
         node.propose(Command::OpenSession { session, site, visitor, token: [9; 32] }).await;
         node
@@ -185,7 +186,6 @@ async fn late_write_is_deleted_even_if_its_writer_is_gone() {
 async fn large_file_is_moved_in_objects_only_if_its_hash_matches() {
     let node = Node::start().await;
     let shard = node.shard();
-    wait_until(|| node.cluster.has(Feature::LargeFiles)).await;
     let (damaged, good, bytes) = (AttachmentId(1), AttachmentId(2), vec![3; FILE_OBJECT_BYTES as usize + 9]);
     node.upload_bytes(damaged, &bytes, false).await;
     node.upload_bytes(good, &bytes, true).await;
@@ -261,7 +261,6 @@ async fn object_is_reported_lost_only_while_still_referenced() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
     let node = Node::start().await;
-    wait_until(|| node.cluster.has(Feature::ConfirmUsed)).await;
     node.send_message("hello", Vec::new()).await;
     node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
     let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));
@@ -300,7 +299,6 @@ async fn an_object_that_a_late_rewrite_brings_back_is_deleted_again() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backup_distinguishes_lost_truncated_and_erased_objects() {
     let node = Node::start().await;
-    wait_until(|| node.cluster.has(Feature::ConfirmUsed)).await;
     node.send_message("hello", Vec::new()).await;
     node.propose(Command::Close { session: SESSION, by: Party::Visitor }).await;
     let page = node.shard().peek(|state, rows| state.history(rows, SESSION, HistoryRange::After(0), 9, usize::MAX));

@@ -19,7 +19,6 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use proto::ids::{META_SHARD, ShardId};
-use proto::version::Feature;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -91,11 +90,8 @@ async fn run(
         place: place.clone(),
         known: Arc::new(Mutex::new(known)),
         job: job.clone(),
-        options: BackupOptions {
-            without_archive: options.without_archive || !Feature::BackupsWithArchive.is_in(cluster_version),
-            ..options
-        },
-        audit_tail: Feature::AuditQueue.is_in(cluster_version).then(AuditTail::default),
+        options,
+        audit_tail: AuditTail::default(),
         started: Instant::now(),
         key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
@@ -162,7 +158,7 @@ pub(super) struct BackupWriter {
     known: Arc<Mutex<HashSet<String>>>,
     pub job: Arc<Job>,
     pub options: BackupOptions,
-    audit_tail: Option<AuditTail>,
+    audit_tail: AuditTail,
     started: Instant,
     /// The master key as of the start of the backup.
     pub key: Option<(Key, Cipher)>,
@@ -183,10 +179,8 @@ impl BackupWriter {
     async fn groups(&mut self) -> Result<(Vec<Group>, Vec<ShardChunk>), BackupError> {
         let (mut groups, mut with_objects) = (Vec::new(), Vec::new());
         for batch in batches(self.node.shards, self.options) {
-            if let Some(tail) = &mut self.audit_tail {
-                for shard in &batch {
-                    tail.mark(&self.node, *shard).await?;
-                }
+            for shard in &batch {
+                self.audit_tail.mark(&self.node, *shard).await?;
             }
             let reads: Vec<_> = batch.into_iter().map(|shard| self.group(shard).boxed()).collect();
             for read in join_all(reads).await {
@@ -224,10 +218,8 @@ impl BackupWriter {
         loop {
             let page = self.node.next_chunk(snapshot).await?;
             let is_last = page.is_none();
-            if let Some(tail) = self.audit_tail.as_ref().filter(|_| is_last && shard == META_SHARD) {
-                tail.add_to(&self.node, &mut packer.meta_rows).await?;
-            }
             if is_last && shard == META_SHARD {
+                self.audit_tail.add_to(&self.node, &mut packer.meta_rows).await?;
                 packer.meta_rows.extend(self.node.with_meta(MetaState::omitted_secrets_row));
             }
             let pack = tokio::task::spawn_blocking(move || {

@@ -1,12 +1,11 @@
 //! The manifest of a backup, with its checksum. Invariant: a manifest that was changed is not accepted.
 
 use super::chunk::{hash_of, is_name};
-use super::manifest_file::{self, PART_BYTES, RELEASED_BYTES_MAX};
+use super::manifest_file::{self, PART_BYTES};
 use super::objects::ArchiveCopy;
 use super::{BackupError, BackupLocation};
 use at_rest::{Key, KeyId, MasterKeys};
 use proto::ids::{ClusterId, NodeId, ShardId};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -141,9 +140,7 @@ impl Manifest {
     /// # Errors
     /// `Location`.
     pub async fn write(&self, place: &BackupLocation) -> Result<(), BackupError> {
-        let part_bytes =
-            if Feature::BackupsWithArchive.is_in(self.cluster_version) { PART_BYTES } else { RELEASED_BYTES_MAX };
-        Box::pin(manifest_file::write(place, &self.id, self.sealed(), part_bytes)).await
+        Box::pin(manifest_file::write(place, &self.id, self.sealed(), PART_BYTES)).await
     }
 
     /// The stored form, with its checksum.

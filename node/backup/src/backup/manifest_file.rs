@@ -9,9 +9,7 @@ use std::collections::HashSet;
 
 /// The size of a part, in bytes. One request can write it within its time limit.
 pub const PART_BYTES: usize = 32 << 20;
-/// The largest manifest that releases before 0.4.0 read, in bytes.
-pub const RELEASED_BYTES_MAX: usize = 512 << 20;
-/// The maximum size of one file, in bytes. Those releases wrote larger manifests than they could read.
+/// The maximum size of one file, in bytes. Releases before 0.4.0 did not split large manifests.
 const FILE_BYTES_MAX: u64 = 4 << 30;
 /// A file that only counts the parts is smaller than this, in bytes.
 const HEAD_BYTES_MAX: usize = 100;

@@ -13,7 +13,6 @@ use proto::ids::{ClusterId, SessionId};
 use proto::log::command::MetaCommand;
 use proto::model::restore_record::RestoreRecord;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -133,7 +132,7 @@ async fn update(node: &ClusterNode, new: Option<&str>, age_max: Duration) {
             attempt(node, location, *is_own, new == Some(location.as_str())).await;
         }
     }
-    if !local.is_empty() && node.has(Feature::RestoreRecords) {
+    if !local.is_empty() {
         share(node, local).await;
     }
 }

@@ -17,7 +17,6 @@ use proto::ids::META_SHARD;
 use proto::log::command::MetaCommand;
 use proto::model::backup::BackupChange;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -55,11 +54,9 @@ pub fn is_failing(row: &BackupsRow, now_ms: u64) -> bool {
 
 /// Stores the result of a backup that an operator started.
 pub async fn record_manual(node: &ClusterNode, job: &Job, error: Option<String>) {
-    if node.has(Feature::BackupSchedule) {
-        let change = BackupChange::Manual { id: job.id.clone(), location: job.to.clone(), error };
-        if !record(node, change).await {
-            tracing::warn!(id = job.id, "cannot store the result of a backup");
-        }
+    let change = BackupChange::Manual { id: job.id.clone(), location: job.to.clone(), error };
+    if !record(node, change).await {
+        tracing::warn!(id = job.id, "cannot store the result of a backup");
     }
 }
 

@@ -10,7 +10,6 @@ use proto::ids::AgentId;
 use proto::log::command::TokenHash;
 use proto::model::agent::login_name;
 use proto::model::sign_in::SignInOwner;
-use proto::version::Feature;
 use records::{Account, Policy, is_linked, parse};
 
 /// What an agent's token claims. Only the agent's shard knows whether the token was issued.
@@ -18,7 +17,7 @@ use records::{Account, Policy, is_linked, parse};
 pub struct Login {
     pub agent: AgentId,
     pub generation: u32,
-    /// `None` for a token from before `Feature::SignInProof`.
+    /// `None` for a token from before format version 5.
     pub proof: Option<Proof>,
     pub token: TokenHash,
 }
@@ -55,7 +54,7 @@ pub fn standing_of(
     name: u64,
 ) -> Standing {
     let Some(row) = state.logged_in(agent, generation) else { return Standing::Ended };
-    if proof == Some(Proof::Factor) || !Feature::SignInProof.is_in(state.version()) {
+    if proof == Some(Proof::Factor) {
         return Standing::Valid;
     }
     let account = parse::<Account>(state, SignInOwner::Agent(agent));
@@ -84,12 +83,11 @@ mod tests {
     const TOKEN: TokenHash = [7; 32];
 
     /// The standing of a token without a proof, and of one with each of `Proof::ALL`.
-    fn standings(version: u16, account: &Value, policy: &Value) -> Vec<Standing> {
+    fn standings(account: &Value, policy: &Value) -> Vec<Standing> {
         let address = NodeAddress { peer: String::new(), client: String::new(), admin: String::new() };
         let (mut state, admin_token, admin_password) = (MetaState::default(), [1; 32], String::new());
         state.apply(1, MetaCommand::Bootstrap { cluster: 1, shards: 1, address, admin_token, admin_password });
         state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() });
-        state.cluster.as_mut().unwrap().version = version;
         for (owner, record) in [(SignInOwner::Agent(ANN), account), (SignInOwner::Site(SiteId(1)), policy)] {
             let identity = record.get("issuer").map(|_| [2; 32]);
             let row = SignInRow { revision: 1, writer: [0; 32], identity, record: record.to_string() };
@@ -117,8 +115,7 @@ mod tests {
             (&none, &trusting, [MustEnroll, MustEnroll, MustEnroll, MustEnroll, Valid]),
             (&json!("damaged"), &none, [Ended, Ended, Ended, Ended, Valid]),
         ] {
-            assert_eq!(standings(Feature::SignInProof.since(), account, policy), expected, "{account} {policy}");
-            assert_eq!(standings(Feature::SignInProof.since() - 1, account, policy), [Valid; 5], "{account} {policy}");
+            assert_eq!(standings(account, policy), expected, "{account} {policy}");
         }
     }
 }

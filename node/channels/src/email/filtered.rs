@@ -17,7 +17,6 @@ use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::Command;
 use proto::model::thread::{EmailState, Filtered, ThreadChange};
 use proto::peer::ShardCall;
-use proto::version::Feature;
 
 /// For how many days a filtered email is kept.
 const FILTERED_DAYS: u64 = 30;
@@ -100,9 +99,6 @@ pub async fn change_thread(app: &App, site: SiteId, session: SessionId, change: 
 
 /// Applies the limits on age and size to a shard that this node leads.
 pub(crate) async fn expire(app: &App, shard: ShardId, day_ms: u64) -> Result<(), Problem> {
-    if !app.cluster.has(Feature::Threads) {
-        return Ok(());
-    }
     let sites: Vec<SiteId> = app.cluster.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
     let (before_ms, share) = sweep_limits(now_ms(), day_ms, app.cluster.router.shards().len());
     for site in sites {

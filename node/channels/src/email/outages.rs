@@ -14,7 +14,6 @@ use host::Error;
 use node_base::util::time::format_time;
 use node_services::app::App;
 use parking_lot::Mutex;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -162,9 +161,6 @@ impl Watch {
 
     /// Records the result of a poll, and ends an outage of sending for which no reply is waiting any more.
     pub(crate) async fn after_poll(&mut self, app: &Data<App>, account: &LiveAccount, error: Option<&Error>) {
-        if !app.cluster.has(Feature::MailboxOutages) {
-            return;
-        }
         let Ok(statuses) = Statuses::read(app, account.site).await else { return };
         let mut receiving = Direction::Receiving.stored(&statuses, account);
         let mut sending = Direction::Sending.stored(&statuses, account);
@@ -225,9 +221,6 @@ pub fn sentences() -> Vec<String> {
 /// Records the result of an attempt in the background, because replies do not wait for the site's desk. `cause` is
 /// `None` if the attempt succeeded.
 pub(super) fn report(app: &Data<App>, account: &Account, direction: Direction, cause: Option<OutageCause>) {
-    if !app.cluster.has(Feature::MailboxOutages) {
-        return;
-    }
     let task_app = app.clone();
     let account = account.clone();
     app.hub.spawn(async move {

@@ -20,7 +20,6 @@ use node_base::clock::Clock;
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -71,7 +70,7 @@ pub struct MailboxFolders {
     junk: bool,
 }
 
-/// The account's status item `cursor`. Before version 6, it has only the fields of the inbox's cursor.
+/// The account's status item `cursor`. One that was stored before version 6 has only the fields of the inbox's cursor.
 #[derive(Debug, Default, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 struct State {
@@ -273,9 +272,7 @@ pub async fn poll(
     };
     let login = format!("{} {}", server.host, Mailbox::user(account));
     let mut poll = Poll { app, account, inbox, clock, login, state, has_more: false };
-    if app.cluster.has(Feature::MailFolders) {
-        Box::pin(poll.find_folders(&mut folders)).await?;
-    }
+    Box::pin(poll.find_folders(&mut folders)).await?;
     Box::pin(poll.read_new(&mut folders)).await?;
     Box::pin(poll.import_backlog(&mut plan)).await?;
     poll.select(INBOX).await?;
@@ -432,9 +429,8 @@ impl Poll<'_> {
             cursor.defer(uid);
         } else if let Err(error) = result {
             report(self.app, self.account, &format!("an email will be fetched again: {}", error.detail));
-            let is_full = cursor.retries.len() >= RETRIES_MAX && !self.app.cluster.has(Feature::ImapBacklog);
             // Without a leader, the emails keep their order and wait.
-            if error.is_outage() || is_full {
+            if error.is_outage() {
                 return Err(error);
             }
             cursor.defer(uid);

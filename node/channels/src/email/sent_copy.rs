@@ -11,7 +11,6 @@ use channels::email::{MailServer, Mailbox, own_id};
 use lettre::Message;
 use node_services::app::App;
 use proto::ids::SiteId;
-use proto::version::Feature;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
@@ -34,10 +33,9 @@ pub(super) struct SentCopy {
 
 impl SentCopy {
     /// `None`: this mailbox needs no copy.
-    pub fn of(app: &App, account: &Account, message: &Message) -> Option<SentCopy> {
+    pub fn of(account: &Account, message: &Message) -> Option<SentCopy> {
         let is_copied = MailServer::smtp(account).is_some_and(|server| COPYING_SERVERS.contains(&server.host.as_str()));
-        let has_folders = Mailbox::has_folders(account) && app.cluster.has(Feature::MailFolders);
-        (has_folders && !is_copied && MailServer::imap(account).is_some()).then(|| SentCopy {
+        (Mailbox::has_folders(account) && !is_copied && MailServer::imap(account).is_some()).then(|| SentCopy {
             site: account.site,
             account: account.name.clone(),
             raw: message.formatted(),

@@ -30,7 +30,6 @@ use proto::model::email::{
     EmailStage, EmailStep,
 };
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -350,11 +349,6 @@ impl EmailWorker {
         if email.stage == EmailStage::Dead || is_stale {
             return record(EmailOutcome::Finished);
         }
-        let is_merged = view.merged_into.is_some() && email.kind != EmailKind::Transcript;
-        // Before version 6, a merged session does not learn that its visitor has read it.
-        if is_merged && !self.node.has(Feature::MergedEmails) {
-            return record(EmailOutcome::Finished);
-        }
         let is_missed = email.kind == EmailKind::Missed;
         // A corrected address queues an email without regard to the site's settings.
         let is_unwanted = preferences.unsubscribed || settings.1.missed_after_s == 0;
@@ -419,18 +413,16 @@ impl EmailWorker {
         let clock = SiteClock::of(&self.node, email.site).await;
         // After a merge, a reply still reaches agents, but a transcript invites none.
         let takes_replies = view.merged_into.is_none() || email.kind == EmailKind::Missed;
-        // The shards of version 1 cannot check the signature of a reply.
         let replies_to = mailer
             .and_then(|mailer| mailer.replies_to(name))
-            .filter(|_| self.node.has(Feature::AddressConfirmation) && takes_replies);
+            .filter(|_| takes_replies);
         let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
         let names = DisplayNames::read(&self.node, email.site, DisplayNames::authors(&facts.events)).await;
         let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
-        // Builds of version 1 do not know the outcome `ConfirmationRequested`.
-        let may_confirm = email.kind == EmailKind::Missed && self.node.has(Feature::AddressConfirmation);
+        let may_confirm = email.kind == EmailKind::Missed;
         let confirmation = if may_confirm { compose::ask(transport.sender(), &site, email, &facts) } else { None };
         let is_confirmation = confirmation.is_some();
         let message = match confirmation.or_else(|| compose::write(transport.sender(), &site, email, &facts)) {

@@ -195,7 +195,7 @@ impl<'a> SessionWriter<'a> {
         let can_manage_all = self.caller.role() >= AgentRole::Supervisor;
         let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, can_manage_all);
         let session = self.view.session;
-        let close = Close { session, by, seen, read, reason }.command(&self.app.cluster);
+        let close = Close { session, by, seen, read, reason }.command();
         call_session(self.app, session, ShardCall::Propose(close)).await.map(drop)
     }
 

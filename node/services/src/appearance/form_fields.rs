@@ -56,11 +56,6 @@ pub struct FieldOption {
 }
 
 impl Field {
-    /// Whether the field has settings that nodes before version 4 cannot read.
-    pub(super) fn is_extended(&self) -> bool {
-        self.kind.is_some() || !self.label.is_empty() || !self.options.is_empty()
-    }
-
     fn check(&self) -> Result<(), &'static str> {
         let mut labels = self.options.iter().map(|option| &option.label).chain([&self.label]);
         if !labels.all(|label| is_line_by_language(label, LABEL_BYTES_MAX)) {

@@ -193,25 +193,15 @@ impl Appearance {
         self.help_center == Some(true)
     }
 
-    /// The stored form. A disabled help center is an absent field, so that older nodes can read the appearance.
+    /// The stored form. A disabled help center is an absent field.
     /// # Errors
-    /// The cluster's format `version` has no help center or no typing preview.
+    /// The cluster's format `version` has no typing preview.
     pub fn for_version(self, version: u16) -> Result<Appearance, Problem> {
         let help_center = self.help_center.filter(|is_on| *is_on);
-        if help_center.is_some() && !Feature::HelpCenter.is_in(version) {
-            return Err(Problem::refused(format!("help_center: {UPGRADE_PENDING_TEXT}")));
-        }
         if self.typing_preview && !Feature::TypingPreview.is_in(version) {
             return Err(Problem::refused(format!("typing_preview: {UPGRADE_PENDING_TEXT}")));
         }
         Ok(Appearance { help_center, ..self })
-    }
-
-    /// Whether it has settings that were added in `Feature::ExtendedAppearance`.
-    pub fn is_extended(&self) -> bool {
-        let has_offset = self.offset_x.is_some() || self.offset_y.is_some();
-        let hides = self.hide_branding || self.hide_agents;
-        has_offset || hides || !self.label.is_empty() || self.fields.iter().any(Field::is_extended)
     }
 
     /// The `ETag` of this appearance. It does not depend on the logo.
@@ -307,10 +297,6 @@ fn covers(allowed: &str, origin: &str) -> bool {
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
-    // Nodes of the previous version cannot read it.
-    if app.cluster.version() < ItemKind::Appearance.version() {
-        return Ok(Appearance::default());
-    }
     resources::all(app, site, ItemKind::Appearance).await.map(from_items)
 }
 
@@ -328,7 +314,7 @@ pub(super) async fn widget_name(node: &ClusterNode, site: SiteId) -> Option<Stri
 
 /// The appearance without its logo, for callers on the cluster's runtime.
 pub async fn stored(node: &ClusterNode, site: SiteId) -> Option<Appearance> {
-    let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
+    let kind = ItemKind::Appearance;
     let shard = node.router.shard_of(Target::Desk(site));
     let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {
         return None;
@@ -386,31 +372,12 @@ mod tests {
     }
 
     #[test]
-    fn only_new_settings_are_stored_in_a_form_that_older_nodes_reject() {
-        let old = json!({ "name": "Moss", "fields": [{ "name": "email", "required": true }] });
-        let appearance = checked(old.clone()).unwrap();
-        assert_eq!((appearance.is_extended(), json!(appearance)), (false, old));
-        for new in [
-            json!({ "offset_x": 0 }),
-            json!({ "offset_y": 80 }),
-            json!({ "label": { "en": "Help" } }),
-            json!({ "hide_branding": true }),
-            json!({ "hide_agents": true }),
-            json!({ "fields": [{ "name": "a", "type": "text" }] }),
-            json!({ "fields": [{ "name": "a", "label": { "en": "A" } }] }),
-        ] {
-            assert!(checked(new.clone()).unwrap().is_extended(), "{new}");
-        }
-    }
-
-    #[test]
-    fn help_center_needs_version_5() {
+    fn unset_settings_and_a_disabled_help_center_are_not_stored() {
+        let plain = json!({ "name": "Moss", "fields": [{ "name": "email", "required": true }] });
+        assert_eq!(json!(checked(plain.clone()).unwrap()), plain);
         let with = |is_on| Appearance { help_center: Some(is_on), ..Appearance::default() };
-        let stored = |is_on, version| with(is_on).for_version(version).ok().map(|it| json!(it));
-        assert_eq!(stored(true, 4), None);
-        assert_eq!(stored(false, 4), Some(json!({})));
-        assert_eq!(stored(true, 5), Some(json!({ "help_center": true })));
-        assert_eq!(stored(false, 5), Some(json!({})));
+        let stored = |is_on| json!(with(is_on).for_version(proto::version::VERSION_MAX).unwrap());
+        assert_eq!([stored(true), stored(false)], [json!({ "help_center": true }), json!({})]);
     }
 
     #[test]

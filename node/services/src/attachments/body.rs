@@ -19,19 +19,16 @@ use proto::ids::SiteId;
 use proto::log::command::Party;
 use proto::model::attachment::{CHUNK_BYTES_MAX, LARGE_FILE_BYTES_MAX};
 use proto::model::end_to_end::FILE_MAGIC;
-use proto::version::Feature;
 
 /// The maximum size of an image or a form. Both are buffered and processed as a whole.
 const BUFFERED_BYTES_MAX: u64 = 32 << 20;
 
 /// The size of the largest file that this sender can upload, in bytes.
 pub fn file_bytes_max(app: &App, site: SiteId, by: Party) -> u64 {
-    let large = app.cluster.with_meta(|state| {
-        let bytes_max =
-            if by == Party::Visitor { u64::from(state.file_mib_max(site)) << 20 } else { LARGE_FILE_BYTES_MAX };
-        Feature::LargeFiles.is_in(state.version()).then_some(bytes_max)
-    });
-    large.flatten().unwrap_or(ATTACHMENT_BYTES_MAX as u64)
+    if by != Party::Visitor {
+        return LARGE_FILE_BYTES_MAX;
+    }
+    app.cluster.with_meta(|state| u64::from(state.file_mib_max(site)) << 20).unwrap_or(ATTACHMENT_BYTES_MAX as u64)
 }
 
 pub(super) struct Body<'r> {

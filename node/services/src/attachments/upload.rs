@@ -28,7 +28,6 @@ use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{AgentRole, Party, TokenHash};
 use proto::model::attachment::AttachmentState;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
@@ -279,9 +278,7 @@ async fn receive(mut upload: Upload<'_>, known: Option<AttachmentState>, mut bod
     let app = upload.app;
     let mut permit = app.uploads.begin(upload.site, upload.sender)?;
     let head = body.chunk(&mut permit).await?;
-    // Streaming requires `Feature::LargeFiles`: in earlier versions, an erasure does not stop an upload that the shard
-    // has begun to store.
-    let (source, state) = if body.classify(&head)? && app.cluster.has(Feature::LargeFiles) {
+    let (source, state) = if body.classify(&head)? {
         Box::pin(upload.stream(&mut permit, known, head, &mut body)).await?
     } else {
         let bytes = body.whole(head, &mut permit).await?;

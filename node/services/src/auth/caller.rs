@@ -13,7 +13,6 @@ use node_sockets::calls::shards::call_shard;
 use proto::client::limits::TOKEN_BYTES_MAX;
 use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use std::time::{Duration, Instant};
 
 /// The maximum wait for this node to catch up with the meta group's credentials.
@@ -95,9 +94,7 @@ async fn confirm_login(app: &App, Login { agent, token, .. }: Login) -> Result<(
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
     match call_shard(app, shard, ShardCall::AgentToken { agent, token }).await {
         ShardReply::Done => {
-            if app.cluster.has(Feature::ConfirmedLogins) {
-                app.hub.confirmed_logins.insert(token, requested_at);
-            }
+            app.hub.confirmed_logins.insert(token, requested_at);
             Ok(())
         }
         ShardReply::Refused(_) => Err(invalid_token()),

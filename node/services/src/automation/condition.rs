@@ -14,8 +14,7 @@ const HOURS_FACT: &str = "business_hours";
 const LIMITS_TEXT: &str =
     "a rule can have up to 32 conditions, whose facts and values are single lines of 1 to 256 bytes";
 
-/// A condition on a fact. Specify exactly one of the other fields. `is_not`, `contains_any`, `contains_none` and `open`
-/// require format version 6.
+/// A condition on a fact. Specify exactly one of the other fields.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AutomationCondition {
@@ -47,10 +46,6 @@ pub struct AutomationCondition {
 }
 
 impl AutomationCondition {
-    pub(super) fn needs_version_6(&self) -> bool {
-        self.lists().any(|list| list.is_some()) || self.open.is_some()
-    }
-
     /// The condition on a fact, or `None` for business hours.
     /// # Errors
     /// 422: it is malformed.
@@ -129,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn new_conditions_are_refused_by_the_released_type() {
+    fn negations_lists_and_hours_are_valid_in_rules_but_not_in_routes() {
         for condition in [
             json!({ "fact": "label", "is_not": ["vip"] }),
             json!({ "fact": "text", "contains_any": ["invoice", "cancel"] }),
@@ -137,11 +132,10 @@ mod tests {
             json!({ "fact": "business_hours", "open": false }),
         ] {
             let parsed = parse(&json!([condition]));
-            assert!(validate_all(&parsed).is_ok() && parsed[0].needs_version_6(), "{condition}");
+            assert!(validate_all(&parsed).is_ok(), "{condition}");
             assert_eq!(serde_json::to_value(&parsed[0]).unwrap(), condition);
             assert!(serde_json::from_value::<ConditionView>(condition).is_err());
         }
-        assert!(!parse(&json!([{ "fact": "business_hours", "is": ["open"] }]))[0].needs_version_6());
     }
 
     #[test]

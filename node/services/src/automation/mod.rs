@@ -18,7 +18,6 @@ use node_base::clock::Clock;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::supervisor::next_turn;
 use node_sockets::push::Hub;
-use proto::version::Feature;
 use runner::Runner;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -32,7 +31,7 @@ pub async fn watch(weak_hub: Weak<Hub>) {
     let state = (weak_hub.clone(), catalog.clone());
     let mut tasks = LeaderTasks::new("rules");
     while let Some(hub) = next_turn(&weak_hub, CHECK_INTERVAL).await {
-        let Some(node) = hub.node().filter(|node| node.has(Feature::Automation)) else { continue };
+        let Some(node) = hub.node() else { continue };
         // An isolated copy must not queue messages that are sent when its isolation ends.
         if node_base::isolation::is_active() {
             continue;

@@ -19,7 +19,6 @@ use proto::log::command::{Command, Target};
 use proto::model::automation::{RuleAction, RuleRun};
 use proto::model::directory::DirectoryChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -27,9 +26,6 @@ use std::time::Duration;
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of immediate retries when the conversation changes between evaluating and running a rule.
 const REFUSALS_MAX: u32 = 8;
-/// How long a text with the ticket number waits for a bot's handoff before version 6. Other rules of the shard wait
-/// behind it.
-const BOT_WAIT_MS: u64 = 5_000;
 
 /// The work is not finished. Repeating it is safe, because a rule runs once per anchor.
 pub(super) struct TryAgain;
@@ -127,7 +123,7 @@ impl Runner {
                     let shard = node.router.shard_of(Target::Agent(agent));
                     let seat = ask_leader(&node, shard, &SeatRequest { agent }).await.ok_or(TryAgain)?;
                     let desk = read_desk(&node, site, Some(agent)).await.ok_or(TryAgain)?;
-                    let is_away = desk.seats.iter().any(|one| one.agent == agent && one.out_of_office == Some(true));
+                    let is_away = desk.seats.iter().any(|one| one.agent == agent && one.out_of_office);
                     seat.has_logged_in && !is_away
                 }
                 // Team 0 stands for all agents.
@@ -161,13 +157,9 @@ impl Runner {
 
 /// Reads a conversation's number. If only a bot has had the conversation, the desk issues one.
 async fn ticket_number(node: &ClusterNode, site: SiteId, wanted: Wanted) -> Result<Option<u64>, TryAgain> {
-    let can_issue = node.has(Feature::BotNumbers);
-    if !can_issue && wanted.latest.awaits_bot && wanted.age_ms < BOT_WAIT_MS {
-        return Err(TryAgain);
-    }
     let numbers = ticket_numbers::wait_for(node, site, &[wanted]).await;
     let number = wanted.number(&numbers.filter(|found| !wanted.is_pending(found)).ok_or(TryAgain)?);
-    if number.is_some() || !can_issue {
+    if number.is_some() {
         return Ok(number);
     }
     let LatestConversation { session, conversation, .. } = wanted.latest;

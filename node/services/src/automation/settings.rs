@@ -100,11 +100,6 @@ impl StoredAutomation {
 }
 
 impl AutomationSettings {
-    /// Whether nodes that support only format version 5 would refuse it.
-    pub fn needs_version_6(&self) -> bool {
-        self.trigger == AutomationTrigger::VisitorStarted || self.when.iter().any(AutomationCondition::needs_version_6)
-    }
-
     /// # Errors
     /// 422, with the reason.
     pub fn validate(&self) -> Result<(), Problem> {

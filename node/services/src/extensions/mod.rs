@@ -9,7 +9,6 @@ use crate::attachments::{from_channel, moderate};
 use crate::plugins::FilterRequest;
 use actix_web::web::Data;
 use channels::customer::CustomerSource;
-use cluster::node::UPGRADE_PENDING_TEXT;
 use host::{Error, FetchError, File, Host, Request, Response, Visitor};
 use node_base::http::problem::Problem;
 use node_base::util::background;
@@ -21,10 +20,9 @@ use node_sockets::connection::WayIn;
 use node_sockets::reads::known_customer::ClusterSource;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
-use proto::model::channel::{ChannelChange, InboundState};
+use proto::model::channel::InboundState;
 use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use tokio::sync::Semaphore;
 
 /// Limits how many parsers a node runs at the same time. Parsing an email takes up to three times its size in memory.
@@ -36,16 +34,6 @@ pub struct NodeHost(pub Data<App>);
 impl Host for NodeHost {
     async fn call(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
         let app = &self.0;
-        // A leader of an earlier release could not decode the command.
-        if matches!(call, ShardCall::Propose(Command::Notice { .. })) && !app.cluster.has(Feature::Notices) {
-            return Err(Error::new(422, UPGRADE_PENDING_TEXT));
-        }
-        if let ShardCall::Propose(Command::Channel { change, .. }) = &call
-            && matches!(&**change, ChannelChange::QueueDownload(entry) if entry.is_held())
-            && !app.cluster.has(Feature::HeldMessages)
-        {
-            return Err(Error::new(422, UPGRADE_PENDING_TEXT));
-        }
         let is_email = matches!(&call, ShardCall::Propose(Command::SendEmail { .. }));
         let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
@@ -130,10 +118,6 @@ impl Host for NodeHost {
 
     fn now_ms(&self) -> u64 {
         cluster::shard::now_ms()
-    }
-
-    fn version(&self) -> u16 {
-        self.0.cluster.version()
     }
 
     fn takeover(&self, session: SessionId) -> host::Takeover {

@@ -14,7 +14,7 @@ use actix_web::http::header::HeaderMap;
 use actix_web::middleware::Next;
 use actix_web::web::{Bytes, Data};
 use actix_web::{HttpMessage, HttpResponse, ResponseError};
-use cluster::meta::{IDEMPOTENCY_BODY_BYTES_MAX, MetaState};
+use cluster::meta::IDEMPOTENCY_BODY_BYTES_MAX;
 use node_base::http::problem::{Problem, too_large};
 use node_sockets::calls::ask::ask;
 use node_sockets::calls::meta::{propose, unexpected};
@@ -22,7 +22,6 @@ use node_sockets::reads::customers::CustomerRequest;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{IdempotencyState, IdempotentResponse, MetaCommand, TokenHash};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// Responses that describe a visitor. Only their session ID is stored.
@@ -188,9 +187,8 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let site = request.extensions().get::<Caller>().map_or(SiteId(0), |caller| caller.site);
     let key = hash(&[bearer, text.as_bytes()]);
     // A write that began before version 2 is stored under the plain hash of its key.
-    let has_share =
-        |state: &MetaState| Feature::SiteIdempotencyKeys.is_in(state.version()) && !state.has_idempotency_key(&key);
-    let key = if app.cluster.with_meta(has_share) == Some(true) { with_site_prefix(site, key) } else { key };
+    let is_plain = app.cluster.with_meta(|state| state.has_idempotency_key(&key)) == Some(true);
+    let key = if is_plain { key } else { with_site_prefix(site, key) };
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
     let target = request.uri().path_and_query().map_or("", |path| path.as_str());
     let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", target.as_bytes(), b"\n", &body]);

@@ -6,7 +6,6 @@ use crate::auth::login_limit::Queue;
 use node_base::http::problem::Problem;
 use node_base::util::secrets;
 use node_sockets::calls::meta::read_meta;
-use proto::version::Feature;
 
 /// The minimum length of a new password, in characters.
 const CHARS_MIN: usize = 8;
@@ -42,11 +41,12 @@ pub async fn hash_for_site(
     (site, name): (&str, &str),
     password: String,
 ) -> Result<String, Problem> {
-    let (site, name, version) = (site.to_owned(), name.to_owned(), app.cluster.version());
+    let site = site.to_owned();
+    let name = name.to_owned();
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
     // The check scans the list of common passwords, which is too slow for an HTTP thread.
     let hash = turn
-        .run(move || text_to_hash(&password, [&site, &name], version).map(|text| secrets::hash_password(&text)))
+        .run(move || text_to_hash(&password, [&site, &name]).map(|text| secrets::hash_password(&text)))
         .await;
     let hash = hash.transpose().map_err(Problem::refused)?;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
@@ -59,10 +59,10 @@ pub fn busy() -> Problem {
 
 /// Checks a new password, and returns the form to hash. The rules apply to the normalized form, because that form is
 /// also accepted at sign-in.
-fn text_to_hash(password: &str, names: [&str; 2], version: u16) -> Result<String, &'static str> {
+fn text_to_hash(password: &str, names: [&str; 2]) -> Result<String, &'static str> {
     let normalized = secrets::normalize_password(password);
     check(&normalized, names)?;
-    Ok(if Feature::NormalizedPasswords.is_in(version) { normalized.into_owned() } else { password.to_owned() })
+    Ok(normalized.into_owned())
 }
 
 fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
@@ -115,12 +115,11 @@ mod tests {
     }
 
     #[test]
-    fn new_password_is_normalized_from_version_5() {
-        let text = |password: &str, version: u16| super::text_to_hash(password, ["pine-moss", "Lin.Wang"], version);
+    fn new_password_is_normalized() {
+        let text = |password: &str| super::text_to_hash(password, ["pine-moss", "Lin.Wang"]);
         let typed = "cafe\u{301} by the river";
-        assert_eq!(text(typed, 4).as_deref(), Ok(typed));
-        assert_eq!(text(typed, 5).as_deref(), Ok("caf\u{e9} by the river"));
-        assert!(text("k7#pq2e\u{301}", 4).is_err_and(|reason| reason.contains("8 characters")));
+        assert_eq!(text(typed).as_deref(), Ok("caf\u{e9} by the river"));
+        assert!(text("k7#pq2e\u{301}").is_err_and(|reason| reason.contains("8 characters")));
     }
 
     #[test]

@@ -15,7 +15,6 @@ use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::notice::{Notice, SystemNote};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::sync::Arc;
 
 /// The prefix of the device name under which a plug-in writes.
@@ -100,7 +99,7 @@ impl Writer<'_> {
             }
             Action::Close(reason) => {
                 let close = conversation_actions::Close { session, by: from, seen: self.seq, read: self.seq, reason };
-                return self.propose(close.command(&self.node)).await;
+                return self.propose(close.command()).await;
             }
             Action::Snooze(seconds) => {
                 let until_ms = cluster::shard::now_ms() + u64::from(seconds) * 1_000;
@@ -115,7 +114,7 @@ impl Writer<'_> {
     /// Writes the note first. A retry gets the same seq, and is refused if the conversation has moved since then.
     async fn transfer(&self, to: Recipient, note: SystemNote) -> ShardReply {
         let mut reply = self.propose(note.detailed()).await;
-        if matches!(reply, ShardReply::Refused(Refused::PlainText)) && self.node.has(Feature::Notices) {
+        if matches!(reply, ShardReply::Refused(Refused::PlainText)) {
             reply = self.propose(note.fixed()).await;
         }
         let ShardReply::Sent { seq, .. } = reply else { return reply };

@@ -12,7 +12,6 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::{Command, Event, EventBody, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -175,7 +174,7 @@ pub async fn close(
         return Err(ShardReply::Refused(Refused::NotYours));
     }
     let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.can_manage_all);
-    propose_to_session(node, session, Close { session, by, seen, read: seen, reason }.command(node)).await
+    propose_to_session(node, session, Close { session, by, seen, read: seen, reason }.command()).await
 }
 
 /// A close by anyone but the visitor. It never hides a message that its caller has not read.
@@ -191,13 +190,9 @@ pub struct Close {
 }
 
 impl Close {
-    pub fn command(self, node: &ClusterNode) -> Command {
+    pub fn command(self) -> Command {
         let Close { session, by, seen, read, reason } = self;
-        if node.has(Feature::Turns) {
-            Command::CloseIfRead { session, by, seen, read, reason }
-        } else {
-            Command::CloseIfUnchanged { session, by, seen, reason }
-        }
+        Command::CloseIfRead { session, by, seen, read, reason }
     }
 }
 
@@ -246,7 +241,7 @@ async fn can_own_offline(node: &Arc<ClusterNode>, session: SessionId, agent: Age
     }
     let request = DeskRequest { site: view.site, only_seat: Some(agent) };
     let desk = ask_leader(node, node.router.shard_of(Target::Desk(view.site)), &request).await?;
-    Some(desk.rules.has_ownership() && desk.seats.iter().all(|seat| seat.out_of_office != Some(true)))
+    Some(desk.rules.has_ownership() && desk.seats.iter().all(|seat| !seat.out_of_office))
 }
 
 /// Refuses agents who would not see the conversation because they are offline, and agents who are at capacity.

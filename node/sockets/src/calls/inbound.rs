@@ -1,9 +1,8 @@
 //! Looks up a message from a platform or a mail server at the leader of its session, before anything is stored.
 //! Invariant: the result includes everything that was acknowledged before the call.
 
-use super::ask::{UNSUPPORTED_TEXT, ask, leader_of};
+use super::ask::{ask, leader_of};
 use super::client::ClusterClient;
-use super::sessions;
 use super::shards::{local_shard, read_as_leader};
 use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
@@ -84,21 +83,5 @@ pub async fn inspect_pins(node: &ClusterNode, session: SessionId) -> Result<Vec<
 
 async fn find_once(client: &ClusterClient, request: &InboundRequest) -> Result<InboundState, Problem> {
     let leader = leader_of(client, client.cluster.router.shard_of(Target::Session(request.session)))?;
-    match ask(client, leader, request).await {
-        Err(problem) if problem.detail == UNSUPPORTED_TEXT => {}
-        found => return found,
-    }
-    // During an upgrade, an older leader does not support this request, so read only the sender's state. That leader
-    // still drops a duplicate message when it is proposed.
-    match sessions::read_session(client, request.session).await {
-        Ok(view) => Ok(InboundState {
-            is_linked: view.link.is_some(),
-            is_identified: view.identified,
-            blocked_until_ms: view.blocked_until_ms,
-            unarchived: view.head,
-            ..InboundState::default()
-        }),
-        Err(problem) if problem.status == 404 => Ok(InboundState::default()),
-        Err(problem) => Err(problem),
-    }
+    ask(client, leader, request).await
 }

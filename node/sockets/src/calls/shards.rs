@@ -9,7 +9,6 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 use proto::model::resources::ItemKind;
 use proto::peer::{Refused, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::sync::Arc;
 
 /// Sends a call to the leader of a shard, wherever that is.
@@ -20,8 +19,8 @@ pub async fn call_shard(client: &ClusterClient, shard: ShardId, call: ShardCall)
 
 /// The call that reads a site's shared resources of one kind and those of `agent`. The reply can also have other
 /// agents' resources.
-pub fn resources_call(node: &ClusterNode, site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> ShardCall {
-    if kind.personal().is_some() && node.has(Feature::LargeTeams) {
+pub fn resources_call(site: SiteId, kind: ItemKind, agent: Option<AgentId>) -> ShardCall {
+    if kind.personal().is_some() {
         ShardCall::ResourcesFor { site, kind, agent }
     } else {
         ShardCall::Resources { site, kind }

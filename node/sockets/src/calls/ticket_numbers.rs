@@ -9,7 +9,6 @@ use cluster::node::ClusterNode;
 use node_base::http::problem::Problem;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -49,7 +48,7 @@ pub async fn read(node: &ClusterNode, site: SiteId, sessions: Vec<SessionId>) ->
     found.shards.contains(&desk).then(|| numbers.collect())
 }
 
-/// Like [`read`], for HTTP threads. There are no numbers before version 5.
+/// Like [`read`], for HTTP threads.
 /// # Errors
 /// The desk did not respond.
 pub async fn read_for_route(
@@ -57,9 +56,6 @@ pub async fn read_for_route(
     site: SiteId,
     sessions: Vec<SessionId>,
 ) -> Result<Numbers, Problem> {
-    if !client.cluster.has(Feature::Tickets) {
-        return Ok(Numbers::new());
-    }
     let node = client.cluster.clone();
     let numbers = client.on_cluster_runtime(async move { read(&node, site, sessions).await }).await;
     numbers

@@ -31,7 +31,6 @@ use proto::model::bot::HandoffReason;
 use proto::model::end_to_end::EncryptedContent;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
-use proto::version::Feature;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -159,10 +158,6 @@ fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
     if matches!(who, Who::Agent { .. }) {
         return socket.error(Some(id), forbidden());
     }
-    // Before the upgrade is finalized, no bot has a conversation.
-    if socket.hub.node().is_some_and(|node| !node.has(Feature::Bots)) {
-        return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
-    }
     seen::propose(socket, who, id, session, move |seen| Command::Handoff {
         session,
         seen,
@@ -216,9 +211,6 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, request: Send<'_>, started: Ins
         }
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
-        }
-        Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| !node.has(Feature::EndToEnd)) => {
-            Command::RejectSend { session, from, device, n, cid }
         }
         Content::Encrypted { envelope, attachments } => {
             let (Who::Agent { site, .. } | Who::Visitor { site, .. }) = who;

@@ -17,7 +17,6 @@ use proto::log::command::{Command, Target, TokenHash};
 use proto::model::agent::login_name;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 
 /// The resource name of the site's key pair. The names of browsers start with an agent ID, so they cannot collide.
@@ -113,7 +112,7 @@ impl PushSettings {
 /// Reads a site's key, and at least the browsers of `agent`. Returns `None` if the desk's shard has no leader.
 pub async fn read(node: &ClusterNode, site: SiteId, agent: Option<AgentId>) -> Option<PushSettings> {
     let shard = node.router.shard_of(Target::Desk(site));
-    match node.router.call(shard, resources_call(node, site, ItemKind::PushSubscription, agent)).await {
+    match node.router.call(shard, resources_call(site, ItemKind::PushSubscription, agent)).await {
         ShardReply::Resources(items) => Some(PushSettings::of(items)),
         _ => None,
     }
@@ -122,7 +121,8 @@ pub async fn read(node: &ClusterNode, site: SiteId, agent: Option<AgentId>) -> O
 /// Finds the subscriptions with the same endpoint among those that are stored per agent, except the agent's own.
 async fn of_other_agents(node: &ClusterNode, site: SiteId, browser: &Browser) -> Option<Vec<Browser>> {
     let (shard, kind) = (node.router.shard_of(Target::Desk(site)), ItemKind::PersonalPushSubscription);
-    let (mut found, mut next) = (Vec::new(), node.has(Feature::LargeTeams).then_some(0));
+    let mut found = Vec::new();
+    let mut next = Some(0);
     while let Some(from) = next {
         let reply = node.router.call(shard, ShardCall::ResourcePage { site, kind, from }).await;
         let ShardReply::ResourcePage(page) = reply else { return None };
@@ -268,7 +268,6 @@ mod tests {
         let (mut state, admin_token, admin_password) = (MetaState::default(), [1; 32], String::new());
         state.apply(1, MetaCommand::Bootstrap { cluster: 1, shards: 1, address, admin_token, admin_password });
         state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() });
-        state.cluster.as_mut().unwrap().version = Feature::SignInProof.since();
         let browsers = [None, Some(Proof::Password), Some(Proof::Factor)]
             .map(|proof| Browser { proof: proof.map(|proof| proof.name().to_owned()), ..browser(1, 1, "url") });
         assert!(browsers.iter().all(|browser| browser.is_allowed_in(&state)));

@@ -24,7 +24,6 @@ use node_base::peer_request::PeerRequest;
 use node_base::supervisor::next_turn;
 use parking_lot::{Mutex, RwLock};
 use proto::ids::AgentId;
-use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -137,9 +136,6 @@ async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
 pub async fn poll_recipients(hub: Weak<Hub>) {
     while let Some(hub) = next_turn(&hub, CHECK_INTERVAL).await {
         let Some(node) = hub.node() else { continue };
-        if node.version() < ItemKind::PushSubscription.version() {
-            continue;
-        }
         let agents: Vec<Vec<AgentId>> = ask_every_node(&node, &NoticeRecipientsRequest).await;
         hub.notices.want(agents.into_iter().flatten());
     }

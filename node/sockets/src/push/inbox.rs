@@ -15,7 +15,6 @@ use node_base::supervisor::next_turn;
 use parking_lot::Mutex;
 use proto::client::{Encoded, Format, Inbox, Reply, ServerFrame};
 use proto::ids::{AgentId, NodeId, ShardId, SiteId};
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -220,17 +219,9 @@ impl SiteChanges {
     }
 }
 
-/// Returns a node's responses in the order of the sites. They end early if the node does not respond.
+/// Returns a node's responses in the order of the sites. There are none if the node does not respond.
 async fn ask_for_changes(node: &ClusterNode, to: NodeId, request: &SiteChangesRequest) -> Vec<Changes> {
-    if node.has(Feature::SharedListChanges) {
-        return ask_node_within(node, to, request, RESPONSE_TIMEOUT).await.unwrap_or_default();
-    }
-    let mut responses = Vec::new();
-    for site in &request.sites {
-        let Some(changes) = ask_node_within(node, to, site, RESPONSE_TIMEOUT).await else { break };
-        responses.push(changes);
-    }
-    responses
+    ask_node_within(node, to, request, RESPONSE_TIMEOUT).await.unwrap_or_default()
 }
 
 /// Sends a frame to the followers that named their lists.

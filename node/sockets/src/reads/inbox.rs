@@ -182,7 +182,6 @@ pub struct Count {
     pub state: SessionState,
     pub agent: Option<AgentId>,
     pub team: Option<TeamId>,
-    /// Nodes of earlier versions do not count by channel.
     #[serde(default)]
     pub channel: Option<ChannelName>,
     #[serde(default)]
@@ -258,12 +257,12 @@ fn reader_of(shard: &Shard, site: SiteId) -> Result<(InboxReader, RowsView), Pro
 }
 
 fn no_lists() -> Problem {
-    Problem::unavailable("conversation lists are unavailable until all nodes are upgraded to this version")
+    Problem::unavailable("the conversation lists are still being built: try again in a moment")
 }
 
 /// The part of a list that is in the shards led by this node.
 /// # Errors
-/// Rows cannot be read, or the cluster still uses a version without lists.
+/// Rows cannot be read, or the index of the lists is not complete yet.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
     let (open, closed) = request.filters();
     read_list(node, request, &[open, closed], line)
@@ -407,7 +406,7 @@ impl PeerRequest for InboxRequest {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CountsRequest {
     pub site: SiteId,
-    /// Adds up the counts of all agents. Nodes of earlier versions ignore this.
+    /// Adds up the counts of all agents.
     #[serde(default)]
     pub without_agents: bool,
 }
@@ -427,11 +426,6 @@ pub struct LinesRequest {
 impl PeerRequest for LinesRequest {
     const NAME: &str = "inbox_lines";
     type Response = Lines;
-}
-
-impl PeerRequest for ChangesRequest {
-    const NAME: &str = "inbox_changes";
-    type Response = Changes;
 }
 
 /// Asks for the changes of several sites. The responses have the order of the requests.

@@ -1,7 +1,6 @@
 //! Gives `channels::customer` access to the cluster's shards.
 
-use crate::calls::ask::{ask_leader, ask_on_cluster_runtime};
-use crate::calls::sessions::SessionRequest;
+use crate::calls::ask::ask_leader;
 use crate::calls::shards::{done, local_shard, read_as_leader, unreadable};
 use channels::customer::{self, CustomerSource, Error};
 use cluster::node::ClusterNode;
@@ -10,9 +9,8 @@ use node_base::peer_request::PeerRequest;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
 use proto::model::connector::ConnectorKind;
-use proto::model::customer::{SessionDetails, Trust};
+use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
@@ -26,9 +24,6 @@ impl CustomerSource for ClusterSource<'_> {
     }
 
     async fn details(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
-        if !self.has(Feature::KnownCustomer) {
-            return Box::pin(self.details_during_upgrade(site, session)).await;
-        }
         let shard = self.0.router.shard_of(Target::Session(session));
         let request = SessionDetailsRequest { site, session };
         Box::pin(ask_leader(self.0, shard, &request)).await.ok_or_else(unavailable)
@@ -40,29 +35,6 @@ impl CustomerSource for ClusterSource<'_> {
         let mut facts = Box::pin(ask_leader(self.0, shard, &request)).await.ok_or_else(unavailable)?;
         facts.extend(bot_facts(self.0, site));
         Ok(facts)
-    }
-
-    fn has(&self, feature: Feature) -> bool {
-        self.0.has(feature)
-    }
-}
-
-impl ClusterSource<'_> {
-    /// A leader of an earlier release does not know `SessionDetailsRequest`.
-    async fn details_during_upgrade(&self, site: SiteId, session: SessionId) -> Result<Option<SessionDetails>, Error> {
-        let leader = self.0.leader_of(self.0.router.shard_of(Target::Session(session))).ok_or_else(unavailable)?;
-        let view = match ask_on_cluster_runtime(self.0, leader, &SessionRequest { session }).await {
-            Ok(view) if view.site == site => view.shown,
-            Err(problem) if problem.status != 404 => return Err(problem.into()),
-            _ => return Ok(None),
-        };
-        Ok(Some(SessionDetails {
-            trust: if view.identified || view.link.is_some() { Trust::Unverified } else { Trust::Anonymous },
-            attributes: view.attributes.visitor.into_iter().collect(),
-            facts: view.facts.into_iter().map(|fact| (fact.name, fact.value)).collect(),
-            is_merged: view.merged_into.is_some(),
-            ..SessionDetails::default()
-        }))
     }
 }
 

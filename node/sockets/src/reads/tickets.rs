@@ -26,8 +26,7 @@ pub struct TicketView {
     /// The session that names the customer in `/v1/customers`. Null while the desk's shard has no leader.
     #[schema(value_type = Option<String>)]
     pub customer: Option<SessionId>,
-    /// How sure it is that the sender is this customer. Null for an earlier conversation, or if the shard's leader runs
-    /// an older release.
+    /// How sure it is that the sender is this customer. Null for an earlier conversation.
     #[serde(default)]
     pub trust: Option<Trust>,
     pub subject: Option<String>,
@@ -39,7 +38,7 @@ pub struct TicketView {
     pub unread: bool,
     /// The recipient of an agent's message that was not delivered. Null after an agent resends it or writes again.
     pub undelivered: Option<String>,
-    /// Who must act next. Null if the shard's leader runs an older release.
+    /// Who must act next.
     #[serde(default)]
     pub turn: Option<TicketTurn>,
     /// Whether it is a side conversation, which is outside rules, SLA and reports.

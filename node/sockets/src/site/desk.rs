@@ -131,7 +131,6 @@ pub struct SeatView {
     pub agent: AgentId,
     pub state: State,
     /// False if the agent has just lost their connection or their node. They get no conversations until they reconnect.
-    #[serde(default = "is_reachable")]
     pub reachable: bool,
     /// The number of conversations assigned or offered to the agent.
     pub open: u32,
@@ -140,16 +139,10 @@ pub struct SeatView {
     /// How many of those are tickets that use no chat slot.
     #[serde(default)]
     pub tickets: u32,
-    /// Null until an upgrade to format version 6 is finalized.
     #[serde(default)]
-    pub out_of_office: Option<bool>,
+    pub out_of_office: bool,
     #[serde(flatten)]
     pub rules: Seat,
-}
-
-/// The default for responses from older nodes.
-fn is_reachable() -> bool {
-    true
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -218,7 +211,6 @@ pub fn sorted<T: Ord>(mut list: Vec<T>) -> Vec<T> {
 pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let shard = local_shard(node, Target::Desk(site), "site")?;
     let view = read_as_leader(&shard, "site", |state, rows| state.desk_with_seat(rows, site, only_seat)).await?;
-    let has_ownership = node.has(Feature::Ownership);
     let mut ownership = view.ownership;
     // The shard follows the cluster's version a moment later.
     ownership.is_on |= node.has(Feature::DeskDefaults);
@@ -229,7 +221,7 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
         open: seat.open,
         offered: seat.offered,
         tickets: seat.tickets,
-        out_of_office: has_ownership.then_some(seat.is_out_of_office),
+        out_of_office: seat.is_out_of_office,
         rules: Seat::of(seat.rules),
     };
     Ok(DeskView {
@@ -237,7 +229,7 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
         teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
         seats: view.seats.into_iter().map(seat).collect(),
         default_capacity: default_capacity(),
-        rules: Rules::of(view.rules).with_ownership(has_ownership.then_some(ownership)),
+        rules: Rules::of(view.rules).with_ownership(Some(ownership)),
         queued: view.queue_len,
         aside: view.aside,
         closed_until_ms: view.closed,
@@ -248,7 +240,7 @@ pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId
 #[derive(Debug, Serialize, Deserialize)]
 pub struct DeskRequest {
     pub site: SiteId,
-    /// Leaves out the other seats. Nodes of earlier versions ignore this.
+    /// Leaves out the other seats.
     pub only_seat: Option<AgentId>,
 }
 

@@ -1,7 +1,7 @@
 //! Refuses an upload when the disk of any node that would store it is almost full.
 //! Invariant: files never take the disk space that messages need, in any mode of the rate limits.
 
-use super::storage_quota::{check_disk, disk_full};
+use super::storage_quota::disk_full;
 use crate::calls::ask::ask_reachable;
 use crate::push::Hub;
 use cluster::meta::MetaState;
@@ -11,7 +11,6 @@ use node_base::peer_request::PeerRequest;
 use node_base::telemetry::warnings::is_disk_almost_full;
 use proto::ids::{NodeId, SessionId, ShardId};
 use proto::log::command::Target;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::sync::Weak;
 use std::time::Duration;
@@ -23,10 +22,6 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// # Errors
 /// 507: a disk is almost full.
 pub fn check(hub: &Hub, node: &ClusterNode, session: SessionId) -> Result<(), Problem> {
-    // Before that version, the limit on each site's files protects the other nodes' disks.
-    if !node.has(Feature::LargeFiles) {
-        return check_disk(hub);
-    }
     let mut full = hub.storage_quotas.full_peers.lock().clone();
     full.extend(is_disk_almost_full().then_some(node.me));
     let shard = node.router.shard_of(Target::Session(session));

@@ -124,7 +124,6 @@ impl Rules {
         }
     }
 
-    /// `ownership` is `None` before version 6, because older nodes refuse these fields.
     pub fn with_ownership(self, ownership: Option<OwnershipRules>) -> Rules {
         let limits = |OwnershipRules { capacity, email_requeue_s, messaging_requeue_s, absence_days, .. }| {
             TicketLimits { capacity, email_requeue_s, messaging_requeue_s, absence_days }

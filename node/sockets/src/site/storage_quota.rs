@@ -60,7 +60,7 @@ pub fn check_room(hub: &Hub, node: &ClusterNode, site: SiteId) -> Result<(), Pro
 
 /// # Errors
 /// 507: this node's disk is almost full.
-pub(super) fn check_disk(hub: &Hub) -> Result<(), Problem> {
+fn check_disk(hub: &Hub) -> Result<(), Problem> {
     if is_disk_almost_full() {
         let counted = hub.rate_limits.exceeded(FREE_PERCENT_MIN, RETRY_AFTER);
         counted.map_err(|_| disk_full())?;

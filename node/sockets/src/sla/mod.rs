@@ -10,7 +10,6 @@ pub mod settings;
 use node_base::leader_tasks::LeaderTasks;
 use node_base::node_handle::NodeHandle;
 use node_base::supervisor::next_turn;
-use proto::version::Feature;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -22,9 +21,7 @@ pub async fn watch(handle: Weak<NodeHandle>) {
     let mut publishers = LeaderTasks::new("sla-publisher");
     let mut watchers = LeaderTasks::new("departures");
     while let Some(strong) = next_turn(&handle, CHECK_INTERVAL).await {
-        if strong.node().is_some_and(|node| node.has(Feature::Sla)) {
-            publishers.update(&strong, &handle, |handle, shard, _| publisher::run(handle, shard));
-            watchers.update(&strong, &handle, |handle, shard, _| departures::run(handle, shard));
-        }
+        publishers.update(&strong, &handle, |handle, shard, _| publisher::run(handle, shard));
+        watchers.update(&strong, &handle, |handle, shard, _| departures::run(handle, shard));
     }
 }

@@ -14,7 +14,6 @@ use host::{Error, Host};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
-use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -85,11 +84,8 @@ struct Entry {
 /// Checks an admin's request. The mailbox's next poll starts it, once it is in the account's settings.
 /// # Errors
 /// The account cannot import, or the time is out of range.
-pub fn request(app: &App, account: &Account, since_ms: u64) -> Result<BacklogRequest, Problem> {
+pub fn request(account: &Account, since_ms: u64) -> Result<BacklogRequest, Problem> {
     let requested_ms = now_ms();
-    if !app.cluster.has(Feature::MailFolders) {
-        return Err(Problem::refused("earlier emails can be imported after the upgrade is finalized"));
-    }
     if MailServer::imap(account).is_none() {
         return Err(Problem::refused("only a mailbox with imap_server can import earlier emails"));
     }

@@ -5,7 +5,7 @@
 use super::{forbidden, forward_to_shard, forward_to_target};
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::connection::page_url::without_secrets;
-use crate::connection::socket::{Socket, Who, error_of};
+use crate::connection::socket::{Socket, Who};
 use crate::connection::watch;
 use proto::client::limits::{FACTS_MAX, QUEUE_LIMIT_DEFAULT};
 use proto::client::{About, Queue, Reply, Transfer, TransferTo, Verb, Waiting};
@@ -74,9 +74,8 @@ pub fn close(
     let assignee = socket.with(|state| state.subscription(session).and_then(|sub| sub.agent));
     let can_manage_all = watch::can_watch(&socket.hub, agent);
     if assignee == Some(agent) || !can_manage_all {
-        let Some(node) = socket.hub.node() else { return socket.error(Some(id), error_of(&ShardReply::Unknown)) };
         let close = conversation_actions::Close { session, by: Party::Agent(agent), seen, read: seen, reason };
-        return call_desk(socket, id, Target::Session(session), ShardCall::Propose(close.command(&node)));
+        return call_desk(socket, id, Target::Session(session), ShardCall::Propose(close.command()));
     }
     let hub = socket.hub.clone();
     let actor = Actor { site, agent: Some(agent), can_manage_all, can_exceed_capacity: false };
