@@ -112,7 +112,7 @@ impl Oracle {
                 }
                 report(*id, ticket.apply(now_ms, event, owner, person));
             }
-            Entry::Upgraded => self.tickets.iter_mut().for_each(Ticket::adopt_row),
+            Entry::Upgraded => self.tickets.iter_mut().for_each(Ticket::start_ownership),
             Entry::RetentionRan => {
                 for (customer, person) in &mut self.people {
                     let own = self.tickets.iter().filter(|ticket| ticket.customer == *customer);
@@ -302,17 +302,10 @@ impl Ticket {
         keeps(row.is_urgent == before.is_urgent && row.labels == before.labels, "a moved ticket lost its marks")
     }
 
-    /// Takes the wait from what agents see, because the old version may have lost or invented one.
-    fn adopt_row(&mut self) {
-        if self.row.state != State::Bot || !self.row.needs_us {
-            self.questions = self.row.due_ms.iter().map(|due_ms| (self.customer.clone(), due_ms - SLA_MS)).collect();
-        }
-        self.has_news = false;
+    /// Until now, the site has made no promise about owners.
+    fn start_ownership(&mut self) {
         self.unattended_ms = 0;
-        // The old version does not remember rating requests, or which wait an answer has ended.
-        self.rating_requested = 0;
-        self.score = None;
-        self.answers.values_mut().for_each(|answer| answer.questions.clear());
+        self.given_to = None;
     }
 
     fn needs_us(&self) -> bool {

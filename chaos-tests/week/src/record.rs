@@ -9,7 +9,7 @@ pub enum Entry {
     Ticket(usize, TicketEvent),
     /// Everything has settled. These tickets are in an agent's list or, without an agent, in the queue.
     Lists(Vec<(usize, Option<u64>)>),
-    /// The upgrade was finalized midweek. The waits that agents saw until then, and the answers on their way, go on.
+    /// The upgrade was finalized midweek. From now on, agents keep their tickets.
     Upgraded,
     RetentionRan,
     /// These details are stored somewhere.

@@ -83,9 +83,7 @@ pub async fn receive(
     match at.filter(|_| !email.has_reply_address) {
         Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
         // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
-        None if email.is_malformed() => {
-            Box::pin(store(app, &accounts[0], email)).await.map(|_| None)
-        }
+        None if email.is_malformed() => Box::pin(store(app, &accounts[0], email)).await.map(|_| None),
         None => Ok(None),
     }
 }

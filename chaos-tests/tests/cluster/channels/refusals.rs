@@ -147,27 +147,6 @@ async fn secrets_are_in_no_log_response_audit_entry_or_backup() -> anyhow::Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn channels_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
-    let cluster = crate::released::start(3).await?;
-    admin_call(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
-    let (shop, mock) = (Shop::on(cluster, "shop").await?, Mock::start(Kind::Api).await?);
-    let (addr, callback) = (&shop.cluster.node(1).client, mock.callback(1, 1, Content::Text("hello"))?);
-    let refused = shop.request(&shop.owner.token, "PUT", "/v1/channel-accounts/api", mock.account()).await?;
-    ensure!(refused.status == 422 && refused.text().contains("upgrade finalize"), "{}", refused.text());
-    ensure!(shop.get("/v1/channel-accounts").await? == json!({ "accounts": [], "has_proxy": false }));
-    expect(addr, &callback, 404).await?;
-
-    shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
-    let added = async || shop.put("/v1/channel-accounts/api", mock.account()).await.ok();
-    wait::until("the new version is active", DEFAULT_TIMEOUT, added).await?;
-    // A shard can learn of the version later than the meta group. The callback is retried until it does.
-    callback.deliver(std::slice::from_ref(addr), 0).await?;
-    let lines = shop.wait_for("/v1/inbox?channel=api", |inbox| items(&inbox["lines"]).len() == 1).await?;
-    ensure!(lines.to_string().contains("hello"), "{lines}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn key_links_a_channels_users_only_if_it_can_read_customers() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;

@@ -62,7 +62,6 @@ impl Week {
         let case = &self.cases[id];
         let session = case.session;
         let is_email = case.is_email();
-        let may_add_others = is_email && self.upgrade_ms.is_none();
         match self.random.u8(..100) {
             _ if case.is_spam => {
                 assert!(self.site.mark(session, agent, TicketChange::Spam(true)));
@@ -77,8 +76,8 @@ impl Week {
                     self.happens(id, TicketEvent::GivenTo(teammate));
                 }
             }
-            13..20 if may_add_others => self.write_to(id, agent, format!("finance{id}{PARTNER}")),
-            20..26 if may_add_others => {
+            13..20 if is_email => self.write_to(id, agent, format!("finance{id}{PARTNER}")),
+            20..26 if is_email => {
                 let carrier = format!("carrier{id}{PARTNER}");
                 let side = self.open(self.site.forward(session, agent, &carrier), carrier.clone(), Medium::Forward);
                 self.cases[side].original = Some(id);
@@ -120,17 +119,14 @@ impl Week {
         if self.percent(70) {
             self.dismiss(id, agent);
         }
-        let may_undo = is_email && self.upgrade_ms.is_none();
-        if may_undo && self.percent(8) && self.site.act(session, agent, Act::Recall { seq: seq.unwrap() }) {
+        if is_email && self.percent(8) && self.site.act(session, agent, Act::Recall { seq: seq.unwrap() }) {
             self.happens(id, TicketEvent::Undone { marker });
         }
     }
 
     fn dismiss(&mut self, id: usize, agent: u64) {
         let session = self.cases[id].session;
-        // In version 5, waiting for the customer does not end our turn.
-        let must_resolve = self.upgrade_ms.is_some() && self.site.row(session).needs_us;
-        if self.cases[id].medium == Medium::Chat || must_resolve || self.percent(60) {
+        if self.cases[id].medium == Medium::Chat || self.percent(60) {
             assert!(self.site.resolve(session, agent));
         } else {
             assert!(self.site.mark(session, agent, TicketChange::Wait { seen: u64::MAX }));

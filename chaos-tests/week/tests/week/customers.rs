@@ -46,7 +46,7 @@ impl Week {
             Medium::Chat => self.site.chat(id as u128, text),
             Medium::Whatsapp => self.site.whatsapp(&customer, text),
             _ => {
-                let has_colleague = self.upgrade_ms.is_none() && self.percent(40);
+                let has_colleague = self.percent(40);
                 let colleagues = Vec::from_iter(has_colleague.then(|| format!("colleague{id}@example.org")));
                 let headers = format!("{}Subject: Order {id}\r\n", cc(&colleagues));
                 let (session, seq) = self.site.email(&customer, &headers, text);
@@ -92,7 +92,7 @@ impl Week {
     }
 
     pub fn receive(&mut self) {
-        for delivery in self.site.deliver(|| self.upgrade_ms.is_none() && self.random.u8(..100) < 3) {
+        for delivery in self.site.deliver(|| self.random.u8(..100) < 3) {
             self.read(delivery);
         }
     }

@@ -18,7 +18,7 @@ mod stories;
 
 use parking_lot::RwLock;
 use simulation::{Plan, Upgrade, Week};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use week::{Entry, Invariant};
 
 /// A mutant is switched on for the whole process, so its test excludes the others.
@@ -73,13 +73,12 @@ fn seeded_weeks_keep_every_promise() {
 }
 
 #[test]
-fn format_version_5_breaks_the_promises_about_tickets() {
+fn format_version_6_keeps_every_promise_with_ticket_ownership() {
     let _shared = MUTANTS.read();
-    let violations = (0..2).flat_map(|seed| Week::run(Plan { upgrade: Upgrade::Never, ..plan(seed) }).violations);
-    let mut found: BTreeSet<Invariant> = violations.map(|(_, (_, violation))| violation.invariant).collect();
-    // Reading the customer and retention need no new format.
-    assert!(!found.remove(&Invariant::Known));
-    assert_eq!(found.len(), 7, "{found:?}");
+    for seed in 0..2 {
+        let week = Week::run(Plan { upgrade: Upgrade::Never, ..plan(seed) });
+        assert!(week.violations.is_empty(), "{seed}: {:?}", week.violations);
+    }
 }
 
 #[test]

@@ -1,23 +1,20 @@
 //! Moves open tickets during the week: visitors sign in, and agents merge tickets and correct addresses.
 
 use crate::simulation::{Case, Week};
-use host::Host;
-use proto::version::VERSION_MAX;
 use week::{Medium, Presence, State, TicketEvent};
 
 impl Week {
     pub fn move_tickets(&mut self) {
         let Some(id) = self.random.choice(0..self.cases.len()) else { return };
-        let is_current = self.site.shards.version() == VERSION_MAX;
         // Only the newest chats are still open.
         let chat = self.cases.iter().rposition(|case| case.medium == Medium::Chat && case.can_move());
         if let Some(chat) = chat.filter(|_| self.percent(3)) {
             self.sign_in(chat);
         }
-        if is_current && self.agent_of(id).is_some() && self.percent(10) {
+        if self.agent_of(id).is_some() && self.percent(10) {
             self.change_customer(id);
         }
-        if let Some(mut pair) = self.random.choice(&self.duplicates).copied().filter(|_| is_current) {
+        if let Some(mut pair) = self.random.choice(&self.duplicates).copied() {
             self.random.shuffle(&mut pair);
             self.merge(pair[0], pair[1]);
         }

@@ -249,10 +249,6 @@ impl Host for Shards {
         self.0.lock().now_ms
     }
 
-    fn version(&self) -> u16 {
-        self.0.lock().shards[0].0.version()
-    }
-
     fn takeover(&self, _: SessionId) -> Takeover {
         Takeover::default()
     }

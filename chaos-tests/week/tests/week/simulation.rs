@@ -19,13 +19,14 @@ pub struct Plan {
     pub stops_at: Option<&'static str>,
 }
 
-/// When the site leaves format version 5.
+/// When the site leaves format version 6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Upgrade {
     BeforeBacklog,
     BeforeMonday,
     /// During working hours, between the agents' replies and their delivery.
     Midweek,
+    /// The site has turned on ticket ownership instead.
     Never,
 }
 
@@ -40,8 +41,7 @@ pub struct Week {
     /// The customers who have a saved detail.
     pub known: BTreeSet<String>,
     pub presence: BTreeMap<u64, Presence>,
-    /// When the midweek upgrade is due. Until then, violations do not count, and people do only what version 5 can
-    /// track: no Cc, third parties, undos, failures or moves.
+    /// When the midweek upgrade is due. Until then, violations do not count.
     pub upgrade_ms: Option<u64>,
     /// Each entry with its minute.
     pub record: Vec<(u64, Entry)>,
@@ -93,7 +93,8 @@ impl Week {
                 let minute = 9 * 60 + week.random.u64(..5 * 60);
                 week.upgrade_ms = Some(week.random.u64(..3) * DAY_MS + minute * MINUTE_MS);
             }
-            Upgrade::BeforeMonday | Upgrade::Never => {}
+            Upgrade::Never => week.site.turn_on_ownership(),
+            Upgrade::BeforeMonday => {}
         }
         (0..plan.customers * 6 / 10).for_each(|_| week.arrive(&[Medium::VerifiedEmail, Medium::UnverifiedEmail]));
         if plan.upgrade == Upgrade::BeforeMonday {
@@ -106,9 +107,7 @@ impl Week {
             let elapsed_ms = week.elapsed_ms();
             week.change_shifts(plan.seed);
             week.observe();
-            if week.upgrade_ms.is_none() {
-                week.move_tickets();
-            }
+            week.move_tickets();
             if elapsed_ms < 7 * DAY_MS {
                 week.react();
             }
@@ -172,10 +171,6 @@ impl Week {
         self.upgrade_ms = None;
         self.note(Entry::Upgraded);
         self.site.upgrade();
-        // Agents can say that they are out of the office only now.
-        for (agent, presence) in self.presence.iter().filter(|(_, presence)| **presence == Presence::OutOfOffice) {
-            self.site.set_presence(*agent, *presence);
-        }
         self.observe();
     }
 

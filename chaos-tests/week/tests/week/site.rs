@@ -15,11 +15,11 @@ use proto::model::agent::AgentChange;
 use proto::model::customer::CustomerChange;
 use proto::model::desk::{SeatRules, SeatState};
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
-use proto::model::ownership::OwnershipChange;
+use proto::model::ownership::{OwnershipChange, OwnershipRules};
 use proto::model::sla::{SlaSchedule, SlaTargets};
 use proto::model::thread::{EmailAddress, EmailHeaders, EmailPart, EmailSend};
 use proto::model::ticket::{Priority, TicketChange};
-use proto::version::{Feature, VERSION_MAX};
+use proto::version::{SERVED_MIN, VERSION_MAX};
 use std::cell::Cell;
 use week::{Presence, Row, SLA_MS, SLA_WARNING_MS, State};
 
@@ -43,7 +43,7 @@ pub struct Site {
 }
 
 impl Site {
-    /// The site has format version 5, and its agents are offline.
+    /// The site has format version 6 and treats tickets like chats, and its agents are offline.
     pub fn released(seed: u64) -> Site {
         let fields = [("address", MAILBOX), ("trusted_authserv", "mx"), ("acknowledgment", "on")];
         let mut site = Site {
@@ -63,7 +63,7 @@ impl Site {
             warning_percent: (100 * SLA_WARNING_MS / SLA_MS) as u8,
             open: None,
         };
-        site.shards.apply(Command::SetShardVersion { version: 5 });
+        site.shards.apply(Command::SetShardVersion { version: SERVED_MIN });
         site.shards.apply(Command::Tick);
         site.shards.apply(Command::SetSla { site: SITE, schedule: Some(Box::new(schedule)) });
         for agent in AGENTS.map(AgentId) {
@@ -77,6 +77,11 @@ impl Site {
     /// Finalizes the upgrade, which turns on ticket ownership.
     pub fn upgrade(&self) {
         self.shards.apply(Command::SetShardVersion { version: VERSION_MAX });
+    }
+
+    pub fn turn_on_ownership(&self) {
+        let change = OwnershipChange::Rules(OwnershipRules { is_on: true, ..OwnershipRules::default() });
+        self.shards.apply(Command::Ownership { site: SITE, change });
     }
 
     /// A text that occurs nowhere else.
@@ -260,10 +265,8 @@ impl Site {
 
     pub fn set_presence(&self, agent: u64, presence: Presence) {
         let agent = AgentId(agent);
-        if Feature::Ownership.is_in(self.shards.version()) {
-            let change = OwnershipChange::OutOfOffice { agent, on: presence == Presence::OutOfOffice };
-            self.shards.apply(Command::Ownership { site: SITE, change });
-        }
+        let change = OwnershipChange::OutOfOffice { agent, on: presence == Presence::OutOfOffice };
+        self.shards.apply(Command::Ownership { site: SITE, change });
         self.shards
             .apply(Command::AgentPresence { agent, online: matches!(presence, Presence::Working | Presence::Away) });
         let state = if presence == Presence::Away { SeatState::Away } else { SeatState::Online };

@@ -148,7 +148,7 @@ fn upgrade_keeps_deadlines_and_the_recipients_of_queued_emails() {
         site.email(MIA, &reply, "And?");
         let before = site.row(session);
         site.upgrade();
-        assert_eq!(site.sent()[0].recipients, [MIA, NOA]);
+        assert_eq!(site.sent()[0].recipients, [NOA]);
         assert!(before.needs_us && before.due_ms.is_some());
         assert_eq!(site.row(session), before);
     });

@@ -36,7 +36,11 @@ fn emails_from_groups_and_forms_belong_to_their_unverified_contact() {
         let (session, to) = fixture.host.state().links[0].clone();
         assert_eq!(session, visitor_of(&fixture.account, "mia@home.example").session, "{headers}");
         assert!(matches!(arrival, Arrival::Message(_, Stored { seq: 1, dup: false })), "{headers}");
-        assert_eq!((to.address.as_str(), first_headers(&fixture).is_verified()), ("mia@home.example", false), "{headers}");
+        assert_eq!(
+            (to.address.as_str(), first_headers(&fixture).is_verified()),
+            ("mia@home.example", false),
+            "{headers}"
+        );
         assert_eq!(stored(&fixture)[0], "channel-direct: Hello", "{headers}");
     }
 }
@@ -60,7 +64,8 @@ fn automatic_replies_and_bulk_mail_are_left_out_under_their_sender() {
         "X-Apple-Action: VACATION",
     ]) {
         let arrival = accept_after(&fixture, &[], email(&format!("{header}\r\n"), id, "Away"));
-        let is_left_out = matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Automatic, session: Some(_), .. }));
+        let is_left_out =
+            matches!(arrival, Arrival::Ignored(LeftOut { code: Reason::Automatic, session: Some(_), .. }));
         assert!(is_left_out, "{arrival:?}");
     }
     assert_eq!(stored(&fixture), [""; 0]);

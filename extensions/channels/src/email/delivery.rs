@@ -70,8 +70,7 @@ pub async fn deliver(
     let stored = match check_still_valid(to, &reply, &recipient, host.now_ms()) {
         Ok(()) => async { Box::pin(store_reply(host, to, reply, sent.await?)).await }.await,
         Err(reason) => {
-            if unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some()
-            {
+            if unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some() {
                 return Err(reason);
             }
             Err(reason)
@@ -168,9 +167,7 @@ async fn store_reply(host: &impl Host, to: &Conversation, reply: Reply, sent: Se
         let text = format!("An email reply was left out: {REMOVED_TEXT}.");
         add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await?;
     }
-    if identity.verdict == Verdict::Removed
-        || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await?
-    {
+    if identity.verdict == Verdict::Removed || !Box::pin(admit_email(host, sender, &state, "", &mut content)).await? {
         return Ok(Stored { seq: state.earlier.map_or(0, |(_, seq)| seq), dup: true });
     }
     if identity.verdict == Verdict::Unsure {

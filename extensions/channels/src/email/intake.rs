@@ -5,9 +5,7 @@
 use super::bounce;
 use super::comparison::Verdict;
 use super::contact::{Contact, forwarded_sender};
-use super::context::{
-    HOUR_MS, count_recent, history, read_body, sent_text, set_subject, unverified_text,
-};
+use super::context::{HOUR_MS, count_recent, history, read_body, sent_text, set_subject, unverified_text};
 use super::delivery::{
     self, Stored, add_note, admit_email, drop_unfiltered, mask, message_cid, passes_filters, store, store_as_notes,
 };

@@ -413,9 +413,7 @@ impl EmailWorker {
         let clock = SiteClock::of(&self.node, email.site).await;
         // After a merge, a reply still reaches agents, but a transcript invites none.
         let takes_replies = view.merged_into.is_none() || email.kind == EmailKind::Missed;
-        let replies_to = mailer
-            .and_then(|mailer| mailer.replies_to(name))
-            .filter(|_| takes_replies);
+        let replies_to = mailer.and_then(|mailer| mailer.replies_to(name)).filter(|_| takes_replies);
         let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };

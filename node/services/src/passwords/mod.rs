@@ -45,9 +45,8 @@ pub async fn hash_for_site(
     let name = name.to_owned();
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
     // The check scans the list of common passwords, which is too slow for an HTTP thread.
-    let hash = turn
-        .run(move || text_to_hash(&password, [&site, &name]).map(|text| secrets::hash_password(&text)))
-        .await;
+    let hash =
+        turn.run(move || text_to_hash(&password, [&site, &name]).map(|text| secrets::hash_password(&text))).await;
     let hash = hash.transpose().map_err(Problem::refused)?;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
 }
