@@ -216,7 +216,7 @@ impl SimNode {
             state.agent_by_name(site, &name).map(|(agent, _)| (agent, site, state.generation(agent)))
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
-        let token = secrets::mint_agent_token(agent, generation, None)?;
+        let token = secrets::mint_agent_token(agent, generation, secrets::Proof::Password)?;
         let change = AgentChange::LogIn { site, name, token: token.hash(), device: String::new() };
         let command = Command::Agent { agent, change: Box::new(change) };
         let router = &self.cluster.router;

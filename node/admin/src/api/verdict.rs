@@ -50,7 +50,7 @@ pub struct HealthAssessment {
     pub upgrade_unfinished: bool,
     /// Other problems that need attention. A warning about one node starts with that node's ID.
     pub warnings: Vec<String>,
-    /// The warnings in structured form, for localization. Warnings from nodes that run an older version are omitted.
+    /// The warnings in structured form, for localization.
     pub causes: Vec<WarningView>,
     /// Recommended steps that do not affect the state.
     pub advice: Vec<String>,

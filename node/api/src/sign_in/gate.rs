@@ -162,7 +162,7 @@ pub(super) async fn admit(
     let address = address_text(client_address::of(request, &app.trusted_proxies));
     tracing::info!(%site, %agent, %address, proof = proof.name(), "logged in");
     #[allow(clippy::disallowed_methods, reason = "this is the function that issues agents' tokens")]
-    let minted = secrets::mint_agent_token(agent, generation, Some(proof));
+    let minted = secrets::mint_agent_token(agent, generation, proof);
     let secret = minted.map_err(|_| internal_error())?;
     let token = secret.hash();
     let change = Box::new(AgentChange::LogIn { site, name, token, device: device_of(request) });

@@ -145,27 +145,21 @@ impl std::str::FromStr for Secret {
 /// # Errors
 /// `NoRandomness`.
 pub fn mint_visitor_token(session: SessionId, proven_by: Option<IdentityKey>) -> Result<Secret, AuthError> {
-    mint_token(Bearer::Visitor { session, proven_by })
+    match proven_by {
+        None => mint_token(&format!("v1.{session}")),
+        Some(key) => mint_token(&format!("v2.{session}.{key}")),
+    }
 }
 
 /// Only the sign-in gate may call this, which `clippy.toml` enforces.
 /// # Errors
 /// `NoRandomness`.
-pub fn mint_agent_token(agent: AgentId, generation: u32, proof: Option<Proof>) -> Result<Secret, AuthError> {
-    mint_token(Bearer::Agent { agent, generation, proof })
+pub fn mint_agent_token(agent: AgentId, generation: u32, proof: Proof) -> Result<Secret, AuthError> {
+    mint_token(&format!("a3.{agent}.{generation}.{}", proof.name()))
 }
 
-fn mint_token(bearer: Bearer) -> Result<Secret, AuthError> {
-    let secret = random_text(SECRET_CHARS)?;
-    Ok(Secret(match bearer {
-        Bearer::Visitor { session, proven_by: None } => format!("v1.{session}.{secret}"),
-        Bearer::Visitor { session, proven_by: Some(key) } => format!("v2.{session}.{key}.{secret}"),
-        Bearer::Agent { agent, generation: 0, proof: None } => format!("a1.{agent}.{secret}"),
-        Bearer::Agent { agent, generation, proof: None } => format!("a2.{agent}.{generation}.{secret}"),
-        Bearer::Agent { agent, generation, proof: Some(proof) } => {
-            format!("a3.{agent}.{generation}.{}.{secret}", proof.name())
-        }
-    }))
+fn mint_token(prefix: &str) -> Result<Secret, AuthError> {
+    Ok(Secret(format!("{prefix}.{}", random_text(SECRET_CHARS)?)))
 }
 
 /// Creates a token without a bearer, such as a join or admin token. The prefix `kind` makes its purpose recognizable.
@@ -342,6 +336,14 @@ mod tests {
 
     #[test]
     fn minted_token_parses_to_its_bearer_and_hash() {
+        #[allow(clippy::disallowed_methods, reason = "the test issues no login")]
+        let mint = |bearer: Bearer| match bearer {
+            Bearer::Visitor { session, proven_by } => mint_visitor_token(session, proven_by),
+            Bearer::Agent { agent, generation, proof: Some(proof) } => mint_agent_token(agent, generation, proof),
+            // Earlier releases issued these.
+            Bearer::Agent { agent, generation: 0, proof: None } => mint_token(&format!("a1.{agent}")),
+            Bearer::Agent { agent, generation, proof: None } => mint_token(&format!("a2.{agent}.{generation}")),
+        };
         let agent = |generation, proof| Bearer::Agent { agent: AgentId(12), generation, proof };
         let bearers = [
             Bearer::Visitor { session: SessionId(7), proven_by: None },
@@ -350,18 +352,17 @@ mod tests {
             agent(7, None),
         ];
         for bearer in bearers.into_iter().chain(Proof::ALL.map(|proof| agent(0, Some(proof)))) {
-            let token = mint_token(bearer).expect("randomness");
+            let token = mint(bearer).expect("randomness");
             assert_eq!(parse_token(token.expose()), Some((bearer, hash_token(token.expose()))));
             assert_eq!(token.hash(), hash_token(token.expose()));
             assert!(token.expose().len() <= TOKEN_BYTES_MAX);
-            assert_ne!(token, mint_token(bearer).expect("randomness"));
+            assert_ne!(token, mint(bearer).expect("randomness"));
         }
     }
 
     #[test]
     fn malformed_tokens_are_rejected() {
-        let bearer = Bearer::Agent { agent: AgentId(12), generation: 0, proof: None };
-        let good = mint_token(bearer).expect("randomness").expose().to_owned();
+        let good = mint_token("a1.a12").expect("randomness").expose().to_owned();
         let secret = good.rsplit('.').next().expect("three parts").to_owned();
         let session = SessionId(7);
         let bad = [

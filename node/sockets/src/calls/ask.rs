@@ -92,17 +92,6 @@ pub async fn ask_node_within<R: PeerRequest>(
     decode_response(to, &bytes).ok()
 }
 
-/// Like `ask`, for a caller on the cluster's runtime.
-pub(crate) async fn ask_on_cluster_runtime<R: PeerRequest>(
-    cluster: &ClusterNode,
-    to: NodeId,
-    request: &R,
-) -> Result<R::Response, Problem> {
-    let request = request.encode().map_err(|_| Problem::fault("failed to encode the request to the other node"))?;
-    let response = cluster.request_from_node(to, request, RESPONSE_TIMEOUT).await;
-    decode_response(to, &response.map_err(|_| Problem::unavailable(format!("{to} is not responding: try again")))?)
-}
-
 /// Like `request_from_node`, for the leader of a shard. Also returns `None` if the shard has no leader.
 pub async fn ask_leader<R: PeerRequest>(cluster: &ClusterNode, shard: ShardId, request: &R) -> Option<R::Response> {
     request_from_node(cluster, cluster.leader_of(shard)?, request).await
