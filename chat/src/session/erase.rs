@@ -142,13 +142,14 @@ impl Shard {
             if session.erased == 0 {
                 return Ok(false);
             }
-            // Archived events cannot be read here, so they count as erased.
             let range = HistoryRange::After(session.erased.max(session.log.archived.last()));
             let page = history::read(rows, id, &session.log, range, 1, usize::MAX)?;
-            Ok(page.events.first().is_none_or(|next| match next.body {
-                EventBody::Erased { .. } => at_ms <= next.ts_ms,
-                _ => at_ms < next.ts_ms,
-            }))
+            Ok(match page.events.first() {
+                Some(next) if matches!(next.body, EventBody::Erased { .. }) => at_ms <= next.ts_ms,
+                Some(next) => at_ms < next.ts_ms,
+                // Archived events cannot be read here, so all but the last count as erased.
+                None => at_ms < session.log.last_ms() || session.erased + 1 >= session.log.head(),
+            })
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(true))
     }

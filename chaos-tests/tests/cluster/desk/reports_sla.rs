@@ -213,5 +213,11 @@ async fn exports_match_the_report_and_list_every_conversation() -> anyhow::Resul
     let log =
         admin_call(&site.cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit?limit=1000"), &Value::Null).await?;
     ensure!(log.to_string().contains("/v1/reports/conversations?state=closed"), "{log}");
+
+    let (_, admin) = add_account(&site.cluster, SITE, "ada", "admin").await?;
+    call_ok(&site.cluster, &admin, "DELETE", &format!("/v1/customers/{session}"), None).await?;
+    let rows = site.table("/v1/reports/conversations").await?;
+    let erased: Vec<_> = rows.iter().filter(|row| row["Session ID"].ends_with(&session.to_string())).collect();
+    ensure!(rows.len() == 205 && erased.is_empty(), "{} rows, with {erased:?}", rows.len());
     Ok(())
 }

@@ -3,6 +3,7 @@
 //! Invariant: only one page of each of these lists is in memory, and a file with missing rows never ends normally.
 
 use super as reports;
+use super::drilldown::erased_among;
 use super::query::ReportQuery;
 use super::sheet::{self, BYTE_ORDER_MARK, Sheet, SheetLanguage, Words, number_cell, seconds_cell, text_cell};
 use crate::conversations::inbox::{self, InboxQuery};
@@ -244,8 +245,12 @@ async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<Conversati
     if view.partial || times.len() != view.lines.len() {
         return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
     }
+    // The inbox still lists an erased conversation, without a text.
+    let blank = view.lines.iter().filter(|line| line.state == Standing::Closed && line.text.is_empty());
+    let erased = erased_among(app, blank.map(|line| (line.session, line.at_ms)).collect()).await?;
+    let kept = view.lines.into_iter().filter(|line| !erased.contains(&(line.session, line.at_ms)));
     let summary = |line: InboxLine| summary_of(times.get(&line.session).copied().flatten(), line);
-    Ok((view.lines.into_iter().map(summary).collect(), view.next.map(|next| Cursor::Inbox(Some(next)))))
+    Ok((kept.map(summary).collect(), view.next.map(|next| Cursor::Inbox(Some(next)))))
 }
 
 fn summary_of(times: Option<ConversationTimes>, line: InboxLine) -> ConversationSummary {

@@ -171,17 +171,22 @@ async fn without_erased(app: &App, mut counted: Vec<Counted>) -> Result<Vec<Coun
     read_meta(app, |state| {
         counted.retain(|one| state.erasures.get(&one.session).is_none_or(|erasure| one.at_ms > erasure.at_ms));
     })?;
+    let erased = erased_among(app, counted.iter().map(|one| (one.session, one.at_ms)).collect()).await?;
+    counted.retain(|one| !erased.contains(&(one.session, one.at_ms)));
+    Ok(counted)
+}
+
+/// Takes sessions, each with a time, and returns those whose events at that time were erased.
+pub(super) async fn erased_among(app: &App, times: Vec<(SessionId, u64)>) -> Result<Vec<(SessionId, u64)>, Problem> {
     let mut by_shard: BTreeMap<ShardId, Vec<(SessionId, u64)>> = BTreeMap::new();
-    for one in &counted {
-        let shard = app.cluster.router.shard_of(Target::Session(one.session));
-        by_shard.entry(shard).or_default().push((one.session, one.at_ms));
+    for (session, at_ms) in times {
+        let shard = app.cluster.router.shard_of(Target::Session(session));
+        by_shard.entry(shard).or_default().push((session, at_ms));
     }
     let requests = by_shard.into_iter().map(|(shard, counts)| async move {
         ask(app, leader_of(app, shard)?, &ErasedCountsRequest { shard, counts }).await
     });
-    let erased = try_join_all(requests).await?.concat();
-    counted.retain(|one| !erased.contains(&(one.session, one.at_ms)));
-    Ok(counted)
+    Ok(try_join_all(requests).await?.concat())
 }
 
 async fn lines_of(app: &App, site: SiteId, counted: &[Counted]) -> Result<BTreeMap<SessionId, InboxLine>, Problem> {
