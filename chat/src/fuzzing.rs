@@ -66,6 +66,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         crate::session::listed_last::ListedLastRow, crate::session::past_conversations::PastConversationRow,
         crate::desk::numbers::NumberRow, crate::reports::sla::SiteSlaRow,
         crate::reports::drilldown::DrilldownRow, crate::inbox::entry::InboxEntry,
+        crate::reports::reopened::ReopenedStatsRow,
         crate::reports::tenure::TenureStatsRow, crate::directory::store::DirectoryRow,
     )
 }

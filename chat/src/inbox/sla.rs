@@ -74,7 +74,8 @@ impl InboxReader {
 
     /// The counters of a session. Only for a site with an SLA.
     pub(crate) fn stats_of(&self, rows: &dyn Rows, id: SessionId) -> Result<(StatsRow, Option<Tenure>), ApplyError> {
-        self.stats.get(&id).map_or_else(|| tenure::read_stats(rows, id), |stats| Ok(*stats))
+        let read = || tenure::read_stats(rows, id).map(|(stats, tenure, _)| (stats, tenure));
+        self.stats.get(&id).map_or_else(read, |stats| Ok(*stats))
     }
 
     /// Like [`InboxReader::page`], but only for conversations that are in the given SLA state at the given time, in

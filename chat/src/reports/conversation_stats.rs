@@ -5,6 +5,7 @@ use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
 use crate::reports::departures::DepartureRow;
+use crate::reports::reopened::{EarlierTotals, ReopenedStatsRow};
 use crate::reports::rollup::{Scope, Tally};
 use crate::reports::tenure::{self, Tenure, TenureStatsRow};
 use crate::session::{self, Session};
@@ -27,6 +28,8 @@ pub(crate) struct ConversationStats {
     row: StatsRow,
     /// Stored with `row`. Conversations that have not moved since version 5 have none.
     tenure: Option<Box<Tenure>>,
+    /// Stored with `row`. Only conversations that were reopened since version 7 have them.
+    earlier: Option<Box<EarlierTotals>>,
     dirty_state: DirtyState,
     /// Boxed, because most sessions have none.
     departure: Option<Box<DepartureRow>>,
@@ -35,7 +38,7 @@ pub(crate) struct ConversationStats {
 
 impl ConversationStats {
     pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<ConversationStats, ApplyError> {
-        let (row, tenure) = tenure::read_stats(rows, session)?;
+        let (row, tenure, earlier) = tenure::read_stats(rows, session)?;
         let StatsRow { waits, responses, from_visitors, from_agents, .. } = row;
         let counters = [waits.count, waits.sum_ms, waits.max_ms, responses.count, responses.sum_ms, responses.max_ms];
         rows::check_counters("talk", &counters)?;
@@ -43,14 +46,16 @@ impl ConversationStats {
         let departure =
             if row.unanswered_since_ms > 0 { rows::read(rows, "departure", &keys::departure(session))? } else { None };
         let (tenure, departure) = (tenure.map(Box::new), departure.map(Box::new));
-        Ok(ConversationStats { row, tenure, departure, ..ConversationStats::default() })
+        Ok(ConversationStats { row, tenure, earlier: earlier.map(Box::new), departure, ..ConversationStats::default() })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.dirty_state.begin() {
-            match self.tenure() {
-                Some(tenure) => rows::save(out, keys::stats(session), &TenureStatsRow { stats: self.row, tenure }),
-                None => rows::save(out, keys::stats(session), &self.row),
+            let key = keys::stats(session);
+            match (self.tenure(), self.earlier.as_deref().copied()) {
+                (tenure, Some(earlier)) => rows::save(out, key, &ReopenedStatsRow { stats: self.row, tenure, earlier }),
+                (Some(tenure), None) => rows::save(out, key, &TenureStatsRow { stats: self.row, tenure }),
+                (None, None) => rows::save(out, key, &self.row),
             }
         }
         if self.departure_dirty_state.begin() {
@@ -89,6 +94,7 @@ impl ConversationStats {
         let first_ms = if is_abandoned { first_ms } else { 0 };
         *self.change() = StatsRow { team, agent, rated, first_ms, ..StatsRow::default() };
         self.tenure = None;
+        self.earlier = None;
         self.set_departure(None);
     }
 
@@ -96,7 +102,13 @@ impl ConversationStats {
     pub(crate) fn continue_from(&mut self, row: StatsRow, tenure: Option<Tenure>) {
         *self.change() = row;
         self.tenure = tenure.map(Box::new);
+        self.earlier = None;
         self.set_departure(None);
+    }
+
+    /// The totals of the whole conversation, including its parts before a reopening.
+    fn totals(&self) -> EarlierTotals {
+        EarlierTotals::sum(self.earlier.as_deref(), &self.row)
     }
 
     pub(super) fn end_wait(&mut self) {
@@ -145,9 +157,9 @@ impl Session {
 
     /// The times of the open or last conversation, if they were counted.
     pub(crate) fn times(&self) -> Option<ConversationTimes> {
-        let StatsRow { opened_ms, waiting_since_ms, first_response_ms, from_visitors, from_agents, .. } =
-            self.stats.row;
-        let is_resolved = self.open.is_none() && waiting_since_ms == 0 && self.closed_ms >= opened_ms;
+        let part = &self.stats.row;
+        let is_resolved = self.open.is_none() && part.waiting_since_ms == 0 && self.closed_ms >= part.opened_ms;
+        let EarlierTotals { opened_ms, first_response_ms, from_visitors, from_agents } = self.stats.totals();
         let resolved_ms = is_resolved.then_some(self.closed_ms);
         let score = self.stats.row.rated.map(|rated| rated.score);
         let times = ConversationTimes { opened_ms, resolved_ms, first_response_ms, from_visitors, from_agents, score };
@@ -181,6 +193,7 @@ impl Session {
         *self.stats.change() =
             StatsRow { opened_ms, first_ms: waiting_since_ms, waiting_since_ms, ..StatsRow::default() };
         self.stats.tenure = None;
+        self.stats.earlier = None;
         self.stats.set_departure(None);
         self.reset_turn(work);
         work.tally(self.scope(None), Tally::Opened);
@@ -299,7 +312,9 @@ impl Session {
     /// Counts a reopening that is not an undo. `agent` is `None` if an email reopened the conversation.
     pub(crate) fn count_resumed(&mut self, work: &mut Work, agent: Option<AgentId>) {
         if self.stats.row.opened_ms > 0 {
+            let earlier = work.has(Feature::PastConversations).then(|| Box::new(self.stats.totals()));
             self.stats.reset(self.stats.row.agent.is_none() && self.last_part == 0);
+            self.stats.earlier = earlier;
         }
         let now_ms = work.clock_ms;
         let stats = self.stats.change();

@@ -8,4 +8,5 @@ pub(crate) mod query;
 pub(crate) mod responses;
 pub(crate) mod rollup;
 pub(crate) mod sla;
+pub(crate) mod reopened;
 pub(crate) mod tenure;

@@ -2,6 +2,7 @@
 //! Invariant: an agent's figures include no time with a bot, in the queue or with another agent.
 
 use crate::outcome::ApplyError;
+use crate::reports::reopened::{EarlierTotals, ReopenedStatsRow};
 use crate::state::keys;
 use crate::state::rows::{self, Rows, StatsRow};
 use bincode::{Decode, Encode};
@@ -33,14 +34,20 @@ pub(crate) struct TenureStatsRow {
 
 proto::frozen!(TenureStatsRow = 209,);
 
+/// A session's counters, with the parts that only some conversations have.
+pub(crate) type StoredStats = (StatsRow, Option<Tenure>, Option<EarlierTotals>);
+
 /// Reads a session's counters, written by any version.
-pub(crate) fn read_stats(rows: &dyn Rows, session: SessionId) -> Result<(StatsRow, Option<Tenure>), ApplyError> {
+pub(crate) fn read_stats(rows: &dyn Rows, session: SessionId) -> Result<StoredStats, ApplyError> {
     match rows.get(&keys::stats(session))? {
-        None => Ok((StatsRow::default(), None)),
-        Some(bytes) if bytes.first() == Some(&TenureStatsRow::TAG) => {
-            rows::decode::<TenureStatsRow>("talk", &bytes).map(|row| (row.stats, Some(row.tenure)))
+        None => Ok((StatsRow::default(), None, None)),
+        Some(bytes) if bytes.first() == Some(&ReopenedStatsRow::TAG) => {
+            rows::decode::<ReopenedStatsRow>("talk", &bytes).map(|row| (row.stats, row.tenure, Some(row.earlier)))
         }
-        Some(bytes) => rows::decode::<StatsRow>("talk", &bytes).map(|stats| (stats, None)),
+        Some(bytes) if bytes.first() == Some(&TenureStatsRow::TAG) => {
+            rows::decode::<TenureStatsRow>("talk", &bytes).map(|row| (row.stats, Some(row.tenure), None))
+        }
+        Some(bytes) => rows::decode::<StatsRow>("talk", &bytes).map(|stats| (stats, None, None)),
     }
 }
 

@@ -229,7 +229,7 @@ pub(crate) fn agent_time(agent: AgentId) -> Vec<u8> {
 /// The prefix of all `agent_time` keys.
 pub(crate) const AGENT_TIMES: &[u8] = &[Kind::AgentTime as u8];
 
-/// Counters of a session's last conversation, for reports: `StatsRow` or `TenureStatsRow`.
+/// Counters of a session's last conversation, for reports: `StatsRow`, `TenureStatsRow` or `ReopenedStatsRow`.
 pub(crate) fn stats(session: SessionId) -> Vec<u8> {
     key(Kind::Stats, &[&session.0.to_be_bytes()])
 }

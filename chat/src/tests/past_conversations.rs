@@ -127,6 +127,31 @@ fn earlier_conversations_keep_their_period_rating_and_ticket_number() {
 }
 
 #[test]
+fn reopened_conversation_keeps_its_start_first_response_and_counts() {
+    let times = |world: &World| {
+        let times = world.shard.conversation_times(&world.rows, SITE, session(1)).unwrap().unwrap();
+        (times.opened_ms, times.first_response_ms, times.from_visitors, times.from_agents)
+    };
+    for (version, expected) in [(6, (3 * DAY_MS, None, 1, 1)), (7, (DAY_MS, Some(5_000), 3, 3))] {
+        let mut world = site(version);
+        chat_on_day(&mut world, 1);
+        for day in [2, 3] {
+            let reopen = act(1, agent(ANN), &format!("reopen {day}"), Act::Reopen { conversation: 1 });
+            for command in
+                [reopen, say(1, Party::Visitor, day, "more"), say(1, agent(ANN), day, "yes"), close(1, agent(ANN))]
+            {
+                let reply = world.at(day * DAY_MS, command);
+                assert!(!matches!(reply, Reply::Rejected(_)), "{reply:?}");
+            }
+            world.checkpoint_and_evict();
+        }
+        assert_eq!(times(&world), expected, "version {version}");
+        world.at(4 * DAY_MS, say(1, Party::Visitor, 4, "another question"));
+        assert_eq!(times(&world), (4 * DAY_MS, None, 1, 0));
+    }
+}
+
+#[test]
 fn unrated_conversation_does_not_take_an_earlier_rating() {
     let mut world = site(7);
     chat_on_day(&mut world, 1);

@@ -4,6 +4,7 @@ use super::golden_side::stats_row;
 use super::reports::{act, agent, all};
 use super::reports_sla::{ANN, MINUTE_MS, VISITOR, outcomes, set_sla, site};
 use super::world::*;
+use crate::reports::reopened::{EarlierTotals, ReopenedStatsRow};
 use crate::reports::tenure::{Tenure, TenureStatsRow};
 use proto::ids::AgentId;
 use proto::log::command::Command;
@@ -21,7 +22,11 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         unanswered_ms: 300,
         overdue_with: Some(AgentId(5)),
     };
-    vec![("talk with tenure", proto::codec::encode(&TenureStatsRow { stats: stats_row(), tenure }))]
+    let earlier = EarlierTotals { opened_ms: 1, first_response_ms: Some(2), from_visitors: 3, from_agents: 4 };
+    vec![
+        ("talk with tenure", proto::codec::encode(&TenureStatsRow { stats: stats_row(), tenure })),
+        ("reopened talk", proto::codec::encode(&ReopenedStatsRow { stats: stats_row(), tenure: None, earlier })),
+    ]
 }
 
 /// Returns the total minutes of waits, first responses, responses and resolutions.

@@ -203,7 +203,7 @@ impl ReportKind {
 /// The times of a conversation, for exports. Points in time are milliseconds since 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 pub struct ConversationTimes {
-    /// When it was opened or last reopened.
+    /// When it was opened. Before version 7, a reopening restarted all times and counts.
     pub opened_ms: u64,
     /// When it was closed, if an agent had it then.
     pub resolved_ms: Option<u64>,
