@@ -1,6 +1,7 @@
 //! Exports the conversations of a period as CSV: one row for each conversation. The inbox has the latest one of each
 //! session, and each shard lists its earlier ones.
-//! Invariant: only one page of each of these lists is in memory, and a file with missing rows never ends normally.
+//! Invariant: a file with missing rows never ends normally. Only one page of each list, and a hash of each sent row,
+//! are in memory.
 
 use super as reports;
 use super::drilldown::erased_among;
@@ -32,13 +33,17 @@ use proto::peer::search::Standing;
 use proto::version::Feature;
 use serde::Deserialize;
 use serde_json::json;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
+use std::hash::BuildHasher;
 use std::time::Duration;
 use utoipa::IntoParams;
 
 /// How many times a page is retried while a shard has no leader, and the delay before each retry.
 const RETRIES_MAX: u32 = 10;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// How far the clock of a shard's leader may be behind this node's.
+const CLOCK_DIFFERENCE_MS_MAX: u64 = 60_000;
 
 const HEADERS: [Words; 19] = [
     ("Session ID", "会话 ID"),
@@ -114,7 +119,8 @@ pub struct ExportQuery {
 async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>) -> Result<HttpResponse, Problem> {
     let ExportQuery { from, to, zone, language, state, team, agent, label, channel, mailbox } = query.into_inner();
     let (_, zone) = reports::time_zone(&app, site, zone).await?;
-    let (from_ms, to_ms) = ReportQuery::for_period(from, to, None).times(cluster::shard::now_ms(), &zone);
+    let now_ms = cluster::shard::now_ms();
+    let (from_ms, to_ms) = ReportQuery::for_period(from, to, None).times(now_ms, &zone);
     if from_ms >= to_ms {
         return Err(Problem::bad_request("from must be before to"));
     }
@@ -129,9 +135,8 @@ async fn export(app: Data<App>, Tenant(site): Tenant, query: Query<ExportQuery>)
     let query = InboxQuery::deserialize(&query).map_err(|error| Problem::bad_request(error.to_string()))?;
     let request = inbox::request_of(&app, site, &query).await?;
     let shards = app.cluster.router.shards().into_iter().filter(|_| app.cluster.has(Feature::PastConversations));
-    let cursors = std::iter::once(Cursor::Inbox(None)).chain(shards.map(|shard| Cursor::Past(shard, None)));
-    let lists = cursors.map(|cursor| List { rows: VecDeque::new(), next: Some(cursor) }).collect();
-    let mut export = Export { app, request, sheet, lists, _permit: permit };
+    let merge = Merge::new(&shards.collect::<Vec<_>>(), from_ms, request.to_ms.unwrap_or(u64::MAX), now_ms);
+    let mut export = Export { app, request, sheet, merge, _permit: permit };
     // The first page is read before the response begins, so that an unavailable shard gets a proper status.
     let first = export.next_page().await?.unwrap_or_default();
     let rest = stream::try_unfold(export, |mut export| async move {
@@ -147,21 +152,35 @@ struct Export {
     /// The filters of all lists.
     request: InboxRequest,
     sheet: Sheet,
-    lists: Vec<List>,
+    merge: Merge,
     _permit: StreamPermit,
+}
+
+/// A conversation with its ticket number.
+type Row = (ConversationSummary, Option<u64>);
+
+/// Merges the lists, in two rounds. A conversation that changes moves to the top of the inbox or into a list of earlier
+/// conversations, which the first round may have passed. The second round finds it there.
+struct Merge {
+    lists: Vec<List>,
+    /// Empty once it has begun.
+    second_round: Vec<List>,
+    /// A hash of the session and conversation of each row that was sent.
+    sent: HashSet<u64>,
 }
 
 /// A part of the conversations, newest first.
 struct List {
-    /// The rows that were read but not sent, each with its ticket number.
-    rows: VecDeque<(ConversationSummary, Option<u64>)>,
+    /// The rows that were read but not sent.
+    rows: VecDeque<Row>,
     /// `None` after the last page.
     next: Option<Cursor>,
 }
 
 #[derive(Clone, Copy)]
 enum Cursor {
-    Inbox(Option<Place>),
+    /// `from_ms` replaces the start of the request's period.
+    Inbox { from_ms: u64, after: Option<Place> },
     Past(ShardId, Option<PastPosition>),
 }
 
@@ -173,28 +192,63 @@ impl List {
 }
 
 impl Export {
-    /// Merges the lists until one of them needs its next page.
     async fn next_page(&mut self) -> Result<Option<Vec<u8>>, Problem> {
-        while self.lists.iter().any(|list| list.awaited_page().is_some()) {
-            let awaited = self.lists.iter().enumerate().filter_map(|(at, list)| Some((at, list.awaited_page()?)));
+        loop {
+            let awaited = self.merge.awaited_pages();
+            if awaited.is_empty() {
+                return Ok(None);
+            }
             let (app, request) = (&self.app, &self.request);
-            let reads = awaited.map(|(at, cursor)| async move {
+            let reads = awaited.into_iter().map(|(at, cursor)| async move {
                 Ok::<_, Problem>((at, read_with_retries(app, request, cursor).await?))
             });
-            for (at, list) in try_join_all(reads).await? {
-                self.lists[at] = list;
+            let rows = self.merge.add(try_join_all(reads).await?);
+            if !rows.is_empty() {
+                let cells: Vec<_> = rows.iter().map(|(one, number)| row(&self.sheet, one, *number)).collect();
+                return sheet::lines("", cells).map(Some);
             }
+        }
+    }
+}
+
+impl Merge {
+    /// `shards` have lists of earlier conversations.
+    fn new(shards: &[ShardId], from_ms: u64, to_ms: u64, now_ms: u64) -> Merge {
+        let round = |from_ms: u64| -> Vec<List> {
+            let inbox = (from_ms < to_ms).then_some(Cursor::Inbox { from_ms, after: None });
+            let cursors = inbox.into_iter().chain(shards.iter().map(|shard| Cursor::Past(*shard, None)));
+            cursors.map(|cursor| List { rows: VecDeque::new(), next: Some(cursor) }).collect()
+        };
+        let second_round = round(from_ms.max(now_ms.saturating_sub(CLOCK_DIFFERENCE_MS_MAX)));
+        Merge { lists: round(from_ms), second_round, sent: HashSet::new() }
+    }
+
+    /// The pages to read next, each with the index of its list. Empty: the export is complete.
+    fn awaited_pages(&self) -> Vec<(usize, Cursor)> {
+        self.lists.iter().enumerate().filter_map(|(at, list)| Some((at, list.awaited_page()?))).collect()
+    }
+
+    /// Adds the awaited pages, and returns the unsent rows until a list needs its next page.
+    fn add(&mut self, pages: Vec<(usize, List)>) -> Vec<Row> {
+        for (at, list) in pages {
+            self.lists[at] = list;
         }
         let mut rows = Vec::new();
         while let Some((conversation, number)) = take_newest(&mut self.lists) {
-            rows.push(row(&self.sheet, &conversation, number));
+            let hash = self.sent.hasher().hash_one((conversation.session.0, conversation.conversation));
+            if self.sent.insert(hash) {
+                rows.push((conversation, number));
+            }
         }
-        if rows.is_empty() { Ok(None) } else { sheet::lines("", rows).map(Some) }
+        if self.lists.iter().all(|list| list.next.is_none()) {
+            self.lists = std::mem::take(&mut self.second_round);
+        }
+        rows
     }
 }
 
 /// `None`: no row is left, or the newest may be on a page that was not read yet.
-fn take_newest(lists: &mut [List]) -> Option<(ConversationSummary, Option<u64>)> {
+fn take_newest(lists: &mut [List]) -> Option<Row> {
     if lists.iter().any(|list| list.awaited_page().is_some()) {
         return None;
     }
@@ -214,7 +268,11 @@ async fn read_with_retries(app: &App, request: &InboxRequest, cursor: Cursor) ->
 
 async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List, Problem> {
     let (conversations, next) = match cursor {
-        Cursor::Inbox(after) => read_inbox(app, &InboxRequest { after, ..request.clone() }).await?,
+        Cursor::Inbox { from_ms, after } => {
+            let request = InboxRequest { from_ms: Some(from_ms), after, ..request.clone() };
+            let (conversations, next) = read_inbox(app, &request).await?;
+            (conversations, next.map(|next| Cursor::Inbox { from_ms, after: Some(next) }))
+        }
         Cursor::Past(shard, after) => {
             let request = PastConversationsRequest { shard, list: request.clone(), after };
             let page = ask(app, leader_of(app, shard)?, &request).await?;
@@ -236,7 +294,7 @@ async fn read(app: &App, request: &InboxRequest, cursor: Cursor) -> Result<List,
     Ok(List { rows: conversations.into_iter().zip(numbers).collect(), next })
 }
 
-async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<ConversationSummary>, Option<Cursor>), Problem> {
+async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<ConversationSummary>, Option<Place>), Problem> {
     let view = inbox::read_page(app, request).await?;
     let sessions = view.lines.iter().map(|line| line.session).collect();
     let request = ConversationTimesRequest { site: request.site, sessions };
@@ -250,7 +308,7 @@ async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<Conversati
     let erased = erased_among(app, blank.map(|line| (line.session, line.at_ms)).collect()).await?;
     let kept = view.lines.into_iter().filter(|line| !erased.contains(&(line.session, line.at_ms)));
     let summary = |line: InboxLine| summary_of(times.get(&line.session).copied().flatten(), line);
-    Ok((kept.map(summary).collect(), view.next.map(|next| Cursor::Inbox(Some(next)))))
+    Ok((kept.map(summary).collect(), view.next))
 }
 
 fn summary_of(times: Option<ConversationTimes>, line: InboxLine) -> ConversationSummary {
@@ -306,4 +364,58 @@ fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<St
         text(&line.comment),
         number_cell(number),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW_MS: u64 = 1_000_000;
+
+    /// The session, the conversation and the time of its last activity.
+    type Listed = (u128, u64, u64);
+
+    fn page(rows: &[Listed], next: Option<Cursor>) -> List {
+        let row = |&(session, conversation, at_ms): &Listed| {
+            let summary = ConversationSummary {
+                session: SessionId(session),
+                conversation,
+                state: Standing::Closed,
+                agent: None,
+                team: None,
+                labels: Vec::new(),
+                channel: "web".into(),
+                name: None,
+                email: None,
+                at_ms,
+                times: None,
+                score: None,
+                comment: None,
+            };
+            (summary, None)
+        };
+        List { rows: rows.iter().map(row).collect(), next }
+    }
+
+    fn keys(rows: &[Row]) -> Vec<(u128, u64)> {
+        rows.iter().map(|(one, _)| (one.session.0, one.conversation)).collect()
+    }
+
+    #[test]
+    fn conversation_that_changes_during_the_export_appears_once() {
+        let mut merge = Merge::new(&[ShardId(1)], 1, u64::MAX, NOW_MS);
+        let more = Some(Cursor::Inbox { from_ms: 1, after: None });
+        assert_eq!(keys(&merge.add(vec![(0, page(&[(1, 1, 90)], more)), (1, page(&[], None))])), [(1, 1)]);
+        // Sessions 1 and 2 get a message, and the customer of session 3 begins another conversation.
+        assert_eq!(keys(&merge.add(vec![(0, page(&[(4, 1, 60)], None))])), [(4, 1)]);
+
+        let awaited = merge.awaited_pages();
+        let [(0, Cursor::Inbox { from_ms, after: None }), (1, Cursor::Past(_, None))] = awaited[..] else {
+            panic!("the second round must read both lists from their start");
+        };
+        assert_eq!(from_ms, NOW_MS - CLOCK_DIFFERENCE_MS_MAX);
+        let changed = page(&[(3, 2, NOW_MS + 3), (2, 1, NOW_MS + 2), (1, 1, NOW_MS + 1)], None);
+        assert_eq!(keys(&merge.add(vec![(0, changed), (1, page(&[(3, 1, 70)], None))])), [(3, 2), (2, 1), (3, 1)]);
+        assert!(merge.awaited_pages().is_empty());
+    }
 }
