@@ -107,7 +107,7 @@ impl Importer<'_> {
                     let body = json!({ "color": color.to_lowercase(), "about": label.description });
                     ("labels", label.name, body)
                 }
-                Line::Canned(canned) => ("canned", canned.shortcut, json!({ "text": canned.text })),
+                Line::Canned(canned) => ("canned", canned.shortcut, json!({ "text": canned.text, "mine": false })),
                 _ => return Err(changed().into()),
             };
             if !known.contains(&(list, name.to_lowercase())) && !self.is_dry_run {

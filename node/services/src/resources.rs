@@ -44,6 +44,21 @@ pub async fn all_for<T: DeserializeOwned>(
     items_for(app, site, kind, agent).await.map(parse)
 }
 
+/// Whether the agent has a personal entry with this user-chosen name. An API key has none.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn is_personal(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    agent: Option<AgentId>,
+    name: &str,
+) -> Result<bool, Problem> {
+    let Some(agent) = agent else { return Ok(false) };
+    let stored = items_for(app, site, kind, Some(agent)).await?;
+    Ok(chat::text::find_name(stored.iter().map(|item| item.name.as_str()), &format!("{agent}/{name}")).is_some())
+}
+
 pub fn parse<T: DeserializeOwned>(items: Vec<Item>) -> Vec<(String, T)> {
     let read = |Item { name, text }: Item| serde_json::from_str(&text).ok().map(|value| (name, value));
     items.into_iter().filter_map(read).collect()

@@ -12,7 +12,7 @@ export const cannedImporter: Importer<CannedRow> = {
   read: readCanned,
   preview: ({ shortcut, text }) => [`/${shortcut}`, text],
   async write(site, { shortcut, text, team }) {
-    await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team }, { changes: [] })
+    await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team, mine: false }, { changes: [] })
     return null
   },
 }

@@ -68,7 +68,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   const isInvalid = shortcut !== '' && !isValidShortcut(shortcut)
   const save = async () => {
     const { text, team } = draft
-    await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team: team || null })
+    await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team: team || null, mine: false })
     const isMoved = reply && (reply.shortcut !== shortcut || (reply.team ?? '') !== team)
     if (isMoved) await site.write('DELETE', cannedPath(reply))
   }

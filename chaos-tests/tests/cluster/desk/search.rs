@@ -196,6 +196,11 @@ impl Sites {
         let put =
             call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/refunds%20%26%20returns", Some(&view)).await?;
         ensure!(put.status == 200, "{}", put.text());
+        // An update without `mine` creates no shared copy.
+        let change = json!({ "filters": { "state": "open" } });
+        let put =
+            call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/refunds%20%26%20returns", Some(&change)).await?;
+        ensure!(json_of(&put)?["filters"]["q"] == "退款", "{}", put.text());
         let invalid_view = json!({ "filters": { "agent": "nobody" } });
         let refused = call(&self.addrs[0], &self.sue_token, "PUT", "/v1/views/wrong", Some(&invalid_view)).await?;
         ensure!(refused.status == 422, "{}", refused.text());

@@ -127,10 +127,11 @@ impl Site {
         let facts = [("name".into(), "Ada".into())].into();
         self.visitor.client.about(About { session: self.session, team: None, facts, channel: Channel::APP }).await?;
         let text = "Hello {{visitor.name|you}}, {{agent.name}} of {{site}} here{{visitor.age}}";
-        let (canned, mine) = ("/v1/canned/hello", json!({ "text": text, "mine": true }));
+        let (canned, mine) = ("/v1/canned/hello", json!({ "text": "a draft", "mine": true }));
         ensure!(self.put(&self.ann_token, canned, json!({ "text": text })).await? == 403);
         ensure!(self.put(&self.sue_token, canned, json!({ "text": "for all" })).await? == 200);
         ensure!(self.put(&self.ann_token, canned, mine).await? == 200);
+        ensure!(self.put(&self.ann_token, canned, json!({ "text": text })).await? == 200, "the reply stays personal");
         let fill = self.path("/canned/hello");
         let filled = json_of(&self.call(0, &self.ann_token, "GET", &fill, None, None).await?)?;
         ensure!(filled["text"] == "Hello Ada, ann of demo here", "{filled}");

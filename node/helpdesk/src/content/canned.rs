@@ -92,9 +92,10 @@ pub struct CannedBody {
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
-    /// Set to true to create a personal reply.
+    /// Whether the reply is personal. Default: true if you have a personal reply with this shortcut and give no `team`.
     #[serde(default)]
-    pub mine: bool,
+    #[schema(nullable = false)]
+    pub mine: Option<bool>,
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
@@ -181,6 +182,12 @@ async fn set(
     Named(body): Named<CannedBody>,
 ) -> Answer<CannedView> {
     let CannedBody { text, team, mine } = body;
+    let mine = match mine {
+        None if team.is_none() => {
+            resources::is_personal(&app, caller.site, ItemKind::Canned, agent_of(&caller), &path.shortcut).await?
+        }
+        mine => mine.unwrap_or(false),
+    };
     let name = name_for(&caller, &path.shortcut, team, mine)?;
     if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
         return Err(Problem::refused("text must be 1 to 8192 bytes"));

@@ -63,7 +63,7 @@ pub struct Views {
 pub struct ViewBody {
     /// The filters of the view, as for `GET /v1/search`.
     pub filters: Filters,
-    /// Set to true to create a personal view.
+    /// Whether the view is personal. Default: true if you have a personal view with this name.
     #[serde(default)]
     pub mine: bool,
 }
@@ -123,7 +123,10 @@ async fn set(
     path: Path<ViewPath>,
     Named(patch): Named<Patch<ViewBody>>,
 ) -> Answer<SavedView> {
-    let mine = patch.get("mine").is_some_and(|mine| *mine == true);
+    let mine = match patch.get("mine").and_then(serde_json::Value::as_bool) {
+        Some(mine) => mine,
+        None => resources::is_personal(&app, caller.site, ItemKind::View, agent_of(&caller), path.name.trim()).await?,
+    };
     let name = name_for(&caller, &path.name, mine)?;
     let change = async |stored: Option<StoredView>| -> Result<StoredView, Problem> {
         let ViewBody { filters, .. } =
