@@ -118,6 +118,8 @@ impl Site {
         let shown = self.call("PUT /v1/settings", Some(&first)).await?;
         let implied = json!({ "expire_conversation_attributes": true, "expire_inactive_customers": true, "expire_empty_sessions": true });
         ensure!(contains(&shown, &first) && contains(&shown, &implied), "{shown}");
+        let shown = self.call("PUT /v1/settings", Some(&json!({ "retention_days": null }))).await?;
+        ensure!(shown["retention_days"] == 0, "null must remove the period: {shown}");
         Ok(())
     }
 

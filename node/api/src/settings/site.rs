@@ -88,9 +88,9 @@ impl From<Identity> for IdentityMode {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingsBody {
-    /// Days before the events of closed conversations are erased. 0 keeps them forever. Turning retention
-    /// on also turns on each `expire_` setting that the request omits.
-    #[serde(default)]
+    /// Days before the events of closed conversations are erased. 0 or null keeps them forever. Turning
+    /// retention on also turns on each `expire_` setting that the request omits.
+    #[serde(default, deserialize_with = "null_as_zero")]
     #[schema(maximum = 36500)]
     pub retention_days: Option<u32>,
     /// Whether a conversation's attributes and email subject are erased with its events.
@@ -107,8 +107,8 @@ pub struct SettingsBody {
     pub expire_empty_sessions: Option<bool>,
     #[serde(default)]
     pub identity: Option<Identity>,
-    /// Days before the events of closed conversations are archived. 0 disables archiving.
-    #[serde(default)]
+    /// Days before the events of closed conversations are archived. 0 or null disables archiving.
+    #[serde(default, deserialize_with = "null_as_zero")]
     #[schema(maximum = 36500)]
     pub archive_after_days: Option<u32>,
     /// Hours before an attachment is archived. 0 archives it immediately, and null disables archiving.
@@ -135,6 +135,11 @@ pub struct SettingsBody {
 /// Distinguishes null from an omitted field.
 fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<u32>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
+}
+
+/// Null removes a period, which is stored as 0.
+fn null_as_zero<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u32>, D::Error> {
+    Option::<u32>::deserialize(deserializer).map(|days| Some(days.unwrap_or(0)))
 }
 
 #[derive(Debug, Serialize, ToSchema)]
