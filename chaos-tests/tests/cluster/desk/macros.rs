@@ -208,6 +208,11 @@ impl Teams {
             let closed = desk.call(token, "POST", &self.path("/close"), Some(json!({ "seen": seen }))).await?;
             ensure!(closed.status == 409, "{}", closed.text());
         }
+        let history = desk.call_ok(&desk.owner, "GET", &self.path("/events?limit=200"), None).await?;
+        let assigned = history["events"].as_array().context("no events")?.iter().rfind(|one| one["kind"] == "assigned");
+        let before = assigned.and_then(|event| event["seq"].as_u64()).context("no assignment")? - 1;
+        let early = desk.call(&desk.ann_token, "POST", &self.path("/close"), Some(json!({ "seen": before }))).await?;
+        ensure!(early.status == 403 && early.text().contains("assigned to you after"), "{}", early.text());
         let ran = self.run(&desk.ann_token, &format!("resolve?seen={seen}")).await?;
         ensure!(ran.status == 409 && ran.text().contains("has written"), "{}", ran.text());
         self.ends_with(&["message"]).await?;

@@ -25,7 +25,7 @@ use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
@@ -196,7 +196,13 @@ impl<'a> SessionWriter<'a> {
         let by = conversation_actions::closed_by(self.caller.party(), self.view.agent, can_manage_all);
         let session = self.view.session;
         let close = Close { session, by, seen, read, reason }.command();
-        call_session(self.app, session, ShardCall::Propose(close)).await.map(drop)
+        call_session(self.app, session, ShardCall::Propose(close)).await.map(drop).map_err(|problem| {
+            if !self.is_own() || problem.detail != Refused::NotYours.error_parts().2 {
+                return problem;
+            }
+            let detail = "the conversation was assigned to you after `seen`: read the newer events, and close it again";
+            Problem { detail: detail.to_owned(), ..problem }
+        })
     }
 
     /// Transfers the open conversation to an agent, a team, or any available agent. `note` is written first, so that
