@@ -130,10 +130,20 @@ impl<H: Host> Destination<'_, H> {
 
     /// An error comes with the customer's line if the customer was refused too.
     async fn store_item(&self, batch: &Batch, item: &Item) -> Result<(SessionId, Vec<Rejected>), (Error, Option<u64>)> {
+        self.check_origin(batch, item).await.map_err(|error| (error, item.customer_line))?;
         let (parent, customer_rejected) =
             self.store_customer(batch, item).await.map_err(|error| (error, item.customer_line))?;
         let (session, rejected) = self.store_conversation(batch, item, parent).await.map_err(|error| (error, None))?;
         Ok((session, customer_rejected.into_iter().chain(rejected).collect()))
+    }
+
+    /// Refuses an item of this site's own export, because the site would then have it twice.
+    async fn check_origin(&self, batch: &Batch, item: &Item) -> Result<(), Error> {
+        let Some(session) = exported_session(batch, item).and_then(|id| id.parse().ok()) else { return Ok(()) };
+        match Box::pin(self.host.session_details(self.site, session)).await? {
+            Some(_) => Err(invalid("this was exported from this site, which still has it")),
+            None => Ok(()),
+        }
     }
 
     /// Returns the customer's session, unless there are no details to store. If a stored customer cannot get a new
@@ -295,8 +305,7 @@ impl<H: Host> Destination<'_, H> {
             ids.push(id);
         }
         // An export lacks the Message-IDs of the emails that Everdesk sent, but each of them names its session.
-        let exported = item.conversation.as_ref().filter(|_| batch.source == EXPORT_SOURCE);
-        pins.extend(exported.and_then(|one| one.id.split_once('-')).map(|(session, _)| (mailbox.pin)(session)));
+        pins.extend(exported_session(batch, item).map(|session| (mailbox.pin)(session)));
         let own = item.customer.iter().filter(|one| !one.unverified).flat_map(|one| &one.emails);
         let mut aliases: Vec<String> = own.map(|address| address.to_ascii_lowercase()).collect();
         // The customer takes no part in a forward.
@@ -368,6 +377,15 @@ impl<H: Host> Destination<'_, H> {
         let target = command.target().expect("an import's commands name a session or a site");
         Box::pin(self.host.call(target, ShardCall::Propose(command))).await.map(drop)
     }
+}
+
+/// The session that an item had on the site that exported it.
+fn exported_session<'a>(batch: &Batch, item: &'a Item) -> Option<&'a str> {
+    let id = match &item.conversation {
+        Some(conversation) => conversation.id.split_once('-')?.0,
+        None => item.customer.as_ref()?.id.as_str(),
+    };
+    (batch.source == EXPORT_SOURCE).then_some(id)
 }
 
 /// The address that gets the replies of an email conversation.

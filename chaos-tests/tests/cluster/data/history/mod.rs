@@ -221,7 +221,14 @@ async fn unanswered_forward_is_exported_and_keeps_its_recipient() -> anyhow::Res
     call_ok(&cluster, &site.importer, "POST", &events, Some(json!({ "text": "Are we liable?" }))).await?;
 
     site.succeed(&["export"], dir.path()).await?;
-    site.succeed(&["import", "--archive", "--mailbox", "support"], dir.path()).await?;
+    let args = ["import", "--archive", "--mailbox", "support"];
+    let before = site.sessions().await.context("no sessions")?;
+    let errors = String::from_utf8(site.run(&args, dir.path()).await?.stderr)?;
+    ensure!(errors.contains("exported from this site") && site.sessions().await == Some(before), "{errors}");
+
+    let site = Site::add(&cluster, "copy").await?;
+    add_mailbox(&cluster, &site.admin, json!({ "address": "help@copy.example" })).await?;
+    site.succeed(&args, dir.path()).await?;
     let mut recipients = Vec::new();
     for line in site.get("/v1/conversations").await?["conversations"].as_array().context("no list")? {
         let path = format!("/v1/conversations/{}", line["session"].as_str().context("no session")?);
@@ -229,6 +236,6 @@ async fn unanswered_forward_is_exported_and_keeps_its_recipient() -> anyhow::Res
             recipients.push(site.get(&path).await?["link"]["address"].take());
         }
     }
-    ensure!(recipients == ["lawyer@firm.example"; 2], "the original and its copy go to {recipients:?}");
+    ensure!(recipients == ["lawyer@firm.example"], "the imported forward goes to {recipients:?}");
     Ok(())
 }
