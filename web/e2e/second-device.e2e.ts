@@ -88,7 +88,12 @@ test("a user's second device knows the address that they saved, and the answer i
 
   const phone = await openShop({ identity }, { timezoneId: 'Asia/Tokyo' })
   expect(await factsAfterPageLoad(session)).toMatchObject({ email: 'gus@example.org', plan: 'pro' })
-  await (await openWidget(phone)).getByText("We'll reply to gus@example.org").waitFor()
+  const phonePanel = await openWidget(phone)
+  await phonePanel.getByText("We'll reply to gus@example.org").waitFor()
+  await phonePanel.getByRole('button', { name: 'More', exact: true }).click()
+  const asked = phone.waitForResponse(/visitors\/transcript\?.*zone=Asia%2FTokyo/)
+  await phonePanel.getByRole('menuitem', { name: 'Transcript', exact: true }).click()
+  expect((await asked).status()).toBe(200)
   await phone.context().close()
   await expectAnswerByEmail(session, 'gus@example.org')
 })

@@ -53,7 +53,9 @@ export class VisitorApi {
   }
 
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {
-    const path = `visitors/transcript${format === 'json' ? '?format=json' : ''}`
+    // The stored time zone can be that of another device.
+    const zone = Intl.DateTimeFormat().resolvedOptions().timeZone
+    const path = `visitors/transcript?${new URLSearchParams({ format, zone })}`
     return (await requestAnyNode(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
   }
 

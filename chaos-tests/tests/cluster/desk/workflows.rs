@@ -182,6 +182,7 @@ impl Site {
         let text = html.text();
         ensure!(text.contains("a robot says") && text.contains("&lt;script&gt;") && !text.contains(hostile), "{text}");
         ensure!(!text.contains("an old friend"), "the transcript contains a note: {text}");
+        ensure!(text.contains("good day") && !text.contains(">ann<"), "the transcript shows a username: {text}");
         let policy = header(&html.head, "content-security-policy").unwrap_or_default();
         ensure!(policy.starts_with("default-src 'none'") && html.head.contains("attachment"), "{}", html.head);
         let json = self.get(&self.path("/transcript?format=json&notes=true")).await?;

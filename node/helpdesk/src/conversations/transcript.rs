@@ -88,13 +88,17 @@ async fn transcript(
         lines(&events, notes, name)
     })?;
     names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
+    let name = names.site.unwrap_or_else(|| site.clone());
     for line in &mut lines {
+        // The customer has never seen an agent's username. A transcript with notes is for the team.
+        if !notes && matches!(line.party, Party::Agent(agent) if !names.agents.contains_key(&agent)) {
+            line.name.clone_from(&name);
+        }
         line.third_party = foreign.contains(&line.seq);
         if let Some(author) = authors.get(&line.seq) {
             line.name.clone_from(author);
         }
     }
-    let name = names.site.unwrap_or_else(|| site.clone());
     let transcript = Transcript { site, name, session: view.session, cut, lines };
     Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
