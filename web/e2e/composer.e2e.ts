@@ -123,6 +123,18 @@ test('a note is edited and deleted in place, also after the chat has ended', asy
   expect(JSON.stringify(await site.api('GET', `conversations/${dot.session}/events`))).not.toContain('Card')
 })
 
+test('a mention that an edit adds notifies the teammate', async () => {
+  const { session } = await open('Dov')
+  await click('Note')
+  await send('Refund?')
+  await click('Reply')
+  await click('Note actions')
+  await page.getByRole('menuitem', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'Edit note' }).fill('Refund? @fern')
+  await page.keyboard.press('Enter')
+  await expect.poll(() => site.api('GET', 'me/seat')).toMatchObject({ mentions: [{ session }] })
+})
+
 test('macros run only from a reply, and list every step', async () => {
   const eve = await open('Eve')
   await field().fill('\\ref')

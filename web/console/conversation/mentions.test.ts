@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Person } from '../../api/types.ts'
-import { findMentions, mentionsIn } from './mentions.ts'
+import { addedMentions, findMentions, mentionsIn } from './mentions.ts'
 
 const NAMES = { areed: 'Alder Reed', sam: 'Sam', xiaomei: '小美', 'kim.a': 'Kim Ash', 'kim.b': 'Kim Birch', old: 'Oak' }
 const people: Person[] = Object.entries(NAMES).map(([login, name]) => ({
@@ -27,4 +27,9 @@ test('a name that matches nobody is reported with its range', () => {
     { from: 4, to: 11, person: null },
     { from: 13, to: 17, person: { agent: 'sam' } },
   ])
+})
+
+test('an edit adds only the teammates that the note did not mention yet, each once', () => {
+  expect([...addedMentions('@Sam look', '@sam, @Alder and @Alder, @nobody', people)]).toEqual([['areed', '@Alder']])
+  expect(addedMentions('@Sam look', '', people).size).toBe(0)
 })

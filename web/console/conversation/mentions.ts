@@ -53,3 +53,13 @@ function handlesOf(people: readonly Person[]): Map<string, Person | null> {
   handles.delete('')
   return handles
 }
+
+/** The teammates that only the edited text mentions: each ID, with the mention as it was typed. */
+export function addedMentions(before: string, after: string, people: readonly Person[]): Map<string, string> {
+  const known = mentionsIn(before, people)
+  return new Map(
+    findMentions(after, people).flatMap(({ from, to, person }) =>
+      person && !known.includes(person.agent) ? [[person.agent, after.slice(from, to)] as const] : [],
+    ),
+  )
+}

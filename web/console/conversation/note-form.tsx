@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Person } from '../../api/types.ts'
 import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { autosize, handleFormatKey } from '../../ui/format/text-field.ts'
@@ -6,17 +7,19 @@ import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
+import { addedMentions } from './mentions.ts'
 import { type PartKey, usePartWords } from './part-words.ts'
 
 interface NoteFormProps {
   item: MessageItem
   conversation: Conversation
+  people: readonly Person[]
   isEdit: boolean
   onDone: () => void
 }
 
 /** Edits the note, or confirms its deletion. It stays open if the change is rejected. */
-export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) {
+export function NoteForm({ item, conversation, people, isEdit, onDone }: NoteFormProps) {
   const t = usePartWords()
   const field = useRef<HTMLTextAreaElement>(null)
   const cancel = useRef<HTMLButtonElement>(null)
@@ -28,6 +31,12 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
     const timer = setTimeout(() => (field.current ?? cancel.current)?.focus())
     return () => clearTimeout(timer)
   }, [])
+  // A stored note cannot gain mentions, so a new note notifies the teammates that the edit adds.
+  const notify = (text: string) => {
+    const added = addedMentions(item.text, text, people)
+    if (added.size === 0) return
+    conversation.sendNote(t('note.edit_mention', { names: [...added.values()].join(' ') }), [...added.keys()])
+  }
   const submit = () => {
     const of = item.seq ?? 0
     const text = field.current?.value.trim() ?? ''
@@ -36,6 +45,7 @@ export function NoteForm({ item, conversation, isEdit, onDone }: NoteFormProps) 
     if (byteLength(text) > TEXT_BYTES_MAX) return setProblem('chat.too_long')
     conversation
       .changeNote(isEdit ? { edit: { of, text } } : { recall: { of } })
+      .then(() => notify(text))
       .then(onDone, error =>
         setProblem(error instanceof ApiError && !error.isTemporary ? 'note.not_editable' : 'sign_in.unreachable'),
       )

@@ -66,7 +66,7 @@ export function Note({ item, conversation, people, author, time, isMine, isHighl
           </div>
         )}
         {action && canChange && (
-          <NoteForm item={item} conversation={conversation} isEdit={action === 'edit'} onDone={done} />
+          <NoteForm item={item} conversation={conversation} people={people} isEdit={action === 'edit'} onDone={done} />
         )}
         {item.delivery === 'sending' && <small class="delayed">{t('chat.sending')}</small>}
         {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={conversation} />}

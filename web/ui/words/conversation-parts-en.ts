@@ -23,6 +23,7 @@ export const conversationPartsEn = {
   'conversation_header.next_response': 'SLA: next response by {time}',
 
   'note.edit': 'Edit note',
+  'note.edit_mention': '{names} Please see my edited note above.',
   'note.delete_confirm': 'Delete this note permanently?',
   'note.empty': 'Enter some text, or delete the note instead.',
   'note.not_editable': 'This note can no longer be changed.',

@@ -24,6 +24,7 @@ export const conversationPartsZhCN: Record<keyof typeof conversationPartsEn, str
   'conversation_header.next_response': 'SLA：后续响应时限 {time}',
 
   'note.edit': '编辑备注',
+  'note.edit_mention': '{names} 请查看我在上方编辑的备注。',
   'note.delete_confirm': '永久删除这条备注？',
   'note.empty': '请输入内容，或直接删除备注',
   'note.not_editable': '此备注已无法修改',

@@ -180,7 +180,10 @@ struct List {
 #[derive(Clone, Copy)]
 enum Cursor {
     /// `from_ms` replaces the start of the request's period.
-    Inbox { from_ms: u64, after: Option<Place> },
+    Inbox {
+        from_ms: u64,
+        after: Option<Place>,
+    },
     Past(ShardId, Option<PastPosition>),
 }
 
