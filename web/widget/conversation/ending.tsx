@@ -66,4 +66,5 @@ export function EndedActions({ transcript, onNew }: { transcript: Transcript; on
   )
 }
 
-const fileName = (t: Translator) => `${t('end.file')} ${new Date().toISOString().slice(0, 10)}.html`
+/** Swedish dates have the ISO format, and unlike `toISOString` are in the visitor's time zone. */
+export const fileName = (t: Translator) => `${t('end.file')} ${new Date().toLocaleDateString('sv')}.html`
