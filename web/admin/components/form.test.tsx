@@ -8,11 +8,13 @@ import { loadAdminTranslator } from '../words.ts'
 import { TextField } from './form.tsx'
 
 const setCustomValidity = vi.hoisted(() => vi.fn<(error: string) => void>())
+const state = vi.hoisted(() => ({ value: false }))
 
 vi.mock('preact/hooks', () => ({
   useId: () => 'field',
   useLayoutEffect: (effect: () => void) => effect(),
   useRef: () => ({ current: { setCustomValidity } }),
+  useState: () => [state.value, (value: boolean) => Object.assign(state, { value })],
 }))
 beforeAll(async () => setTranslator(await loadAdminTranslator('en')))
 
@@ -60,4 +62,17 @@ it.each([
   setCustomValidity.mockClear()
   TextField({ label: 'Name', onText() {}, ...props })
   expect(setCustomValidity.mock.calls.map(([error]) => error !== '')).toEqual([isBlocked])
+})
+
+it('an emptied number field stays empty until it gets a digit or loses the focus', () => {
+  type Input = VNode<{ value: string; onInput(event: object): void; onBlur(): void }>
+  const field = <TextField label="Hours" type="number" value="1" onText={vi.fn()} />
+  const input = () => (elementsOf(field).find(({ type }) => type === 'input') as unknown as Input).props
+  const type = (value: string) => input().onInput({ currentTarget: { value } })
+  for (const finish of [() => type('1'), () => input().onBlur()]) {
+    type('')
+    expect(input().value).toBe('')
+    finish()
+    expect(input().value).toBe('1')
+  }
 })

@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { HttpWarning } from '../../ui/http-warning.tsx'
 import { useWords } from '../words.ts'
 
@@ -72,10 +72,17 @@ export function TextField(props: TextProps) {
   const hintId = error || hint ? `${id}-hint` : undefined
   // The browser does not submit a form while a field has an error.
   useLayoutEffect(() => field.current?.setCustomValidity(error ?? ''), [error])
+  // A form that stores a number would refill an emptied field, and the next digits would be appended to that value.
+  const [isEmptied, setEmptied] = useState(false)
+  const onInput = ({ currentTarget }: { currentTarget: { value: string } }) => {
+    setEmptied(attributes.type === 'number' && currentTarget.value === '')
+    onText(currentTarget.value)
+  }
   const shared = {
     ref: field,
     class: 'input',
-    value,
+    value: isEmptied ? '' : value,
+    onBlur: () => setEmptied(false),
     dir: 'auto' as const,
     autocomplete: 'off' as const,
     'aria-describedby': receivesSecrets ? `${id}-http ${hintId ?? ''}` : hintId,
@@ -86,14 +93,9 @@ export function TextField(props: TextProps) {
     <div class="field">
       <label for={id}>{label}</label>
       {isMultiline ? (
-        <textarea
-          {...(shared as ComponentProps<'textarea'>)}
-          id={id}
-          rows={rows}
-          onInput={event => onText(event.currentTarget.value)}
-        />
+        <textarea {...(shared as ComponentProps<'textarea'>)} id={id} rows={rows} onInput={onInput} />
       ) : (
-        <input {...(shared as ComponentProps<'input'>)} id={id} onInput={event => onText(event.currentTarget.value)} />
+        <input {...(shared as ComponentProps<'input'>)} id={id} onInput={onInput} />
       )}
       {receivesSecrets && <HttpWarning id={`${id}-http`} value={value} />}
       <Hint id={hintId} hint={hint} error={error} />

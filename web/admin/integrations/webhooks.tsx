@@ -141,9 +141,10 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         <TextField
           label={t('webhook.retry_period')}
           type="number"
+          required
           min={1}
           max={168}
-          value={String(Math.max(1, Math.round(draft.give_up_s / HOUR)))}
+          value={String(Math.ceil(draft.give_up_s / HOUR))}
           onText={hours => change({ give_up_s: Number(hours) * HOUR })}
         />
       </div>
