@@ -17,7 +17,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::{Request, Response};
 use tokio_tungstenite::tungstenite::http::HeaderValue;
 
-use super::{ChatClient, Config, Item, Via};
+use super::{ChatClient, Config, Item};
 
 const S: SessionId = SessionId(7);
 const ME: Party = Party::Visitor(VisitorId(1));
@@ -220,13 +220,6 @@ async fn a_gap_after_a_resume_is_reported() {
     assert!(
         found.await.expect("the client finishes before the deadline").to_string().contains("expected seq 2, got 3")
     );
-}
-
-/// Like a released node, the fake cluster selects the JSON subprotocol and drops a socket that sends a binary frame.
-#[tokio::test]
-async fn protobuf_client_falls_back_to_json_on_an_old_node() {
-    let (events, _, stored) = send_messages(Log::default(), |config| config.via = Via::Protobuf, 5).await;
-    assert_eq!((events.len(), stored), (5, 5));
 }
 
 #[tokio::test]

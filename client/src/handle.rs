@@ -36,7 +36,7 @@ pub enum Via {
     Sse,
     /// Long-polling.
     Poll,
-    /// One WebSocket with Protobuf frames and compressed history. Falls back to JSON on an older node.
+    /// One WebSocket with Protobuf frames and compressed history.
     Protobuf,
 }
 

@@ -106,24 +106,20 @@ pub(super) struct WebSocket {
 impl WebSocket {
     async fn open(connector: &Connector, address: &Address, via: Via) -> Result<WebSocket, OpenError> {
         let stream = socket::connect(connector, address).await.map_err(|error| OpenError::new(address, error))?;
-        let (query, offer) = match via {
-            Via::Protobuf => ("?compress=zstd", format!("{SUBPROTOCOL_PROTOBUF}, {SUBPROTOCOL}")),
-            _ => ("", SUBPROTOCOL.to_owned()),
+        let (query, subprotocol, format) = match via {
+            Via::Protobuf => ("?compress=zstd", SUBPROTOCOL_PROTOBUF, Format::Protobuf),
+            _ => ("", SUBPROTOCOL, Format::Json),
         };
-        let offer = HeaderValue::from_str(&offer).expect("subprotocol names are ASCII");
         let url = address.websocket_url() + query;
         let mut request = url.into_client_request().map_err(|error| error.to_string())?;
-        request.headers_mut().insert("sec-websocket-protocol", offer);
+        request.headers_mut().insert("sec-websocket-protocol", HeaderValue::from_static(subprotocol));
         // The default of 128 KiB adds up in a program with thousands of clients.
         let config = tokio_tungstenite::tungstenite::protocol::WebSocketConfig::default().read_buffer_size(8 << 10);
-        let (socket, response) = tokio_tungstenite::client_async_with_config(request, stream, Some(config))
+        // The handshake fails unless the node agrees to the subprotocol.
+        let (socket, _) = tokio_tungstenite::client_async_with_config(request, stream, Some(config))
             .await
             .map_err(|error| error.to_string())?;
         let (sink, stream) = socket.split();
-        let format = match response.headers().get("sec-websocket-protocol") {
-            Some(name) if name == SUBPROTOCOL_PROTOBUF => Format::Protobuf,
-            _ => Format::Json,
-        };
         Ok(WebSocket { format, sink, stream })
     }
 
