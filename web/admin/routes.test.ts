@@ -141,7 +141,6 @@ const NO_PAGE: Record<string, readonly string[]> = {
       'POST /v1/sites/{site}/visitors',
       'GET /v1/sites/{site}/widget',
       'GET /v1/sites/{site}/end-to-end',
-      'GET /v1/sites/{site}',
       'POST /v1/attachments',
     ],
     ...['GET /v1/pictures/*', 'GET /v1/images/*', 'GET /v1/files/*', '* /v1/visitors/transcript*'],
@@ -149,6 +148,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     'GET /v1/sites/{site}/article-images/{image}',
     ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
+  'programs check whether a site is open': ['GET /v1/sites/{site}'],
   'teammates choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }
 

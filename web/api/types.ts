@@ -64,11 +64,8 @@ export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'
 
 /** A page of the inbox. Its rows have the same type as those that the socket sends. */
 export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[] }>
-/** Nodes of earlier releases omit these. */
-type NewerCounts = 'channels' | 'mailboxes' | 'waiting_for_customer'
 export type CountsView = Override<
-  Omit<SiteResponse<'InboxCounts'>, 'online_visitors' | NewerCounts> &
-    Partial<SiteResponse<'InboxCounts', NewerCounts>>,
+  Omit<SiteResponse<'InboxCounts'>, 'online_visitors'>,
   { agents: readonly SiteResponse<'AgentCount', 'agent' | 'open'>[] }
 > & { online_visitors?: SiteResponse<'OnlineCount'> }
 export type HitView = Omit<SiteResponse<'HitView'>, 'visitor' | 'labels'>

@@ -80,23 +80,20 @@ export function resolveUrl(base: string | undefined, path: string | null | undef
   return path ? `${base ?? '/'}${path.replace(/^\//, '')}` : null
 }
 
-/** Loads the site's settings. Older nodes have no widget route, and report only whether the site is open. */
+/** Loads the site's settings for the widget. */
 export async function loadSite(
   nodes: readonly string[],
   site: string,
   init: RequestInit = {},
   visitor: () => { page: string } | Promise<{ page: string }> = () => ({ page: '' }),
 ): Promise<SiteInfo> {
-  const path = `sites/${encodeURIComponent(site)}`
-  const response = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
-    if (error.status === 404) return requestAnyNode(nodes, path)
-    throw error
-  })
+  const path = `sites/${encodeURIComponent(site)}/widget`
+  const response = await requestAnyNode(nodes, path, init)
   const settings = await response.json()
   // Only the server knows the bots' conditions. They matter only while no agent is available.
   const isBotPerPage = settings.bot_has_conditions && !settings.available
   if (isBotPerPage) {
-    const own = await requestAnyNode(nodes, `${path}/widget?${new URLSearchParams(await visitor())}`, init)
+    const own = await requestAnyNode(nodes, `${path}?${new URLSearchParams(await visitor())}`, init)
     settings.bot = (await own.json()).bot
   }
   return {

@@ -14,7 +14,7 @@ const HEARTBEAT_MS_MIN = 3000
 /** A connection that lasted this long resets the backoff. */
 const STABLE_AFTER_MS = 5000
 
-/** Nodes may close a connection after this much silence. Newer nodes wait longer for phones. */
+/** Nodes may close a connection after this much silence. They wait longer for phones. */
 const NODE_IDLE_TIMEOUT_MS = 45_000
 
 /** Requests that are sent again after `rate_limited`. The outbox retries messages itself, to keep their order. */

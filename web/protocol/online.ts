@@ -14,7 +14,7 @@ import type { Agent, ChatState, SiteInfo } from './state.ts'
 import { withStoredText } from './stored-text.ts'
 import { buildTimeline, eventOf } from './timeline.ts'
 import type { Connect } from './transport.ts'
-import { FILE_BYTES_MAX, LARGE_FILE_BYTES_MAX, Uploads } from './uploads.ts'
+import { LARGE_FILE_BYTES_MAX, Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
 
 export { loadGreeting, reportConversion } from './experiments.ts'
@@ -98,10 +98,7 @@ export class Online {
     this.uploads = new Uploads(
       () => this.#uploadTarget(),
       events.onChange,
-      () => {
-        const { isLoaded, fileBytesMax = FILE_BYTES_MAX } = options.siteInfo()
-        return isLoaded ? fileBytesMax : LARGE_FILE_BYTES_MAX
-      },
+      () => options.siteInfo().fileBytesMax ?? LARGE_FILE_BYTES_MAX,
     )
     this.signIn = new SignIn(options, {
       api: this.api,

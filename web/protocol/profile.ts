@@ -63,7 +63,7 @@ function splitFacts(facts: Facts): [pageFacts: Facts, personal: Facts] {
 
 export interface ProfileNode {
   request: SendRequest
-  /** False while a node of an earlier release may replace all facts with those that it receives. */
+  /** False while a node of release 0.5.0 may replace all facts with those that it receives. */
   keepsFacts(): boolean
 }
 

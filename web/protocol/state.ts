@@ -57,7 +57,7 @@ export interface ChatState {
 }
 
 export interface SiteInfo {
-  /** The size of the largest file that a visitor can upload. Older nodes do not report it. */
+  /** The size of the largest file that a visitor can upload. */
   fileBytesMax?: number
   /** False until the settings have loaded. Until then, views should show the panel's header and not "closed". */
   isLoaded: boolean
@@ -69,7 +69,7 @@ export interface SiteInfo {
   agents: readonly Agent[]
   /** The typical reply time. */
   replyMinutes: number | null
-  /** False if no agent is online. Older nodes omit this field and the following ones. */
+  /** False if no agent is online. This field and the following ones are absent until the settings have loaded. */
   isAvailable?: boolean
   /** A bot answers first. */
   hasBot?: boolean

@@ -21,7 +21,7 @@ export interface TransportEvents {
 export type Connect = (base: string, events: TransportEvents) => Transport
 
 export const connectWebSocket: Connect = (base, events) => {
-  // Phones suspend pages in the background, so they ask for heartbeats and a longer deadline. Older nodes ignore this.
+  // Phones suspend pages in the background, so they ask for heartbeats and a longer deadline.
   const query = globalThis.matchMedia?.('(pointer: coarse)').matches ? '?client=mobile' : ''
   const socket = new WebSocket(`${base.replace(/^http/, 'ws')}v1/ws${query}`, 'everdesk.v1.json')
   socket.onopen = () => events.onOpen()

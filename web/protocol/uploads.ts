@@ -5,7 +5,7 @@ import type { WireFile } from './frames.ts'
 import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
 
-/** The limit of encrypted files and of older nodes. Larger photos are shrunk. */
+/** The limit of encrypted files and on messaging platforms. Larger photos are shrunk. */
 export const FILE_BYTES_MAX = 10 << 20
 /** The limit of agents, and the highest that a site can set for visitors. */
 export const LARGE_FILE_BYTES_MAX = 100 << 20

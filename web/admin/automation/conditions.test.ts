@@ -11,7 +11,6 @@ const facts = new Map<string, Fact>([
 ])
 
 it.each<RuleCondition>([
-  { fact: 'text', contains: 'invoice' },
   { fact: 'text', contains_any: ['invoice', 'cancel'] },
   { fact: 'text', contains_none: ['thanks'] },
   { fact: 'label', is_not: ['vip'] },
@@ -19,6 +18,11 @@ it.each<RuleCondition>([
   { fact: 'business_hours', is: ['open'] },
 ])('saves %j as it was', condition => {
   expect(ruleConditionOf(ruleRowOf(condition))).toEqual(condition)
+})
+
+it('saves a stored `contains` as a list of one text', () => {
+  const row = ruleRowOf({ fact: 'text', contains: 'invoice' })
+  expect(ruleConditionOf(row)).toEqual({ fact: 'text', contains_any: ['invoice'] })
 })
 
 const text = (part: Partial<RuleCondition>) => ({ fact: 'text', ...part })

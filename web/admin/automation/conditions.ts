@@ -25,10 +25,7 @@ export function ruleRowOf(condition: RuleCondition): ConditionRow {
   return rowOf(condition)
 }
 
-/** A single text is saved as `contains`, which a cluster accepts before its upgrade is finalized. */
 export function ruleConditionOf(row: ConditionRow): RuleCondition {
   if (row.fact === HOURS_FACT) return { fact: 'business_hours', open: row.values[0] === 'open' }
-  return conditionOf(
-    row.operator === 'contains_any' && row.values.length === 1 ? { ...row, operator: 'contains' } : row,
-  )
+  return conditionOf(row)
 }

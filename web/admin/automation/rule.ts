@@ -90,7 +90,7 @@ export function examples(t: (key: Parameters<RuleTranslator>[0]) => string): rea
     {
       name: t('automation.example_refund'),
       trigger: 'visitor_message',
-      when: [{ fact: 'text', contains: t('automation.example_refund_word') }],
+      when: [{ fact: 'text', contains_any: [t('automation.example_refund_word')] }],
       actions: [{ label: t('automation.example_refund_word') }],
     },
     {

@@ -19,7 +19,7 @@ export async function changeEntries(site: Site, selected: readonly string[], cha
   const visibility = 'visibility' in change ? change.visibility : null
   const chosen = new Set(selected)
   const entries = visibility ? (await allEntries(site.api)).filter(entry => chosen.has(entry.name)) : []
-  const fields = visibility ? visibilityFlags(visibility, entries) : change
+  const fields = visibility ? visibilityFlags(visibility) : change
   // The API rejects a whole batch if it would make a guided flow public or for agents only.
   const skipped = visibility === 'bots' ? [] : entries.filter(entry => isFlow(flowDraftOf(entry)))
   const flows = new Set(skipped.map(entry => entry.name))

@@ -6,13 +6,11 @@ import { visibilityOptions } from './visibility-field.tsx'
 
 interface Props {
   search: ReturnType<typeof useEntrySearch>
-  /** Older nodes omit some of these. */
-  choices: Partial<Pick<EntryPage, 'categories' | 'sources' | 'pages'>>
+  choices: Pick<EntryPage, 'categories' | 'sources' | 'pages'>
 }
 
 /** The chosen value stays in a list after its last entry has left it. */
-const withChosen = (values: readonly string[] | undefined, chosen: string) =>
-  [...new Set([...(values ?? []), chosen])].filter(Boolean)
+const withChosen = (values: readonly string[], chosen: string) => [...new Set([...values, chosen])].filter(Boolean)
 
 function pathOf(address: string): string {
   const path = address.replace(/^https?:\/\/[^/]+/, '')

@@ -59,7 +59,7 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     bots: draft.bots,
     on: draft.on,
     ...flowBody(draft.flow),
-    ...visibilityFlags(draft.visibility, [entry]),
+    ...visibilityFlags(draft.visibility),
     category: draft.category?.trim() ?? '',
   }
   const save = async () => {

@@ -2,12 +2,9 @@ import { expect, it } from 'vitest'
 import { visibilityFlags } from './visibility.ts'
 
 it.each([
-  ['bots', { public: true }, { public: false }],
-  ['public', {}, { public: true }],
-  ['agents', { public: true }, { public: false, agents_only: true }],
-  ['agents', { agents_only: true }, { public: false, agents_only: true }],
-  ['bots', { agents_only: true }, { public: false, agents_only: false }],
-  ['public', { agents_only: true }, { public: true, agents_only: false }],
-] as const)('the visibility %s for %j sends only %j', (visibility, entry, flags) => {
-  expect(visibilityFlags(visibility, [entry])).toEqual(flags)
+  ['bots', { public: false, agents_only: false }],
+  ['public', { public: true, agents_only: false }],
+  ['agents', { public: false, agents_only: true }],
+] as const)('the visibility %s sends both flags, because an update keeps what it omits', (visibility, flags) => {
+  expect(visibilityFlags(visibility)).toEqual(flags)
 })

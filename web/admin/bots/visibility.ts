@@ -11,12 +11,10 @@ interface Flags {
 export const visibilityOf = (entry: Flags): Visibility =>
   entry.agents_only ? 'agents' : entry.public ? 'public' : 'bots'
 
-/** The fields that give `entries` this visibility. Older nodes reject `agents_only`, so it is sent only if needed. */
-export function visibilityFlags(visibility: Visibility, entries: readonly Flags[]): Flags {
-  const agents_only = visibility === 'agents'
-  const isNeeded = agents_only || entries.some(entry => entry.agents_only)
-  return { public: visibility === 'public', ...(isNeeded && { agents_only }) }
-}
+export const visibilityFlags = (visibility: Visibility): Flags => ({
+  public: visibility === 'public',
+  agents_only: visibility === 'agents',
+})
 
 /** The query parameters that list the entries with each visibility. */
 export const VISIBILITY_FILTERS: Record<Visibility, Record<string, string>> = {

@@ -13,8 +13,7 @@ const PAGE_ROWS = 5
 export function LeftOut({ account: { left_out, left_out_dropped } }: { account: Account }) {
   const t = useChannelWords()
   const [shown, setShown] = useState(PAGE_ROWS)
-  // A node of an earlier release does not return the list.
-  if (!left_out?.length && !left_out_dropped) return null
+  if (left_out.length === 0 && left_out_dropped === 0) return null
   return (
     <div class="channel-failures">
       <h3>{t('channel_account.left_out')}</h3>

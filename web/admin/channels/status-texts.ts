@@ -13,8 +13,7 @@ export function reasonKey(code: string): Key {
 /** What the account has received last, and when. */
 export function lastMessage({ received_ms, left_out }: Account): { key: Key; at_ms?: number } {
   if (received_ms) return { key: 'channel_account.received', at_ms: received_ms }
-  // A node of an earlier release does not return the list.
-  const newest = left_out?.[0]
+  const [newest] = left_out
   return newest ? { key: 'channel_account.only_left_out', at_ms: newest.at_ms } : { key: 'channel_account.waiting' }
 }
 

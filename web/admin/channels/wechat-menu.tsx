@@ -33,8 +33,6 @@ export function WechatMenu({
   saved: Account | null
 }) {
   const t = useChannelWords()
-  // A node of an earlier release returns no menu.
-  if (!menu) return null
   return (
     <Collapsible title={t('wechat_menu.title')}>
       <p class="muted">{t('wechat_menu.hint')}</p>

@@ -15,10 +15,6 @@ test('turning retention on preselects every switch that the user has not set', (
   expect(withRetention(off, 0, new Set())).toEqual(off)
 })
 
-test('nothing is preselected before the upgrade is finalized', () => {
-  expect(withRetention({ retention_days: 0 }, 90, new Set())).toEqual({ retention_days: 90 })
-})
-
 test('changing an existing retention period turns nothing on', () => {
   expect(withRetention({ ...off, retention_days: 365 }, 90, new Set())).toEqual({ ...off, retention_days: 90 })
 })
@@ -32,5 +28,4 @@ test('a site whose period erases only messages is asked about the other data', (
   expect(keepsPersonalData({ ...off, retention_days: 90 })).toBe(true)
   expect(keepsPersonalData({ ...off, retention_days: 90, expire_form_answers: true })).toBe(false)
   expect(keepsPersonalData(off)).toBe(false)
-  expect(keepsPersonalData({ retention_days: 90 })).toBe(false)
 })

@@ -1,5 +1,5 @@
 // The retention form's rules for data other than conversations.
-import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
 
 export const EXPIRY_SWITCHES = [
   'expire_conversation_attributes',
@@ -9,12 +9,7 @@ export const EXPIRY_SWITCHES = [
 ] as const
 
 export type ExpirySwitch = (typeof EXPIRY_SWITCHES)[number]
-export type Expiry = SiteResponse<'SettingsView', 'retention_days'> & Pick<SiteSchema<'SettingsView'>, ExpirySwitch>
-
-/** The settings have no switches until the upgrade is finalized. */
-export function availableSwitches(settings: Expiry): ExpirySwitch[] {
-  return EXPIRY_SWITCHES.filter(name => settings[name] !== undefined)
-}
+export type Expiry = SiteResponse<'SettingsView', 'retention_days' | ExpirySwitch>
 
 /**
  * The edits for a new retention period. Turning retention on previews what the node does: it turns on every switch
@@ -22,7 +17,7 @@ export function availableSwitches(settings: Expiry): ExpirySwitch[] {
  */
 export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
   const isTurnedOn = saved.retention_days === 0 && days > 0
-  const others = availableSwitches(saved).filter(name => !chosen.has(name))
+  const others = EXPIRY_SWITCHES.filter(name => !chosen.has(name))
   return { retention_days: days, ...Object.fromEntries(others.map(name => [name, isTurnedOn || saved[name]])) }
 }
 
@@ -35,5 +30,5 @@ export function activeSwitches(settings: Expiry): ExpirySwitch[] {
 
 /** Whether messages expire, but no other personal data does. Such a site is asked, because nothing is turned on for it. */
 export function keepsPersonalData(settings: Expiry): boolean {
-  return settings.retention_days > 0 && availableSwitches(settings).length > 0 && activeSwitches(settings).length === 0
+  return settings.retention_days > 0 && activeSwitches(settings).length === 0
 }

@@ -9,7 +9,7 @@ import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import {
   activeSwitches,
-  availableSwitches,
+  EXPIRY_SWITCHES,
   type Expiry,
   type ExpirySwitch,
   keepsPersonalData,
@@ -41,7 +41,6 @@ function Form({ settings }: { settings: Settings }) {
   const t = useWords()
   const site = useSite()
   const [chosen, setChosen] = useState<ReadonlySet<ExpirySwitch>>(new Set())
-  const switches = availableSwitches(settings)
   const save = async (value: Settings) => {
     const isShorter =
       value.retention_days > 0 && !(settings.retention_days <= value.retention_days && settings.retention_days > 0)
@@ -87,22 +86,20 @@ function Form({ settings }: { settings: Settings }) {
       {keepsPersonalData(value) && (
         <>
           <Warning>{t('retention.expiry_question')}</Warning>
-          <button type="button" class="btn align-start" onClick={() => choose(switches, true)}>
+          <button type="button" class="btn align-start" onClick={() => choose(EXPIRY_SWITCHES, true)}>
             {t('retention.expiry_accept')}
           </button>
         </>
       )}
-      {switches
-        .filter(name => value.retention_days > 0 || name === 'expire_empty_sessions')
-        .map(name => (
-          <Switch
-            key={name}
-            label={t(`retention.${name}`)}
-            hint={t(`retention.${name}_hint`)}
-            isOn={value[name] === true}
-            onSwitch={isOn => choose([name], isOn)}
-          />
-        ))}
+      {EXPIRY_SWITCHES.filter(name => value.retention_days > 0 || name === 'expire_empty_sessions').map(name => (
+        <Switch
+          key={name}
+          label={t(`retention.${name}`)}
+          hint={t(`retention.${name}_hint`)}
+          isOn={value[name] === true}
+          onSwitch={isOn => choose([name], isOn)}
+        />
+      ))}
       <TextField
         label={t('retention.archive_after')}
         hint={t('retention.archive_after_hint')}
@@ -122,18 +119,16 @@ function Form({ settings }: { settings: Settings }) {
         value={value.archive_files_after_hours === null ? '' : String(value.archive_files_after_hours)}
         onText={hours => change({ archive_files_after_hours: hours === '' ? null : Number(hours) })}
       />
-      {value.file_mib_max !== undefined && (
-        <TextField
-          label={t('retention.file_size')}
-          hint={t('retention.file_size_hint')}
-          type="number"
-          required
-          min={1}
-          max={100}
-          value={String(value.file_mib_max)}
-          onText={mib => change({ file_mib_max: Number(mib) })}
-        />
-      )}
+      <TextField
+        label={t('retention.file_size')}
+        hint={t('retention.file_size_hint')}
+        type="number"
+        required
+        min={1}
+        max={100}
+        value={String(value.file_mib_max)}
+        onText={mib => change({ file_mib_max: Number(mib) })}
+      />
     </SaveForm>
   )
 }

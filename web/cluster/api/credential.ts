@@ -31,12 +31,7 @@ function saveCredential(authorization: string | null): void {
 
 async function authenticate(ownUrl: string, authorization: string): Promise<Login> {
   const client = new AdminClient(ownUrl, authorization)
-  const me = await client.request<AdminResponse<'Operator'>>('me').catch(async error => {
-    if (!(error instanceof AdminApiError && error.status === 404)) throw error
-    // Older builds lack this route. Assuming the admin role is safe, because the node checks every request.
-    await client.request('cluster')
-    return { role: 'admin' as const }
-  })
+  const me = await client.request<AdminResponse<'Operator'>>('me')
   saveCredential(authorization)
   return { client, role: me.role }
 }

@@ -47,14 +47,11 @@ it('the last view and fallback URLs remain when no node responds', async () => {
   expect(poller.state.isDisconnected).toBe(false)
 })
 
-it('observed leader changes are used when nodes have no history', async () => {
-  cluster.unsupported.add('history/leaders')
-  const old = new ClusterPoller(poller.client, () => {})
-  await old.poll()
-  await vi.waitFor(() => expect(old.state.hasHistory).toBe(false))
+it('the history is fetched again as soon as a leader changes', async () => {
   cluster.kill('n2')
-  await old.poll()
-  expect(old.state.changes.filter(change => change.shard === 'g2').map(change => change.node)).toEqual(['n2', 'n1'])
+  await poller.poll()
+  const leadersOfG2 = () => poller.state.changes.filter(change => change.shard === 'g2').map(change => change.node)
+  await vi.waitFor(() => expect(leadersOfG2()).toEqual(['n2', 'n1']))
 })
 
 it('a 401 fails the login and signs the operator out', async () => {

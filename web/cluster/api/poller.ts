@@ -5,7 +5,6 @@ import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../ui/store.ts'
 import { AdminApiError, type AdminClient, UnreachableError } from './admin-client.ts'
 import { type FallbackNode, fallbackNodes } from './fallback-nodes.ts'
-import { LeaderHistory } from './leader-history.ts'
 import type { ClusterView, LeaderChange, MetricsSample, NodeView } from './types.ts'
 
 const POLL_EVERY_MS = 600
@@ -27,8 +26,6 @@ export interface ClusterState {
   isDisconnected: boolean
   fallbacks: readonly FallbackNode[]
   changes: readonly LeaderChange[]
-  /** The nodes report their leader history. If false, the page has only the changes that it observed. */
-  hasHistory: boolean
   metrics: Readonly<Record<string, readonly MetricsSample[]>>
   /** The time when each node went down, if it is known. */
   downSince: Readonly<Record<string, number>>
@@ -41,7 +38,6 @@ const INITIAL_STATE: ClusterState = {
   isDisconnected: false,
   fallbacks: [],
   changes: [],
-  hasHistory: true,
   metrics: {},
   downSince: {},
 }
@@ -50,7 +46,6 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
   readonly client: AdminClient
   state = INITIAL_STATE
   readonly #onLogout: () => void
-  readonly #observed = new LeaderHistory()
   #timers: ReturnType<typeof setInterval>[] = []
   #pollsInFlight = 0
   #lastStarted = 0
@@ -111,7 +106,7 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
   #applyView(reported: ClusterView) {
     const now = this.client.now()
     const view = withoutDeadLeaders(withoutUnresponsive(reported))
-    const hasChanged = this.#observed.record(view.shards, now)
+    const hasChanged = this.state.view?.shards.some(({ leader }, at) => leader !== view.shards[at]?.leader)
     const home = this.client.base === this.client.ownUrl ? view.node : this.state.home
     const fallbacks = fallbackNodes(view.nodes, home, new URL(this.client.ownUrl))
     this.client.setFallbackNodes(fallbacks)
@@ -122,7 +117,6 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
       home,
       fallbacks,
       downSince: downSince(view, this.state, now),
-      ...(this.state.hasHistory ? {} : { changes: [...this.#observed.changes] }),
     })
     if (hasChanged || now - this.#historyAt > HISTORY_EVERY_MS) {
       this.#historyAt = hasChanged ? now - HISTORY_EVERY_MS + HISTORY_SETTLES_MS : now
@@ -144,17 +138,11 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
   }
 
   async #pollHistory() {
-    if (!this.state.hasHistory) return
-    try {
-      const { changes } = await this.client.request<AdminResponse<'LeaderChanges'>>('history/leaders')
-      const { view } = this.state
-      this.#set({ changes })
-      if (view) this.#set({ downSince: downSince(view, this.state, this.client.now()) })
-    } catch (error) {
-      if (error instanceof AdminApiError && error.status === 404) {
-        this.#set({ hasHistory: false, changes: [...this.#observed.changes] })
-      }
-    }
+    const history = await this.client.request<AdminResponse<'LeaderChanges'>>('history/leaders').catch(() => null)
+    if (!history) return
+    const { view } = this.state
+    this.#set({ changes: history.changes })
+    if (view) this.#set({ downSince: downSince(view, this.state, this.client.now()) })
   }
 
   async #pollMetrics() {

@@ -3,10 +3,8 @@ import type { AdminResponse, AdminSchema, Override } from '../../api/schemas.ts'
 
 export type Role = AdminSchema<'RoleName'>
 export type NodeView = AdminResponse<'NodeView'>
-export type ReplicaView = AdminResponse<'ReplicaView', 'replica' | 'node' | 'voter' | 'lag'> &
-  Pick<AdminSchema<'ReplicaView'>, 'applied' | 'state_bytes' | 'log_bytes' | 'copy'> &
-  // Older nodes do not send this.
-  Partial<Pick<AdminSchema<'ReplicaView'>, 'caught_up'>>
+export type ReplicaView = AdminResponse<'ReplicaView', 'replica' | 'node' | 'voter' | 'lag' | 'caught_up'> &
+  Pick<AdminSchema<'ReplicaView'>, 'applied' | 'state_bytes' | 'log_bytes' | 'copy'>
 export type ShardView = Override<
   AdminResponse<'ShardView', 'shard' | 'leader' | 'epoch' | 'replicas'>,
   { replicas: ReplicaView[] }
@@ -17,14 +15,13 @@ export type WarningCause = AdminSchema<'Warning'> & AdminResponse<'WarningView',
 
 export type ClusterView = Override<
   Omit<AdminResponse<'ClusterView'>, 'cluster' | 'ready'>,
-  { health: Health; shards: ShardView[]; https?: NodeHttps[] }
+  { health: Health; shards: ShardView[]; https: NodeHttps[] }
 >
 
-/** The certificate that a node serves to HTTPS clients. Older nodes send none. */
+/** The certificate that a node serves to HTTPS clients. */
 export type NodeHttps = AdminSchema<'NodeHttps'>
 
-/** During an upgrade, the page may reach an older node that sends no `causes`. */
-type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }> &
+type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes: WarningCause[] }> &
   Partial<Pick<AdminSchema<'Verdict'>, 'shards_without_majority' | 'backups_failing' | 'upgrade_unfinished'>>
 
 /** The record of a node becoming the leader of a shard. */

@@ -9,7 +9,7 @@ type NodeEncryption = AdminResponse<'NodeEncryption'>
 const REFRESH_MS = 10_000
 const TONES = { off: '', partial: 'warn', rotating: 'info', rewriting: 'info', encrypted: 'ok', unknown: 'warn' }
 
-/** The state of encryption at rest, with each node's progress. Older nodes have no such route, and show no card. */
+/** The state of encryption at rest, with each node's progress. */
 export function EncryptionCard() {
   const t = useWords()
   const { value, problem } = useResource<AdminResponse<'EncryptionView'>>('encryption', REFRESH_MS)

@@ -9,14 +9,14 @@ const SHOWN_FIRST = 5
 /** Lists the leader changes, and how long the shards had no leader. */
 export function FailoverList() {
   const t = useWords()
-  const { changes, hasHistory } = useCluster()
+  const { changes } = useCluster()
   const [isExpanded, setExpanded] = useState(false)
   const found = failovers(changes)
   const shown = isExpanded ? found : found.slice(0, SHOWN_FIRST)
   return (
     <section class="failovers" aria-labelledby="failovers">
       <h2 id="failovers">{t('failover.title')}</h2>
-      {found.length === 0 && <p class="description">{t(hasHistory ? 'failover.empty' : 'failover.no_history')}</p>}
+      {found.length === 0 && <p class="description">{t('failover.empty')}</p>}
       {found.length > 0 && (
         <ol class="card">
           {shown.map(each => (

@@ -15,7 +15,6 @@ const stateOf = (cluster: FakeCluster): ClusterState => ({
   isDisconnected: false,
   fallbacks: [],
   changes: cluster.changes,
-  hasHistory: true,
   metrics: {},
   downSince: {},
 })

@@ -16,7 +16,7 @@ export function NodeCard({ node, index }: { node: NodeView; index: number }) {
   const connections = samples.map(sample => sample.sockets)
   const [min, max] = [Math.min(...connections), Math.max(...connections)]
   const leaderCount = view?.shards.filter(shard => shard.leader === node.node).length ?? 0
-  const https = view?.https?.find(each => each.node === node.node)
+  const https = view?.https.find(each => each.node === node.node)
   return (
     <li class={`card node ${nodeColorClass(index)} ${node.up ? '' : 'down'}`}>
       <header>

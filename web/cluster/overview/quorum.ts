@@ -5,7 +5,7 @@ function upVoters(shard: ShardView, nodes: readonly NodeView[], stoppedNode?: st
   const up = new Set(nodes.filter(node => node.up && node.node !== stoppedNode).map(node => node.node))
   const voters = shard.replicas.filter(replica => replica.voter !== false)
   // A replica that is behind cannot take over from a node that stops now.
-  const isAvailable = (replica: ReplicaView) => up.has(replica.node) && !(stoppedNode && replica.caught_up === false)
+  const isAvailable = (replica: ReplicaView) => up.has(replica.node) && !(stoppedNode && !replica.caught_up)
   return { up: voters.filter(isAvailable).length, all: voters.length }
 }
 

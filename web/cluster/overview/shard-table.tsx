@@ -150,7 +150,7 @@ function Replica({ shard, node, index, now }: ReplicaProps) {
   if (replica.voter === false) return <span class="follower">{t('shard.catching_up')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN)
     return <span class="behind numeric">{t('shard.behind', { n: replica.lag ?? 0 })}</span>
-  if (shard.leader && replica.caught_up === false) return <span class="behind">{t('shard.catching_up')}</span>
+  if (shard.leader && !replica.caught_up) return <span class="behind">{t('shard.catching_up')}</span>
   return <span class="follower">{t('shard.role_follower')}</span>
 }
 

@@ -21,7 +21,7 @@ it("known warnings are translated, and unknown ones keep the node's text", async
     { text: 'n2 的时钟比其他节点慢 1 min 28 s，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
     { text: unknown, language: 'en' },
   ])
-  expect(warningsOf({ warnings: [clock] }, await loadClusterTranslator('en'))).toEqual([
+  expect(warningsOf({ warnings: [clock], causes: [] }, await loadClusterTranslator('en'))).toEqual([
     { text: clock, language: 'en' },
   ])
 })

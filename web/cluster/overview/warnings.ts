@@ -17,7 +17,7 @@ const BLOCKED_COPY_KEYS = new Map<string, ClusterKey>([
 
 export function warningsOf({ warnings, causes }: ClusterView['health'], t: ClusterTranslator): Warning[] {
   return warnings.map(text => {
-    const cause = causes?.find(each => each.text === text)
+    const cause = causes.find(each => each.text === text)
     const translated = cause && describeCause(cause, t)
     return translated ? { text: translated, language: t.language } : { text, language: 'en' }
   })

@@ -38,12 +38,6 @@ export const states: Readonly<Record<string, State>> = {
     },
   },
   copying: { prepare: cluster => cluster.startCopy() },
-  'older-node': {
-    prepare: cluster => {
-      cluster.unsupported = new Set(['history/leaders', 'nodes/N/figures', 'me'])
-      cluster.kill('n2')
-    },
-  },
   'switched-node': {
     act: async cluster => {
       cluster.kill('n1')

@@ -21,8 +21,6 @@ export class FakeCluster {
   changes: LeaderChange[] = []
   readonly health = { warnings: [] as string[], causes: [] as WarningCause[] }
   role = 'admin'
-  /** Paths that return 404, to simulate an older build. */
-  unsupported = new Set<string>()
   /** Nodes that the page cannot reach, although other nodes may. */
   unreachable = new Set<string>()
   /** If set, every write is rejected with this message. */
@@ -53,9 +51,10 @@ export class FakeCluster {
         node: name(slot),
         voter: true,
         lag: 0,
+        caught_up: true,
       })),
     }))
-    this.view = { node: 'n1', name: null, health: this.health, nodes, shards, encoders: [] }
+    this.view = { node: 'n1', name: null, health: this.health, nodes, shards, encoders: [], https: [] }
     for (const { shard, leader, epoch } of shards) {
       const from_ms = this.now - 40 * 60_000
       this.changes.push({ shard, node: leader ?? '', epoch, from_ms, until_ms: null, gap_ms: null })
@@ -155,7 +154,6 @@ export class FakeCluster {
     const target = this.view.nodes.find(node => node.admin === url.host)?.node ?? 'n1'
     if (this.unreachable.has(target)) throw new TypeError('Failed to fetch')
     if (method !== 'GET') this.calls.push({ method, path, body: JSON.parse(String(init.body ?? 'null')) })
-    if (this.unsupported.has(path.replace(/n\d+/, 'N'))) return jsonResponse({ title: 'Not Found' }, 404)
     if (path === 'cluster') return jsonResponse({ ...this.view, node: target, health: this.health })
     if (path === 'me') return jsonResponse({ role: this.role, node: target })
     if (path === 'history/leaders') return jsonResponse({ changes: this.changes, nodes: [] })

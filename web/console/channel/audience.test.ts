@@ -6,7 +6,7 @@ import { hintsOf, noticeOf, quotationOf, type Reply, readdress, replyOf, subject
 
 const both = { to: ['dee'], cc: ['fitter'] }
 const fitter = { to: ['fitter'], cc: [] }
-const thread = { subject: 'Hi', to: 'dee', cc: ['noa'], signature: '' }
+const thread = { subject: 'Hi', to: 'dee', cc: ['noa'], signature: '', quoting: false }
 const headers = { author: '', subject: 'Hi', to: [], cc: [], bcc: [], has_signature: false }
 const emails = [both, fitter].map((each, at) => ({
   ...headers,
@@ -47,11 +47,14 @@ it('replies to the new customer after a change of customer', () => {
   expect(replyOf({ thread, emails, customer_since: 3 }, 0)?.audience).toEqual({ to: ['dee'], cc: ['noa'] })
 })
 
-it("uses the thread's recipients with an older node", () => {
+it("uses the thread's recipients for an email without its own", () => {
   expect(replyOf({ thread, emails: [{ ...headers, of: 1, last: 1 }] }, 0)?.audience).toEqual({
     to: ['dee'],
     cc: ['noa'],
   })
+})
+
+it('offers no recipients after the mailbox was deleted', () => {
   expect(replyOf({ thread: { ...thread, signature: null }, emails }, 0)).toBeNull()
 })
 

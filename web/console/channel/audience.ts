@@ -12,7 +12,7 @@ export interface Reply {
   subject: string
 }
 
-/** The reply to the quoted email, or else to the newest one. Null if the node cannot send composed emails. */
+/** The reply to the quoted email, or else to the newest one. Null if the mailbox was deleted. */
 export function replyOf({ thread, emails, customer_since = 0 }: ThreadEmails, quoted: number): Reply | null {
   if (typeof thread?.signature !== 'string') return null
   const chosen = emails.find(({ of, last }) => of && of <= quoted && quoted <= (last ?? of))
@@ -97,8 +97,7 @@ export function noticeOf({ audience, customer }: Reply, shown: Envelope, hints: 
 /** The email that a reply can quote, and whether it is quoted unless the agent chooses otherwise. */
 export function quotationOf({ thread, emails }: ThreadEmails, seq: number, shown: Envelope) {
   const email = emails.find(({ of, last }) => of && of <= seq && seq <= (last ?? of))
-  // An older node cannot quote.
-  if (!email?.of || thread?.quoting === undefined) return null
+  if (!email?.of || !thread) return null
   const { of, author, from, reply_to = [], to, cc, bcc } = email
   const known = [author, ...[from, ...reply_to, ...to, ...cc, ...bcc].map(each => each?.address)]
   const isShared = RECIPIENT_FIELDS.every(field => shown[field].every(address => known.includes(address)))

@@ -37,7 +37,7 @@ export interface ThreadEmails {
     to: string
     cc: readonly string[]
     signature: string | null
-    quoting?: boolean
+    quoting: boolean
     former_addresses?: readonly string[]
   } | null
   customer_since?: number

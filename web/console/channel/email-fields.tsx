@@ -1,6 +1,5 @@
 import { createPortal } from 'preact'
 import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { ApiError } from '../../protocol/api.ts'
 import type { EmailEnvelope } from '../../protocol/frames.ts'
 import { eyeOff } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -278,12 +277,7 @@ function useThreadEmails({ session, head, state }: Conversation): ThreadEmails |
       if (!isCurrent) return
       loadEmails(api, session, first).then(
         emails => isCurrent && setLoaded({ key, emails }),
-        error => {
-          // An older node lacks the route, and sends plain messages to the thread.
-          if (error instanceof ApiError && error.status === 404)
-            setLoaded(known => known ?? { key, emails: { emails: [], thread: null } })
-          setTimeout(load, RETRY_MS)
-        },
+        () => setTimeout(load, RETRY_MS),
       )
     }
     load()

@@ -283,7 +283,7 @@ test('no email is sent before its recipients have loaded', async () => {
   expect(render().problem).toBe('composer.no_recipients')
 })
 
-test('a macro names the shown recipients, unless the node cannot send composed emails', async () => {
+test('a macro names the shown recipients, unless the mailbox was deleted', async () => {
   await draftInQueue()
   const macro = { name: 'thanks', actions: [] } as unknown as MacroView
   screen.desk.drafts.setEnvelope('s1', { cc: ['kim@a.example'] })

@@ -39,7 +39,7 @@ export function useComposerState(conversation: Conversation) {
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
-  // Undefined while they load, and null if the node cannot send composed emails.
+  // Undefined while they load, and null if the mailbox was deleted.
   const [emailDefaults, setEmailDefaults] = useState<Envelope | null>()
   const [addressAdders] = useState(() => new Set<() => void>())
   const [teammateReply, setTeammateReply] = useState<MessageItem>()

@@ -88,7 +88,7 @@ export interface DeskState {
   passwordLinkExpiresMs: number | null
 }
 
-/** Receives the changes to the conversations in its lists. Nodes before 0.4.0 send those of the whole site. */
+/** Receives the changes to the conversations in its lists. */
 export interface InboxSubscriber {
   lists(): readonly ListFilter[]
   onChanges(changes: InboxChanges): void
@@ -393,7 +393,6 @@ export class Desk extends Observable<DeskState> {
     this.#requestInbox()
   }
 
-  /** Subscribes to inbox changes. Older nodes without the inbox API reject the request. */
   #requestInbox() {
     const onResponse = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
     const lists = this.#subscriber?.lists()

@@ -82,13 +82,13 @@ test('a long list loads only the visible rows, and knows its length', async () =
   expect(shown()).toEqual(onServer())
 })
 
-test('a node without the inbox API is retried until it responds', async () => {
+test('a list that failed to load is retried until the node responds', async () => {
   setUp()
-  site.hasInbox = false
+  site.isDown = true
   site.visitor('s1', 'Hello')
   await open('all')
   expect(lists.state).toMatchObject({ isLoaded: false, hasFailed: true })
-  site.hasInbox = true
+  site.isDown = false
   await vi.advanceTimersByTimeAsync(5000)
   expect(shown()).toEqual(['s1: Hello'])
 })

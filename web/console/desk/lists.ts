@@ -208,7 +208,7 @@ export class Lists extends Observable<ListState> {
 
   /** Nodes list mailboxes from the version on that also sorts by due time. */
   get canSortByDue(): boolean {
-    return this.#desk.state.hasSla && Boolean(this.#state.viewCounts.site?.mailboxes?.length)
+    return this.#desk.state.hasSla && Boolean(this.#state.viewCounts.site?.mailboxes.length)
   }
 
   #orderOf(view: ViewId): Order {
@@ -217,7 +217,7 @@ export class Lists extends Observable<ListState> {
 
   /** The display name of a mailbox. */
   mailboxTitle(name: string): string {
-    return sanitizeName(this.#state.viewCounts.site?.mailboxes?.find(({ mailbox }) => mailbox === name)?.title ?? name)
+    return sanitizeName(this.#state.viewCounts.site?.mailboxes.find(({ mailbox }) => mailbox === name)?.title ?? name)
   }
 
   /** Reports that the rows from `first` to `end` are visible. */

@@ -220,7 +220,7 @@ function EmailActions({ item, parts, email, thread, conversation, isMerged }: Em
     <div class="email-replies">
       {action(reply, t('composer.reply'), () => answer(hasCc))}
       {hasCc && action(replyAll, t('email_card.reply_all'), () => answer(false))}
-      {/* A node without a signature cannot send composed emails. */}
+      {/* The signature is null if the mailbox was deleted. */}
       {!isMerged && typeof thread?.signature === 'string' && action(pass, t('email_card.forward'), forward)}
     </div>
   )

@@ -19,7 +19,7 @@ export function ViewTabs() {
   const { view, viewCounts } = useStore(screen.lists)
   const { me } = useDesk()
   const mailbox = mailboxOf(view)
-  const { open = 0, waiting = 0 } = viewCounts.site?.mailboxes?.find(each => each.mailbox === mailbox) ?? {}
+  const { open = 0, waiting = 0 } = viewCounts.site?.mailboxes.find(each => each.mailbox === mailbox) ?? {}
   const tabs: Tab[] = mailbox
     ? [
         { view: `mailbox:${mailbox}`, text: t('list_tabs.open'), count: siteCount(viewCounts, () => open + waiting) },

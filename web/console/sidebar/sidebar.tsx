@@ -173,11 +173,11 @@ function ChannelItems() {
   for (const { channel } of viewCounts.site?.channels ?? []) seen.add(channel)
   if ([...seen].every(channel => channel === 'web')) return null
   // Emails are listed by mailbox.
-  const shown = CHANNELS.filter(each => seen.has(each) && !(each === 'email' && viewCounts.site?.mailboxes?.length))
+  const shown = CHANNELS.filter(each => seen.has(each) && !(each === 'email' && viewCounts.site?.mailboxes.length))
   if (shown.length === 0) return null
   const countOf = (channel: string) =>
     siteCount(viewCounts, ({ channels }) => {
-      const found = channels?.find(each => each.channel === channel)
+      const found = channels.find(each => each.channel === channel)
       return found && found.open + found.waiting
     })
   return (

@@ -19,7 +19,7 @@ export function StatusMenu() {
   const t = useWords()
   const screen = useScreen()
   const { me, seat, site } = useDesk()
-  // An older node does not report this, and then the menu does not offer it.
+  // Undefined until the seats have loaded.
   const isOut = site?.seats.find(({ agent }) => agent === me.agent)?.out_of_office
   const isViewer = me.role === 'viewer'
   const state = t(isViewer ? 'seat.viewer' : isOut ? 'seat.out_of_office' : `seat.${seat}`)

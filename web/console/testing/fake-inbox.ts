@@ -96,6 +96,7 @@ export function inboxCounts(sessions: Iterable<FakeSession>): CountsView {
     snoozed: count('snoozed'),
     waiting_for_customer: count('snoozed', each => each.attributes.conversation.$status === 'waiting'),
     sla: { at_risk: 0, breached: 0 },
+    channels: [],
     agents: distinct(all.map(({ agent }) => agent)).map(agent => ({
       agent,
       open: count('open', each => each.agent === agent),

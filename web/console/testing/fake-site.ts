@@ -74,8 +74,6 @@ export class FakeSite {
   faults = { lostRequests: 0, lostResponses: 0 }
   /** Every request and connection attempt fails. */
   isDown = false
-  /** False simulates an older node, which has neither the inbox routes nor the inbox frames. */
-  hasInbox = true
   /** The URL of every request. */
   urls: URL[] = []
   /** The sessions of a shard that has no leader. */
@@ -246,7 +244,6 @@ export class FakeSite {
           this.#sockets.add(events)
           this.#welcome(id, hello.resume ?? [], sendFrame)
         } else if (ping) sendFrame({ id, pong: { heads: [] } })
-        else if (inbox && !this.hasInbox) sendFrame({ id, error: { code: 'unknown_verb', message: '' } })
         else if (inbox) {
           if (inbox.on) this.#inboxSubscribers.set(events, inbox.lists)
           else this.#inboxSubscribers.delete(events)
@@ -349,21 +346,19 @@ export class FakeSite {
         waiting: waiting.map(({ session, conversation }) => ({ session, conversation })),
         total: waiting.length,
       }),
-      ...(this.hasInbox && {
-        inbox: () => ({ ...inboxPage(available, query), partial }),
-        'inbox/counts': () => ({
-          ...inboxCounts(available),
-          partial,
-          ...(option('summary') && { agents: [], online_visitors: { count: this.online.length, partial: false } }),
-        }),
-        'inbox/lines': () => {
-          const requested = query.get('sessions')?.split(',') ?? []
-          const stored = requested
-            .filter(id => !this.unavailableSessions.includes(id))
-            .flatMap(id => this.sessions.get(id) ?? [])
-          return { lines: stored.map(lineView), partial }
-        },
+      inbox: () => ({ ...inboxPage(available, query), partial }),
+      'inbox/counts': () => ({
+        ...inboxCounts(available),
+        partial,
+        ...(option('summary') && { agents: [], online_visitors: { count: this.online.length, partial: false } }),
       }),
+      'inbox/lines': () => {
+        const requested = query.get('sessions')?.split(',') ?? []
+        const stored = requested
+          .filter(id => !this.unavailableSessions.includes(id))
+          .flatMap(id => this.sessions.get(id) ?? [])
+        return { lines: stored.map(lineView), partial }
+      },
       tickets: () => ({
         tickets: this.tickets.filter(each => query.get('sessions')?.split(',').includes(each.session)),
         partial,

@@ -162,8 +162,6 @@ export const clusterEn = {
   'failover.moved': '{shards} failed over from {from} to {to}',
   'failover.reelected': '{shards} had no leader until {to} was re-elected',
   'failover.gap': 'no leader for {time}',
-  'failover.no_history':
-    "These nodes don't report leader history. Only failovers that happen while this page is open are listed.",
   'failover.show_all': 'Show all',
 
   'quorum.nodes_down': { one: '{nodes} is down.', other: '{nodes} are down.' },

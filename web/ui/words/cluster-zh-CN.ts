@@ -137,7 +137,6 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'failover.moved': '{shards} 从 {from} 切换到 {to}',
   'failover.reelected': '{shards} 曾短暂没有 leader，随后 {to} 重新当选',
   'failover.gap': '无 leader 时长 {time}',
-  'failover.no_history': '这些节点不提供历史记录，此页面只列出打开后看到的切换',
   'failover.show_all': '显示全部',
 
   'quorum.nodes_down': '{nodes} 已宕机',
