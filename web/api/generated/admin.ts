@@ -911,6 +911,7 @@ export interface components {
             recovery_codes_left: number;
         };
         UpgradeView: {
+            finalize_at_ms?: number | null;
             next?: number | null;
             nodes: components["schemas"]["NodeVersions"][];
             shards: components["schemas"]["ShardVersion"][];

@@ -1,11 +1,15 @@
 import { check, warn } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import type { FallbackNode } from '../api/fallback-nodes.ts'
+import { useResource } from '../components/use-resource.ts'
 import { formatTime } from '../format.ts'
+import { describeSchedule, type UpgradeView } from '../upgrade/schedule.ts'
 import { useCluster } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { summarizeHealth } from './health.ts'
 import { warningsOf } from './warnings.ts'
+
+const UPGRADE_REFRESH_MS = 10_000
 
 /** Summarizes the cluster's health and the recommended action. */
 export function HealthBanner() {
@@ -23,6 +27,7 @@ export function HealthBanner() {
             <div>
               <b>{summary.title}</b>
               <p>{summary.text}</p>
+              {view?.health.upgrade_unfinished && !isDisconnected && <UpgradeSchedule />}
               {isDisconnected && <FallbackLinks fallbacks={fallbacks} />}
               {isDisconnected && view && <p>{t('health.stale', { time: formatTime(t, seenAt) })}</p>}
             </div>
@@ -44,6 +49,14 @@ export function HealthBanner() {
       )}
     </>
   )
+}
+
+/** Shown with any summary, because an operator who investigates a fault must know until when they can roll back. */
+function UpgradeSchedule() {
+  const t = useWords()
+  const { value } = useResource<UpgradeView>('upgrade', UPGRADE_REFRESH_MS)
+  const schedule = value && describeSchedule(value, t)
+  return schedule ? <p>{schedule}</p> : null
 }
 
 /** Lists the other URLs of this page, and the tunnel commands for nodes that need one. */

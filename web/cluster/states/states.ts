@@ -38,6 +38,12 @@ export const states: Readonly<Record<string, State>> = {
     },
   },
   copying: { prepare: cluster => cluster.startCopy() },
+  'upgrade-unfinished': {
+    prepare: cluster => {
+      cluster.view.health.upgrade_unfinished = true
+    },
+    act: () => until(() => document.querySelector('.health p + p')),
+  },
   'switched-node': {
     act: async cluster => {
       cluster.kill('n1')

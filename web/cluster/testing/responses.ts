@@ -29,6 +29,7 @@ export function responsesAt(now: number): Record<string, unknown> {
     'GET upgrade': {
       version: 14,
       next: 15,
+      finalize_at_ms: now + 86_400_000,
       nodes: ['n1', 'n2', 'n3'].map(node => ({ node, min: 14, max: 15 })),
       shards: [],
     },

@@ -1,13 +1,11 @@
 import { useState } from 'preact/hooks'
-import type { AdminResponse } from '../../api/schemas.ts'
 import type { Planner } from '../actions/plans.ts'
 import { PlanDialog } from '../components/plan-dialog.tsx'
 import { AsyncContent, Section } from '../components/section.tsx'
 import { useResource } from '../components/use-resource.ts'
 import { useCluster, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
-
-type UpgradeView = AdminResponse<'UpgradeView'>
+import { describeSchedule, type UpgradeView } from './schedule.ts'
 
 const finalize =
   (next: number): Planner =>
@@ -28,6 +26,7 @@ export function Upgrade() {
   const resource = useResource<UpgradeView>('upgrade', 2000)
   const [isConfirming, setConfirming] = useState(false)
   const isAdmin = useHasRole('admin')
+  const schedule = resource.value && describeSchedule(resource.value, t)
   const isDown = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
     <Section title={t('upgrade.title')} description={t('upgrade.description')}>
@@ -38,6 +37,7 @@ export function Upgrade() {
               {t('upgrade.version', { version: `${version ?? '–'}` })}{' '}
               {next === null ? t('upgrade.nothing_to_finalize') : t('upgrade.ready', { version: `${next}` })}
             </p>
+            {schedule && <p>{schedule}</p>}
             {next !== null && isAdmin && (
               <button type="button" class="btn primary align-start" onClick={() => setConfirming(true)}>
                 {t('upgrade.submit')}

@@ -229,9 +229,13 @@ export const clusterEn = {
 
   'upgrade.title': 'Upgrade',
   'upgrade.description':
-    'Upgrade one node at a time: stop it, start the new build with the same data directory, and wait for its replicas to catch up. Old and new builds can run side by side during the upgrade.',
+    'Upgrade one node at a time: stop it, start the new build with the same data directory, and wait for its replicas to catch up. Old and new builds can run side by side during the upgrade. By default, the cluster finalizes it 24 hours after the last node is upgraded.',
   'upgrade.version': 'The active cluster version is {version}.',
-  'upgrade.ready': 'All nodes support version {version}. Finalize the upgrade to enable its new features.',
+  'upgrade.ready': 'All nodes support version {version}. Its new features start when the upgrade is finalized.',
+  'upgrade.scheduled':
+    "The cluster finalizes the upgrade automatically on {date} at {time}. After that, you can't roll back. To hold it, set finalize_after_s to 0 in Settings.",
+  'upgrade.not_scheduled':
+    'No automatic finalization is scheduled. The upgrade is held while finalize_after_s is 0 in Settings.',
   'upgrade.nothing_to_finalize': "There's no upgrade to finalize.",
   'upgrade.confirm': 'Finalize the upgrade to version {version}?',
   'upgrade.warning': "After you finalize, you can't roll back to a build that doesn't support this version.",
@@ -381,7 +385,8 @@ export const clusterEn = {
   'settings.copy_mib_per_s': 'Rate at which a node copies shards to other nodes (MiB per second)',
   'settings.drain_over_s': 'Time a draining node takes to disconnect all clients (seconds)',
   'settings.drain_retry_ms': 'Time that drained clients wait before reconnecting to another node (milliseconds)',
-  'settings.finalize_after_s': 'Time before an upgrade is finalized automatically (seconds). Enter 0 to turn this off.',
+  'settings.finalize_after_s':
+    'Time from upgrading the last node until the upgrade is finalized, which ends rollback (seconds). Enter 0 to hold it.',
   'settings.join_token_life_s': 'Join token lifetime (seconds)',
   'settings.log_filter': 'Log filter for all nodes, such as info or node=debug,info',
   'settings.peer_cipher': 'Cipher of the links between nodes: aes or sm4. A change reconnects the links',

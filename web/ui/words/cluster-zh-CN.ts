@@ -187,9 +187,12 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
 
   'upgrade.title': '升级',
   'upgrade.description':
-    '请逐个升级节点：停止节点，用原数据目录启动新版本，待副本同步完成后再升级下一个。升级期间新旧版本可以同时运行',
+    '请逐个升级节点：停止节点，用原数据目录启动新版本，待副本同步完成后再升级下一个。升级期间新旧版本可以同时运行。默认在最后一个节点升级 24 小时后自动完成升级',
   'upgrade.version': '当前生效版本：{version}。',
   'upgrade.ready': '所有节点均已支持版本 {version}，完成升级后即可使用新功能',
+  'upgrade.scheduled':
+    '集群将于 {date} {time} 自动完成升级，此后无法回滚。如需暂缓，请在“设置”中将 finalize_after_s 设为 0',
+  'upgrade.not_scheduled': '尚未安排自动完成升级。“设置”中的 finalize_after_s 为 0 时，升级会一直暂缓',
   'upgrade.nothing_to_finalize': '没有待完成的升级',
   'upgrade.confirm': '确定完成升级并启用版本 {version} 吗？',
   'upgrade.warning': '完成后，所有节点都无法回滚到不支持该版本的程序',
@@ -332,7 +335,7 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'settings.copy_mib_per_s': '节点向其他节点复制分片的速率（MiB/秒）',
   'settings.drain_over_s': '排空节点时断开全部客户端所用的时间（秒）',
   'settings.drain_retry_ms': '排空时客户端重连其他节点前的等待时间（毫秒）',
-  'settings.finalize_after_s': '自动完成升级前的等待时间（秒），0 表示不自动完成',
+  'settings.finalize_after_s': '最后一个节点升级后多久自动完成升级（秒），完成后无法回滚。0 表示暂缓',
   'settings.join_token_life_s': '加入令牌的有效期（秒）',
   'settings.log_filter': '所有节点的日志过滤规则，例如 info 或 node=debug,info',
   'settings.peer_cipher': '节点间连接的加密算法：aes 或 sm4。更改后会重新建立连接',
