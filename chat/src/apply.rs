@@ -13,6 +13,7 @@ use crate::desk::numbers::Numbers;
 use crate::desk::queue::Queue;
 use crate::desk::{Desk, Requests};
 use crate::directory::store::Directory;
+use crate::earlier::OldFeature;
 use crate::inbox::index::Index;
 use crate::limits::{SWEEPS_PER_COMMAND_MAX, TIMERS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
@@ -42,7 +43,7 @@ use proto::model::bot::HandoffReason;
 use proto::model::experiment::Opening;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
-use proto::version::{Feature, VERSION_FIRST, Versions};
+use proto::version::{Feature, SERVED_MIN, VERSION_MIN, Versioned, Versions};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -147,8 +148,8 @@ checkpointed!(Work {
 });
 
 impl Work {
-    pub(crate) fn has(&self, feature: Feature) -> bool {
-        feature.is_in(self.version)
+    pub(crate) fn has(&self, feature: impl Versioned) -> bool {
+        self.version >= feature.first_version()
     }
 
     /// Sends a mail through the outbox, even to an actor of this shard, so that all mail takes the same path.
@@ -197,8 +198,7 @@ impl Shard {
     pub fn open(me: ShardId, shards: u32, rows: &dyn Rows) -> Result<Shard, ApplyError> {
         let header: HeaderRow = rows::read(rows, "header", keys::HEADER)?.unwrap_or_default();
         header.inbox.iter().try_for_each(|(_, seen)| rows::check_counters("header", &[*seen]))?;
-        let version =
-            rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version);
+        let version = rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_MIN, |row| row.version);
         check_version(version)?;
         Ok(Shard {
             me,
@@ -210,8 +210,8 @@ impl Shard {
             directory: Directory::new(),
             numbers: Table::new(),
             timers: TimerQueue::new(),
-            inbox_index: Index::load(Feature::InboxIndex.is_in(version)),
-            contact_index: Index::load(Feature::ListedContacts.is_in(version)),
+            inbox_index: Index::load(OldFeature::InboxIndex.is_in(version)),
+            contact_index: Index::load(OldFeature::ListedContacts.is_in(version)),
             webhooks: Table::new(),
             reason_index: None,
             items: Table::new(),
@@ -421,15 +421,7 @@ impl Shard {
     /// Activates a format version if it is newer than the active one.
     fn set_version(&mut self, rows: &dyn Rows, version: u16) -> Result<Reply, ApplyError> {
         check_version(version)?;
-        if !self.work.has(Feature::InboxIndex) && Feature::InboxIndex.is_in(version) {
-            self.begin_inbox(rows)?;
-        }
-        if self.work.version < version.min(Feature::ListedSenders.since()) && Feature::ListedContacts.is_in(version) {
-            self.begin_contacts(rows, version)?;
-        }
-        self.retire_legacy_email_keys(rows, version)?;
-        self.begin_merge_scan(rows, version)?;
-        self.erase_earlier_delivery_reasons(rows, version)?;
+        self.migrate_earlier(rows, version)?;
         let had_desk_defaults = self.work.has(Feature::DeskDefaults);
         self.work.version = self.work.version.max(version);
         if !had_desk_defaults && self.work.has(Feature::DeskDefaults) {
@@ -450,6 +442,11 @@ impl Shard {
     /// The active version for this shard.
     pub fn version(&self) -> u16 {
         self.work.version
+    }
+
+    /// Whether the shard has reached `SERVED_MIN`, and a checkpoint has added the index rows that this needs.
+    pub fn can_serve(&self) -> bool {
+        self.work.version >= SERVED_MIN && self.inbox_index.is_complete() && self.contact_index.is_complete()
     }
 
     fn check_target(&self, command: &Command) -> Result<(), ApplyError> {

@@ -13,6 +13,7 @@ mod bot_input;
 pub mod delivery;
 mod desk;
 mod directory;
+mod earlier;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod host_names;

@@ -5,6 +5,7 @@
 #[allow(dead_code, reason = "only the cluster tests read the server's counters")]
 #[path = "../cluster/email/imap.rs"]
 mod imap;
+mod migration;
 mod shop;
 
 use std::path::{Path, PathBuf};
@@ -13,10 +14,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use everdesk_client::Via;
-use harness::cluster::{Cluster, SITE, ShardStatus, binary, directory};
+use harness::cluster::{Cluster, ShardStatus, binary, directory};
 use harness::workload::{Shape, Workload};
-use harness::{http, oracle, restored, wait};
-use proto::version::{Feature, VERSION_MAX, VERSION_MIN};
+use harness::{oracle, restored, wait};
+use proto::version::{SERVED_MIN, VERSION_MAX, VERSION_MIN};
 
 use crate::shop::Shop;
 
@@ -178,18 +179,6 @@ impl Upgrade {
         self.wait_version(version).await
     }
 
-    /// Waits until node 1's list of tickets has this value of `partial`.
-    async fn wait_partial_tickets(&self, token: &str, is_partial: bool) -> anyhow::Result<()> {
-        let bearer = format!("Bearer {token}");
-        let headers = [("Authorization", bearer.as_str())];
-        let matches = async || {
-            let answer = http::get(&self.cluster.node(1).client, "/v1/tickets?number=1", &headers).await.ok()?;
-            let list: serde_json::Value = serde_json::from_slice(&answer.body).ok()?;
-            (list["partial"] == is_partial).then_some(())
-        };
-        wait::until(&format!("the tickets have partial: {is_partial}"), TIMEOUT, matches).await
-    }
-
     /// Returns the active version of the cluster, and of each shard on node 1.
     async fn versions(&self) -> anyhow::Result<(u16, Vec<u16>)> {
         let text = self.cluster.command(&["admin", "upgrade", "status", "--json"], "").await?;
@@ -214,11 +203,9 @@ impl Upgrade {
 async fn released_cluster_upgrades_to_this_build_under_load() -> anyhow::Result<()> {
     let old = std::env::var_os("EVERDESK_RELEASE_BIN").context("EVERDESK_RELEASE_BIN is not set")?;
     let (old, new) = (PathBuf::from(old), binary()?);
-    let help = tokio::process::Command::new(&old).args(["start", "--help"]).output().await?;
-    if !String::from_utf8_lossy(&help.stdout).contains(KEY_FILE) {
-        // Releases before 0.3.0 have no encryption, mailboxes or bots.
+    if migration::format_version(&old).await? < SERVED_MIN {
         let cluster = Cluster::start_build(old, 3, &[]).await?;
-        return Box::pin(upgrade_release(&mut Upgrade::new(cluster, new, None).await?)).await;
+        return Box::pin(migration::refuse_rolling_then_migrate(&mut Upgrade::new(cluster, new, None).await?)).await;
     }
     let megabytes: usize = std::env::var("EVERDESK_MEGABYTES").context("EVERDESK_MEGABYTES is not set")?.parse()?;
     let keys = directory()?;
@@ -253,10 +240,6 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
     })
     .await?;
     upgrade.send_load().await?;
-    let password = "correct horse battery staple";
-    upgrade.cluster.add_agent("tess", password).await?;
-    let login = everdesk_client::http::login(&upgrade.cluster.node(1).client, SITE, "tess", password).await?;
-    upgrade.wait_partial_tickets(&login.token, released < Feature::Tickets.since()).await?;
     upgrade.switch_binary(3, &new).await?;
 
     // The release must be able to read what this build has written.
@@ -271,9 +254,10 @@ async fn upgrade_release(upgrade: &mut Upgrade) -> anyhow::Result<()> {
     restored::wait_for_voters(&upgrade.cluster, TIMEOUT).await?;
     assert_eq!(upgrade.versions().await?.0, released, "the version changes only when it is finalized");
     if released < VERSION_MAX {
+        let status = upgrade.cluster.command(&["status"], "").await?;
+        assert!(status.contains("finalized automatically on"), "{status}");
         upgrade.finalize(VERSION_MAX).await?;
     }
-    upgrade.wait_partial_tickets(&login.token, false).await?;
     upgrade.send_load().await?;
     upgrade.switch_binary(1, &new).await?;
 

@@ -5,6 +5,7 @@
 pub(crate) mod access;
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::MENTIONS_PER_AGENT_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session::add_token;
@@ -16,7 +17,6 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Mail, TokenHash};
 use proto::model::desk::SeatState;
 use proto::model::ownership::OwnerRequest;
-use proto::version::Feature;
 
 /// A cached agent: the main row and, since version 2, a second row for logins and access.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -310,7 +310,7 @@ impl Shard {
         let is_barred = guard.is_access_revoked();
         drop(guard);
         // A ticket returns to its owner even if they were removed in the meantime.
-        if is_assigned && is_barred && self.work.has(Feature::Ownership) {
+        if is_assigned && is_barred && self.work.has(OldFeature::Ownership) {
             self.work.mail(Mail::AgentBarred { session, conversation, agent: id });
         }
         self.record_agent_activity(rows, id)?;

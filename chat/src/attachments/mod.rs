@@ -10,6 +10,7 @@ mod row;
 use crate::apply::{Shard, Work};
 use crate::archive::orphans::{Objects, drop_object};
 use crate::attachments::archived::LocalFileKey;
+use crate::earlier::OldFeature;
 use crate::limits::{
     ATTACHMENT_DAY_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_SITE_FILES_MAX,
     ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX, LEGACY_ATTACHMENT_DAY_BYTES_MAX,
@@ -27,7 +28,6 @@ use crate::state::timers::{TimerKey, TimerQueue};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
-use proto::version::Feature;
 use row::{bytes_max, is_well_formed};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
@@ -195,7 +195,7 @@ impl Attachments {
         let before = self.row(rows, key)?;
         let is_new = before.is_none();
         // An erasure has deleted the earlier chunks.
-        if is_new && (variant, number) != (Variant::Whole, 0) && work.has(Feature::UploadsErased) {
+        if is_new && (variant, number) != (Variant::Whole, 0) && work.has(OldFeature::UploadsErased) {
             return Ok(Reply::Rejected(Rejection::AttachmentInvalid));
         }
         let created_at_ms = work.clock_ms;
@@ -204,7 +204,7 @@ impl Attachments {
             let is_same = row.by == by && (known.bytes as usize, known.hash) == (len, hash);
             return Ok(if is_same { Reply::Done } else { Reply::Rejected(Rejection::AttachmentInvalid) });
         }
-        let is_legacy = !work.has(Feature::LargeFiles);
+        let is_legacy = !work.has(OldFeature::LargeFiles);
         let is_too_large = row.bytes_of(variant) + len as u64 > bytes_max(variant, is_legacy);
         if row.by != by || row.done.is_some() || !(1..=CHUNK_BYTES_MAX).contains(&len) || is_too_large {
             return Ok(Reply::Rejected(Rejection::AttachmentInvalid));
@@ -384,10 +384,11 @@ impl Shard {
         position: (Variant, u32),
         bytes: Vec<u8>,
     ) -> Result<Reply, ApplyError> {
-        let is_imported = by != Party::Visitor && self.work.has(Feature::Import) && self.is_importing(rows, key.0)?;
+        let is_imported =
+            by != Party::Visitor && self.work.has(OldFeature::Import) && self.is_importing(rows, key.0)?;
         let work = &mut self.work;
         // The node may still have been receiving the file when the visitor was erased.
-        let needs_visitor = by == Party::Visitor && work.has(Feature::UploadsErased);
+        let needs_visitor = by == Party::Visitor && work.has(OldFeature::UploadsErased);
         let session = session::hold(&mut self.sessions, rows, key.0, work.tick)?;
         let Some(site) = session.filter(|one| !(needs_visitor && one.is_forgotten())).map(|one| one.site) else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));

@@ -5,6 +5,7 @@
 //! not change after that.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{
     EMAIL_ADDRESS_BYTES_MAX, EMAIL_CANDIDATES_MAX, EMAIL_ERROR_BYTES_MAX, EMAILS_MAX, EMAILS_OVERFLOW_MAX,
     EMAILS_PER_SITE_MAX, TRANSCRIPTS_PER_HOUR_MAX, TRANSCRIPTS_UNLIMITED_MAX,
@@ -294,7 +295,7 @@ impl Shard {
             }
             if self.emails.is_full(site) {
                 progress.missed += 1;
-                if self.work.has(Feature::EmailOverflow) {
+                if self.work.has(OldFeature::EmailOverflow) {
                     self.keep_overflow(&mut progress, site, session, kind, seq);
                 }
                 continue;
@@ -342,7 +343,7 @@ impl Shard {
             }
             EmailOutcome::Dead { reason, due_ms } => {
                 let reason = sanitize(reason);
-                if email.kind == EmailKind::Missed && self.work.has(Feature::ChatBounces) {
+                if email.kind == EmailKind::Missed && self.work.has(OldFeature::ChatBounces) {
                     self.return_chat(rows, email.session, email.first, &reason)?;
                 }
                 self.put_email(Email { due_ms, since_ms, tries, reason, stage: EmailStage::Dead, ..email });
@@ -434,7 +435,7 @@ impl Shard {
         let is_match = |email: &&Email| email.number == number && email.stage == EmailStage::Dead;
         let Some(email) = self.emails.for_session(session).find(is_match).cloned() else { return Ok(Reply::Done) };
         if retry {
-            if email.kind == EmailKind::Missed && self.work.has(Feature::ChatBounces) {
+            if email.kind == EmailKind::Missed && self.work.has(OldFeature::ChatBounces) {
                 self.on_missed_email_retried(rows, session)?;
             }
             let due_ms = self.work.clock_ms;

@@ -4,6 +4,7 @@
 
 use super::email::{UNDELIVERABLE_RETENTION_MS, new, sanitize_reason};
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::merge::EMAIL;
 use crate::session::{self, Session};
@@ -11,7 +12,6 @@ use crate::state::rows::Rows;
 use proto::ids::SessionId;
 use proto::model::email::{AWAITING_CONFIRMATION_TEXT, BouncedEmail, Email, EmailKind, EmailStage};
 use proto::model::ticket_move::TicketMessage;
-use proto::version::Feature;
 
 /// The leader finds a new reply after two seconds, and must still be able to add it to this email.
 const CORRECTION_DELAY_MS: u64 = 5_000;
@@ -81,7 +81,7 @@ impl Shard {
         is_new_address: bool,
     ) -> Result<(), ApplyError> {
         // Without progress, no node has ever sent this shard's emails, so none would take this one from the queue.
-        if !self.work.has(Feature::ChatBounces) || self.emails.progress(rows)?.is_none() {
+        if !self.work.has(OldFeature::ChatBounces) || self.emails.progress(rows)?.is_none() {
             return Ok(());
         }
         let read = |one: &Session| Ok((one.site, one.unread_reply(rows, &self.work, 0)?, one.log.head()));
@@ -107,7 +107,7 @@ impl Shard {
 
     /// The visitor has typed another address. The next reply asks that one for a confirmation.
     pub(crate) fn end_confirmation_request(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.has(Feature::ChatBounces) {
+        if self.work.has(OldFeature::ChatBounces) {
             self.emails.load(rows, self.work.tick)?;
             let awaiting = self.missed_emails(id).filter(|email| email.reason == AWAITING_CONFIRMATION_TEXT);
             for email in awaiting.collect::<Vec<_>>() {

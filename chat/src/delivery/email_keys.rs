@@ -3,6 +3,7 @@
 //! reply address of the session.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::{EMAIL_SECRET_BYTES, TRANSCRIPTS_UNLIMITED_MAX};
 use crate::outcome::ApplyError;
 use crate::session::merge::EMAIL;
@@ -14,7 +15,6 @@ use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
 use proto::model::email::EmailChange;
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// The length of a signature in bytes. A reply address has room for 14 bytes in addition to its expiry date.
@@ -129,7 +129,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn email_preferences(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
         let row = self.emails.settings(rows, session)?;
-        let key = if self.work.has(Feature::EmailKeys) { row.signing_key() } else { row.legacy_key() };
+        let key = if self.work.has(OldFeature::EmailKeys) { row.signing_key() } else { row.legacy_key() };
         Ok(EmailPreferences { unsubscribed: row.preferences.unsubscribed, key })
     }
 
@@ -150,7 +150,7 @@ impl Shard {
         key: SecretBytes,
     ) -> Result<(), ApplyError> {
         let mut row = self.emails.settings(rows, id)?;
-        match self.work.has(Feature::EmailKeys) {
+        match self.work.has(OldFeature::EmailKeys) {
             _ if key.0.len() != EMAIL_SECRET_BYTES => return Ok(()),
             true if row.key.is_none() => row.key = Some(key),
             false if row.preferences.secret.0.is_empty() => row.preferences.secret = key,
@@ -163,7 +163,7 @@ impl Shard {
     /// Invalidates all links and reply addresses of the session. The next email gets a new key.
     pub(crate) fn revoke_email_keys(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let row = self.emails.settings(rows, id)?;
-        if self.work.has(Feature::EmailKeys) && row != row.revoked() {
+        if self.work.has(OldFeature::EmailKeys) && row != row.revoked() {
             self.put_preferences(id, row.revoked());
         }
         Ok(())
@@ -172,7 +172,7 @@ impl Shard {
     /// Called when the visitor's address is replaced or removed. The previous recipient may be a stranger, so their
     /// unsubscription ends and they cannot repeat it. An answer from them is still recognized, so that it reaches agents.
     pub(crate) fn rotate_email_key(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::FormerEmailKey) {
+        if !self.work.has(OldFeature::FormerEmailKey) {
             return self.revoke_email_keys(rows, id);
         }
         let row = self.emails.settings(rows, id)?;
@@ -213,7 +213,7 @@ impl Shard {
             None => rows::read::<LegacyEmailRow>(rows, "legacy email", keys::EMAIL_LEGACY)?,
         };
         let accepts_legacy =
-            !self.work.has(Feature::EmailKeys) || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
+            !self.work.has(OldFeature::EmailKeys) || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
         let row = self.emails.settings(rows, id)?;
         // Nodes compare the signed address with the current one. Without that, they would take it for the visitor's.
         let has_address = self.with_session(rows, id, |session| session.detail(EMAIL).is_some())? == Some(true);
@@ -224,8 +224,8 @@ impl Shard {
 
     /// Starts the grace period for legacy signatures when `version` is the first one with signing keys.
     pub(crate) fn retire_legacy_email_keys(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::EmailKeys)
-            && Feature::EmailKeys.is_in(version)
+        if !self.work.has(OldFeature::EmailKeys)
+            && OldFeature::EmailKeys.is_in(version)
             && self.emails.progress(rows)?.is_some()
         {
             let until_ms = self.work.clock_ms.saturating_add(LEGACY_VALID_MS);

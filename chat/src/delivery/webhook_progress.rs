@@ -3,6 +3,7 @@
 //! and counted.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::{WEBHOOK_BACKLOGS_MAX, WEBHOOK_DEAD_LETTERS_MAX, WEBHOOK_ERROR_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::MemorySize;
@@ -12,7 +13,6 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, VisitorId, WebhookId};
 use proto::log::command::Event;
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookState, WebhookStep};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// For each webhook, the sessions that have a reason, as sorted [`short_id`]s. The first erasure builds it in memory, so
@@ -53,7 +53,7 @@ impl Shard {
             (WebhookChange::End, Some(_)) => None,
             (_, None) => return Ok(Reply::Rejected(Rejection::Changed)),
             (WebhookChange::Step(mut step), Some(mut state)) => {
-                if self.work.has(Feature::ReasonsErased) && keep_reasons_erased(&mut step, &state) {
+                if self.work.has(OldFeature::ReasonsErased) && keep_reasons_erased(&mut step, &state) {
                     self.work.erased.add_log();
                 }
                 if let Some(refusal) = check_step(&step, &state, self.work.feed.head()) {
@@ -101,7 +101,7 @@ impl Shard {
 
     /// Clears the reasons of a session's dead letters and backlogs. The caller schedules the scrub.
     pub(crate) fn erase_delivery_reasons(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::ReasonsErased) {
+        if !self.work.has(OldFeature::ReasonsErased) {
             return Ok(());
         }
         if self.reason_index.is_none() {
@@ -120,7 +120,7 @@ impl Shard {
 
     /// Clears the reasons that earlier erasures have left, if the shard is about to reach version 5.
     pub(crate) fn erase_earlier_delivery_reasons(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::ReasonsErased) && Feature::ReasonsErased.is_in(version) {
+        if !self.work.has(OldFeature::ReasonsErased) && OldFeature::ReasonsErased.is_in(version) {
             let webhooks = self.webhooks(rows)?;
             // Steps have repeated such reasons in the log, including reasons that were replaced since.
             if !webhooks.is_empty() {

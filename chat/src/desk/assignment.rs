@@ -7,6 +7,7 @@ use super::{Desk, Lane, Part, Seat};
 use crate::apply::{Shard, Work};
 use crate::desk::queue::{Queue, Waiting};
 use crate::desk::queue_position::TicketCounts;
+use crate::earlier::OldFeature;
 use crate::limits::LANES_PER_SITE_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::reports::rollup::{Scope, Tally};
@@ -19,7 +20,6 @@ use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::{RoutingRequest, SeatState};
 use proto::model::ticket_move::{Continuation, TicketMessage};
-use proto::version::Feature;
 use std::cmp::Reverse;
 
 pub(crate) type Requests = Table<(SiteId, SessionId), Option<RequestRow>>;
@@ -83,7 +83,7 @@ impl Shard {
         ctx.begin(session, RequestRow::new(conversation, 0, need, ticket), routing);
         before.map_or(Ok(()), |request| ctx.fill_freed_seat(&request))?;
         drop(ctx);
-        if self.work.has(Feature::BotNumbers) {
+        if self.work.has(OldFeature::BotNumbers) {
             self.ensure_number(rows, site, session, conversation)
         } else {
             self.issue_number(rows, site, session, conversation)

@@ -3,6 +3,7 @@
 //! Invariant: two conversations never share a number. Numbering adds no event, and knowing a number grants no access.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::state::cache::{MemorySize, Table};
 use crate::state::keys;
@@ -107,7 +108,7 @@ impl Shard {
         session: SessionId,
         conversation: u64,
     ) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::Tickets) {
+        if !self.work.has(OldFeature::Tickets) {
             return Ok(());
         }
         self.keep_earlier_number(rows, site, session, conversation)?;
@@ -199,7 +200,7 @@ impl Shard {
         session: SessionId,
         conversation: u64,
     ) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::Tickets) {
+        if !self.work.has(OldFeature::Tickets) {
             return Ok(());
         }
         match self.find_number(rows, site, NumberKey::Session(session))? {

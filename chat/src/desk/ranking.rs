@@ -3,11 +3,11 @@
 //! Invariant: an agent who is at capacity or not online is never chosen.
 
 use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat, address, email_facts};
+use crate::earlier::OldFeature;
 use crate::limits::{CHANNEL_MAX, FACTS_MAX, NAME_BYTES_MAX, SKILLS_MAX};
 use crate::state::rows::RequirementsRow;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::model::desk::{Channel, Condition, Predicate, Route, RoutingRequest};
-use proto::version::Feature;
 use std::cmp::Reverse;
 
 /// The order in which an agent takes from lanes: their own teams first, then by precedence. Tickets break ties.
@@ -18,7 +18,7 @@ pub(super) type Precedence = (Reverse<u8>, bool);
 
 impl RequirementsRow {
     pub(super) fn precedence(&self, version: u16) -> Precedence {
-        (Reverse(self.priority), self.channel == Channel::EMAIL && Feature::Tickets.is_in(version))
+        (Reverse(self.priority), self.channel == Channel::EMAIL && OldFeature::Tickets.is_in(version))
     }
 }
 
@@ -144,13 +144,13 @@ fn condition_matches(when: &Condition, routing: &RoutingRequest, version: u16) -
     if when.fact == "channel" {
         return matches_value(&when.test, routing.channel.name(), false);
     }
-    if email_facts::is_email_fact(&when.fact) && Feature::Mailboxes.is_in(version) {
+    if email_facts::is_email_fact(&when.fact) && OldFeature::Mailboxes.is_in(version) {
         return email_facts::is_met(when, routing);
     }
     // Before version 6, page facts could crowd out attributes, and the other way around.
-    let facts_max = if Feature::KnownCustomer.is_in(version) { usize::MAX } else { FACTS_MAX };
+    let facts_max = if OldFeature::KnownCustomer.is_in(version) { usize::MAX } else { FACTS_MAX };
     let mut values = routing.facts.iter().take(facts_max).filter(|(name, _)| *name == when.fact);
-    values.any(|(_, value)| matches_value(&when.test, value, Feature::DecodedUrls.is_in(version)))
+    values.any(|(_, value)| matches_value(&when.test, value, OldFeature::DecodedUrls.is_in(version)))
 }
 
 pub(crate) fn matches_value(test: &Predicate, value: &str, decodes_urls: bool) -> bool {

@@ -2,13 +2,13 @@
 //! Invariant: a new priority changes neither a conversation's age nor its agent.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::reports::rollup::{Scope, Tally};
 use crate::state::rows::{RequestRow, RequestStateRow, RequirementsRow, Rows};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::log::command::Mail;
 use proto::model::desk::RoutingRequest;
-use proto::version::Feature;
 
 impl Shard {
     /// Sets the priority to that of the request or of its route, whichever is higher. With a team, moves it there.
@@ -109,7 +109,7 @@ impl Shard {
             return Ok(());
         };
         let is_new = request.part == 0 && !matches!(request.place, RequestStateRow::Assigned { .. });
-        if is_new && !ctx.work.has(Feature::Turns) {
+        if is_new && !ctx.work.has(OldFeature::Turns) {
             ctx.work.tally(Scope::of_team(site, session, request.need.team), Tally::Closed);
         }
         ctx.forget(session, &request)?;

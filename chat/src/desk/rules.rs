@@ -4,6 +4,7 @@
 use super::{ALL_AGENTS, Part};
 use crate::apply::Shard;
 use crate::desk::assignment::DeskContext;
+use crate::earlier::has_channel;
 use crate::limits::{
     ACCEPT_MS_MAX, CHANNEL_MAX, DATE_MAX, DAY_MINUTES, FACTS_MAX, HOURS_MAX, NAME_BYTES_MAX, OPEN_MAX_PER_AGENT,
     ROUTES_PER_SITE_MAX, SKILLS_MAX, TEAMS_PER_SEAT_MAX, TEAMS_PER_SITE_MAX,
@@ -60,7 +61,7 @@ impl Shard {
         agent: AgentId,
         rules: SeatRules,
     ) -> Result<Reply, ApplyError> {
-        let is_too_new = rules.channels.iter().any(|(channel, _)| channel.version() > self.work.version);
+        let is_too_new = rules.channels.iter().any(|(channel, _)| !has_channel(self.work.version, *channel));
         let mut ctx = self.desk_context(rows, site)?;
         if let Some(field) = invalid_seat_field(&rules).or(is_too_new.then_some("the agent's channel list")) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(field)));

@@ -4,6 +4,7 @@
 use super::identifier_hash;
 use super::store::{Key, Section};
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::outcome::ApplyError;
 use crate::state::rows::Rows;
@@ -11,7 +12,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::directory::{IdentifierKind, Identifiers, Source};
 use proto::model::ticket_move::{AddressChange, TicketMessage};
-use proto::version::Feature;
 
 impl Shard {
     /// Notifies the directory if the session is a user's. `identifiers` are those after the change.
@@ -24,7 +24,7 @@ impl Shard {
     ) {
         let hash = identifier_hash(site, IdentifierKind::Email, &change.after);
         let is_trusted = identifiers.list.iter().any(|one| Some(one.hash) == hash && one.is_trusted);
-        if self.work.has(Feature::UserAddresses) && identifiers.source == Source::User && is_trusted {
+        if self.work.has(OldFeature::UserAddresses) && identifiers.source == Source::User && is_trusted {
             self.work.mail(Mail::Readdress { site, session, change: Box::new(change), next: SessionId(0) });
         }
     }

@@ -3,6 +3,7 @@
 
 use super::store::{DirectoryRow, Key};
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::REPORTS_PER_COMMAND_MAX;
 use crate::outcome::{ApplyError, Reply};
 use crate::session::merge::EMAIL;
@@ -16,7 +17,6 @@ use proto::model::directory::{Identifier, IdentifierKind, Identifiers, Source};
 use proto::model::import::ImportChange;
 use proto::model::ticket_move::AddressChange;
 use proto::peer::search::Standing;
-use proto::version::Feature;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
@@ -266,7 +266,7 @@ fn affected_by(command: &Command) -> Option<SessionId> {
 
 impl Shard {
     pub(crate) fn watch_identifiers(&self, rows: &dyn Rows, command: &Command) -> Result<Option<Watched>, ApplyError> {
-        let Some(session) = affected_by(command).filter(|_| self.work.has(Feature::Directory)) else {
+        let Some(session) = affected_by(command).filter(|_| self.work.has(OldFeature::Directory)) else {
             return Ok(None);
         };
         let unedited = Edit::default();
@@ -384,7 +384,7 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn next_identifier_report(&self, rows: &dyn Rows) -> Result<Option<Command>, ApplyError> {
         let after = match self.directory.get(rows, Key::SCAN)? {
-            _ if !self.work.has(Feature::Directory) => return Ok(None),
+            _ if !self.work.has(OldFeature::Directory) => return Ok(None),
             Some(DirectoryRow::Scan(None)) => return Ok(None),
             Some(DirectoryRow::Scan(after)) => after,
             _ => None,

@@ -1,6 +1,7 @@
 //! Adds a conversation's mailbox, and whether it waits for the customer, to its index row.
 //! Invariant: a row from before version 6 gives the same entry, because the rest is read from its session.
 
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::channel::LinkState;
@@ -11,7 +12,6 @@ use proto::ids::SessionId;
 use proto::model::desk::Channel;
 use proto::model::ticket::WAITING;
 use proto::peer::search::Standing;
-use proto::version::Feature;
 
 /// From version 6, it replaces the `InboxRow` of an email or a snoozed conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -56,7 +56,7 @@ impl StoredEntry {
 
 impl InboxEntry {
     pub(super) fn encode_for(&self, version: u16) -> Vec<u8> {
-        if Feature::Mailboxes.is_in(version) && needs_entry(&self.row) {
+        if OldFeature::Mailboxes.is_in(version) && needs_entry(&self.row) {
             codec::encode(self)
         } else {
             codec::encode(&self.row)

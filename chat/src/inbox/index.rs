@@ -3,6 +3,7 @@
 //! Invariant: from version 2 on, a checkpoint leaves exactly one row for each session that belongs in a list.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::INBOX_SEARCH_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -13,7 +14,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::model::action::Whose;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
-use proto::version::Feature;
 
 /// Facts that the widget reports automatically. They do not identify a visitor.
 const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
@@ -105,7 +105,7 @@ impl IndexBackfill {
 
 /// Whether activating this version can add an index row for the session.
 fn is_added_by(version: u16, session: &SessionRow) -> bool {
-    !Feature::ListedContacts.is_in(version) || session.is_listed_contact(version)
+    !OldFeature::ListedContacts.is_in(version) || session.is_listed_contact(version)
 }
 
 /// The index section that holds a session's row.
@@ -151,9 +151,9 @@ impl SessionRow {
         self.is_contact()
             && version
                 >= if self.attributes.is_empty() {
-                    Feature::ListedSenders.since()
+                    OldFeature::ListedSenders.since()
                 } else {
-                    Feature::ListedContacts.since()
+                    OldFeature::ListedContacts.since()
                 }
     }
 }
@@ -260,7 +260,7 @@ impl Session {
 impl Shard {
     /// Starts the index when version 2 becomes active.
     pub(crate) fn begin_inbox(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
-        self.inbox_index = self.begin_index(rows, Feature::InboxIndex.since())?;
+        self.inbox_index = self.begin_index(rows, OldFeature::InboxIndex.since())?;
         Ok(())
     }
 
@@ -274,7 +274,7 @@ impl Shard {
     pub fn index_backfill(&self) -> IndexBackfill {
         let mut scans = Vec::new();
         for (version, index) in
-            [(Feature::InboxIndex.since(), &self.inbox_index), (self.work.version, &self.contact_index)]
+            [(OldFeature::InboxIndex.since(), &self.inbox_index), (self.work.version, &self.contact_index)]
         {
             if let Index::Writing(skipped) = index {
                 scans.push((version, skipped.clone()));

@@ -210,11 +210,6 @@ struct OpenConversation<'a> {
 }
 
 impl Shard {
-    /// True if lists can be read: version 2 is active, and the index is complete.
-    pub fn has_inbox(&self) -> bool {
-        self.inbox_index.is_complete()
-    }
-
     /// Copies the site's changes since the last checkpoint. It reads no rows.
     pub fn inbox_reader(&self, site: SiteId) -> InboxReader {
         let sla = self.work.sla(site).cloned();

@@ -3,6 +3,7 @@
 //! `AGENT_TIME_MS_MAX`.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::AGENT_TIME_MS_MAX;
 use crate::outcome::ApplyError;
 use crate::reports::rollup::RollupKey;
@@ -13,7 +14,6 @@ use crate::state::timers::TimerKey;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::model::desk::SeatState;
 use proto::peer::report::{Metrics, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
-use proto::version::Feature;
 
 impl MemorySize for AgentTimeRow {
     fn bytes(&self) -> usize {
@@ -67,7 +67,7 @@ impl AgentTimeRow {
         }
         // The average load is divided by the time online or busy, and tickets stay with an agent who is neither.
         let is_absent = matches!(self.state, SeatState::Away | SeatState::Offline);
-        if !(is_absent && Feature::PresentLoad.is_in(version)) {
+        if !(is_absent && OldFeature::PresentLoad.is_in(version)) {
             to.load_ms += self.held * ms;
         }
         if kind == ReportKind::Agent {

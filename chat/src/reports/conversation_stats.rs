@@ -3,6 +3,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::reports::departures::DepartureRow;
 use crate::reports::reopened::{EarlierTotals, ReopenedStatsRow};
@@ -245,13 +246,13 @@ impl Session {
         let scope = self.scope(Some(agent));
         work.tally(scope, Tally::Assigned);
         if let Some(ms) = waited {
-            work.tally(if work.has(Feature::Tenure) { scope.without_agent() } else { scope }, Tally::Wait(ms));
+            work.tally(if work.has(OldFeature::Tenure) { scope.without_agent() } else { scope }, Tally::Wait(ms));
         }
     }
 
     /// Records that the conversation moves between agents and the queue. Call this before its team changes.
     fn record_move(&mut self, work: &Work, from: Option<AgentId>, to: Option<AgentId>) {
-        if !work.has(Feature::Tenure) {
+        if !work.has(OldFeature::Tenure) {
             return;
         }
         let overdue = self.sla_clock(work).filter(|clock| clock.due_ms < work.clock_ms);
@@ -329,7 +330,7 @@ impl Session {
         let (now_ms, is_abandoned) = (work.clock_ms, assignee.is_none() && open.part == 0);
         if self.has_status(SPAM) {
             // Spam is neither resolved, abandoned nor late. Without its counters, reopening it is never an undo.
-            if !work.has(Feature::Turns) {
+            if !work.has(OldFeature::Turns) {
                 work.tally(self.scope(assignee), Tally::Closed);
             }
             return self.stats.reset(is_abandoned);
@@ -342,7 +343,7 @@ impl Session {
             let scope = self.sla_scope(self.agent_at(clock.due_ms, assignee));
             work.tally_at(scope, clock.due_ms, Tally::SlaBreached(clock.target));
         }
-        if !work.has(Feature::UndoneCloses) || self.stats.row.opened_ms == 0 {
+        if !work.has(OldFeature::UndoneCloses) || self.stats.row.opened_ms == 0 {
             self.stats.reset(is_abandoned);
         }
     }
@@ -423,7 +424,7 @@ impl Work {
         request: &RoutingRequest,
         team: TeamId,
     ) {
-        if Feature::Sla.is_in(self.version) && team != request.team.unwrap_or(ALL_AGENTS) {
+        if OldFeature::Sla.is_in(self.version) && team != request.team.unwrap_or(ALL_AGENTS) {
             self.mail(Mail::Routed { session, conversation, team });
         }
     }

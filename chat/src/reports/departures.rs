@@ -4,6 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
+use crate::earlier::OldFeature;
 use crate::inbox::entry::StoredEntry;
 use crate::outcome::{ApplyError, Reply};
 use crate::reports::rollup::{Scope, Tally};
@@ -14,7 +15,6 @@ use crate::state::state_hash::Note;
 use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::peer::search::Standing;
-use proto::version::Feature;
 
 /// Records that a visitor left while waiting. Added in version 4.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -85,7 +85,7 @@ impl Shard {
             if !row.channel.is_visitor_selectable() {
                 continue;
             }
-            if row.standing != Standing::Bot && self.work.has(Feature::Ownership) {
+            if row.standing != Standing::Bot && self.work.has(OldFeature::Ownership) {
                 found.chats.extend(self.with_session(rows, id, |session| (id, session.has_left()))?);
             }
             if row.waiting_since_ms == 0 {

@@ -3,6 +3,7 @@
 //! only IDs and counts.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::inbox::{InboxPosition, InboxReader};
 use crate::limits::{DRILLDOWN_SCAN_MAX, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
@@ -17,7 +18,6 @@ use proto::client::SlaTarget;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::drilldown::{DrilldownFilter, DrilldownMetric};
 use proto::peer::report::ReportKind;
-use proto::version::Feature;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -133,7 +133,7 @@ impl Shard {
         rollup: RollupKey,
         (tally, is_subtracted): (Tally, bool),
     ) -> Result<(), ApplyError> {
-        let listed = tally.listed(rollup.kind).filter(|_| self.work.has(Feature::Drilldown));
+        let listed = tally.listed(rollup.kind).filter(|_| self.work.has(OldFeature::Drilldown));
         let (Some((metric, is_negative)), Some(session)) = (listed, scope.session) else { return Ok(()) };
         let key = (scope.site, Reverse(at_ms), session);
         let may_be_stored = at_ms <= self.drilldowns.stored_until_ms;
@@ -159,7 +159,7 @@ impl Shard {
         (scope, at_ms): (Scope, u64),
         label: RollupKey,
     ) -> Result<bool, ApplyError> {
-        let Some(session) = scope.session.filter(|_| self.work.has(Feature::Drilldown)) else { return Ok(false) };
+        let Some(session) = scope.session.filter(|_| self.work.has(OldFeature::Drilldown)) else { return Ok(false) };
         let key = (scope.site, Reverse(at_ms), session);
         let row: DrilldownRow = match self.drilldowns.table.peek(&key) {
             Some(row) => row.clone(),
@@ -176,7 +176,7 @@ impl Shard {
         site: SiteId,
         before_ms: u64,
     ) -> Result<bool, ApplyError> {
-        if !self.work.has(Feature::Drilldown) || before_ms == 0 {
+        if !self.work.has(OldFeature::Drilldown) || before_ms == 0 {
             return Ok(false);
         }
         let first = (site, Reverse(before_ms - 1), SessionId(0));

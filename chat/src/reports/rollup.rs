@@ -4,6 +4,7 @@
 //! row once. Rollups hold numbers and labels, but nothing that a visitor wrote.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{ROLLUP_LABELS_MAX, ROLLUP_RETENTION_HOURS, ROLLUP_SWEEP_AFTER_MS, ROLLUP_SWEEP_MAX};
 use crate::outcome::ApplyError;
 use crate::session::past_conversations::PastConversationRow;
@@ -231,9 +232,9 @@ impl Scope {
         let site = self.whole_site.then(|| key(ReportKind::Site, 0));
         let team = self.team.map(|team| key(ReportKind::Team, u128::from(team.0)));
         let agent = self.agent.map(|agent| key(ReportKind::Agent, u128::from(agent.0)));
-        let channel = self.channel.filter(|_| Feature::Sla.is_in(version));
+        let channel = self.channel.filter(|_| OldFeature::Sla.is_in(version));
         let channel = channel.map(|channel| key(ReportKind::Channel, u128::from(channel.0)));
-        let mailbox = self.mailbox.filter(|_| Feature::Mailboxes.is_in(version));
+        let mailbox = self.mailbox.filter(|_| OldFeature::Mailboxes.is_in(version));
         let mailbox = mailbox.map(|id| key(ReportKind::Mailbox, u128::from(id)));
         [site, team, agent, channel, mailbox].into_iter().flatten()
     }
@@ -296,7 +297,7 @@ impl Work {
 
     /// True if hours are split into quarters.
     pub(crate) fn has_quarters(&self) -> bool {
-        Feature::QuarterHours.is_in(self.version)
+        OldFeature::QuarterHours.is_in(self.version)
     }
 
     /// Returns the quarter of the hour that the current command counts toward.
@@ -428,8 +429,11 @@ impl Shard {
 
     /// Deletes rollups that are too old, a limited number at a time.
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
-        let kept_hours =
-            if self.work.has(Feature::LongReports) { ROLLUP_RETENTION_HOURS } else { RETENTION_HOURS_BEFORE_VERSION_5 };
+        let kept_hours = if self.work.has(OldFeature::LongReports) {
+            ROLLUP_RETENTION_HOURS
+        } else {
+            RETENTION_HOURS_BEFORE_VERSION_5
+        };
         let first_kept = hour_of(self.work.clock_ms).saturating_sub(kept_hours);
         let mut old = BTreeSet::new();
         for kind in ReportKind::ALL {

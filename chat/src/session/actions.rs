@@ -3,6 +3,7 @@
 
 use crate::apply::Work;
 use crate::archive::{files_of, is_message};
+use crate::earlier::OldFeature;
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CHOICE_BYTES_MAX, CHOICES_MAX, COMMENT_BYTES_MAX,
     EDIT_WINDOW_MS, EMOJI_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, MENTIONS_MAX, PRECONDITION_SCAN_MAX,
@@ -19,7 +20,6 @@ use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{DetailName, Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::thread::{EmailHeaders, HeadersEvent};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -45,7 +45,9 @@ impl Session {
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
             Act::Recall { seq }
-                if Feature::Threads.is_in(author.version) && author.party != Party::Visitor && self.has_mailbox() =>
+                if OldFeature::Threads.is_in(author.version)
+                    && author.party != Party::Visitor
+                    && self.has_mailbox() =>
             {
                 self.check_undo(rows, id, author, *seq)?
             }
@@ -79,7 +81,7 @@ impl Session {
             // Supervisors and API keys act on behalf of the site when they wake another agent's snoozed conversation.
             Act::Reopen { conversation }
                 if author.party == Party::System
-                    && Feature::SystemSnooze.is_in(author.version)
+                    && OldFeature::SystemSnooze.is_in(author.version)
                     && self.is_snoozed(*conversation) =>
             {
                 self.check_site(author)
@@ -202,7 +204,7 @@ impl Session {
                 (!is_valid_time).then_some(Rejection::ActInvalid)
             }
             // A plugin or an API key snoozes the conversation for its agent.
-            (Party::System, Some(open)) if Feature::SystemSnooze.is_in(author.version) && open.agent.is_some() => {
+            (Party::System, Some(open)) if OldFeature::SystemSnooze.is_in(author.version) && open.agent.is_some() => {
                 self.check_site(author).or((!is_valid_time).then_some(Rejection::ActInvalid))
             }
             _ => Some(Rejection::NotYours),
@@ -219,10 +221,12 @@ impl Session {
         }
         let is_allowed = match self.open {
             None if conversation == 0 => {
-                Feature::AgentOpensFirst.is_in(author.version) && self.conversations == 0 && self.merged_into.is_none()
+                OldFeature::AgentOpensFirst.is_in(author.version)
+                    && self.conversations == 0
+                    && self.merged_into.is_none()
             }
             None => self.conversations == conversation,
-            Some(open) if Feature::WakeSnoozed.is_in(author.version) && open.number == conversation => {
+            Some(open) if OldFeature::WakeSnoozed.is_in(author.version) && open.number == conversation => {
                 match open.snoozed {
                     Some(snoozed) if author.party != Party::Agent(snoozed.agent) => return Some(Rejection::NotYours),
                     snoozed => snoozed.is_some(),
@@ -305,11 +309,11 @@ impl Session {
                 for agent in mentions {
                     work.mail(Mail::Mentioned { agent, site: self.site, session: id, seq });
                 }
-                if party == Party::System && work.has(Feature::Turns) {
+                if party == Party::System && work.has(OldFeature::Turns) {
                     self.review_refused_reply(rows, work, timers, seq)?;
                 }
                 if party == Party::System
-                    && work.has(Feature::Threads)
+                    && work.has(OldFeature::Threads)
                     && let Some(email) = self.recalled_email_of_note(rows, id, seq)?
                 {
                     return self.recall(rows, id, email, work.version);
@@ -381,7 +385,7 @@ impl Session {
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
                 EventBody::Act { from, device, n, cid, .. }
-                    if Feature::Threads.is_in(version) && quoted_email(&event.body) == Some(target) =>
+                    if OldFeature::Threads.is_in(version) && quoted_email(&event.body) == Some(target) =>
                 {
                     let act = Act::Note { text: String::new(), mentions: Vec::new() };
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
@@ -417,7 +421,7 @@ pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
 }
 
 fn check_emoji(emoji: &str, version: u16) -> Option<Rejection> {
-    let bytes_max = if Feature::LongEmojis.is_in(version) { EMOJI_BYTES_MAX } else { 32 };
+    let bytes_max = if OldFeature::LongEmojis.is_in(version) { EMOJI_BYTES_MAX } else { 32 };
     let is_well_formed = (1..=bytes_max).contains(&emoji.len())
         && !emoji.chars().any(|char| char.is_control() || char.is_whitespace() || char.is_ascii());
     // Keycap emojis begin with an ASCII digit.

@@ -2,6 +2,7 @@
 //! Invariant: a reply to an email goes only to people who were on that email.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::limits::CHANNEL_QUEUE_MAX;
 use crate::outcome::ApplyError;
 use crate::session::ticket_state::push_newest;
@@ -11,7 +12,6 @@ use bincode::{Decode, Encode};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailAddress, EmailHeaders, EmailThread, HeadersEvent};
 use proto::testing::mutants::Mutant;
-use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The recipients of a reply to all.
@@ -123,7 +123,7 @@ impl Session {
         seq: u64,
         reply_to: Option<u64>,
     ) -> Result<People, ApplyError> {
-        let Some(thread) = self.link.thread().filter(|_| work.has(Feature::Audiences)) else {
+        let Some(thread) = self.link.thread().filter(|_| work.has(OldFeature::Audiences)) else {
             return Ok(People::CUSTOMER);
         };
         let audience = match reply_to {
@@ -213,7 +213,7 @@ impl Session {
         }
         let former = self.former_addresses().to_vec();
         let Some(thread) = &mut self.link.change_email().thread else { return };
-        let allowed = if may_add || work.has(Feature::Audiences) { &thread.participants } else { &thread.cc };
+        let allowed = if may_add || work.has(OldFeature::Audiences) { &thread.participants } else { &thread.cc };
         let mut seen: BTreeSet<&String> = former.iter().chain([&customer]).collect();
         thread.cc = named().filter(|address| allowed.contains(address) && seen.insert(address)).cloned().collect();
     }

@@ -3,6 +3,7 @@
 //! Invariant: a queued text is checked again before it is sent, because the ticket may have changed since.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::limits::{PRECONDITION_SCAN_MAX, RULE_MESSAGES_PER_HOUR_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -15,7 +16,6 @@ use proto::model::channel::{DEVICE, QueuedSend};
 use proto::model::desk::Channel;
 use proto::model::ticket::SPAM;
 use proto::testing::mutants::Mutant;
-use proto::version::Feature;
 
 /// The start of the device name under which a rule writes.
 pub(super) const RULE_DEVICE_PREFIX: &str = "rule:";
@@ -111,7 +111,7 @@ impl Session {
             () if ticket.is_some_and(|ticket| ticket.is_bouncing) => Some(Withheld::Bouncing),
             () if text != AutomaticText::RatingRequest => None,
             () if self.open.is_some() => Some(Withheld::Reopened),
-            () if work.has(Feature::AutomaticGate) && !self.has_answer() => Some(Withheld::Unanswered),
+            () if work.has(OldFeature::AutomaticGate) && !self.has_answer() => Some(Withheld::Unanswered),
             () => ticket
                 .filter(|ticket| ticket.rating_requested == self.conversations)
                 .map(|_| Withheld::AlreadyRequested),
@@ -120,13 +120,13 @@ impl Session {
 
     /// Returns why a command must not append such a text. Earlier versions append it regardless.
     pub(super) fn append_refusal(&self, work: &Work, text: AutomaticText) -> Option<Withheld> {
-        self.refusal(work, text).filter(|_| work.has(Feature::AutomaticGate))
+        self.refusal(work, text).filter(|_| work.has(OldFeature::AutomaticGate))
     }
 
     /// Returns why a queued message must not be sent, unless a mail server may already have it.
     pub(super) fn queued_refusal(&self, work: &Work, queued: &QueuedSend, event: Option<&Event>) -> Option<Withheld> {
         let text = AutomaticText::of(&event?.body).filter(|_| !self.has_started(queued))?;
-        let is_unverified = work.has(Feature::AutomaticGate)
+        let is_unverified = work.has(OldFeature::AutomaticGate)
             && !Mutant::GateOpen.is_on()
             && self.is_unverified_address()
             && !self.is_acknowledgment(queued.seq);
@@ -146,7 +146,7 @@ impl Session {
         }
         let events = self.events_after(rows, self.id, 0)?;
         let last = events.iter().rev().find(|event| is_from_person(event)).and_then(|event| event.body.sent_by());
-        let has_gate = work.has(Feature::AutomaticGate);
+        let has_gate = work.has(OldFeature::AutomaticGate);
         let is_trusted = match last {
             // Intake uses `DEVICE` only for a verified customer who is within their hourly limit.
             Some((Party::Visitor, device, _)) => {

@@ -4,6 +4,7 @@
 //! after it has lost the conversation. The desk learns of the conversation at the handoff.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{BOT_ACTS_MAX, BOT_MISSES_MAX, REASON_BYTES_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::rollup::{HELPED, NOT_HELPED, Tally};
@@ -25,7 +26,6 @@ use proto::model::bot::{BotAnswer, BotCandidate, BotRecord, HandoffReason, Step}
 use proto::model::desk::RoutingRequest;
 use proto::model::dialog::{BotTurn, ChoiceTarget, DialogRecord, DialogStep};
 use proto::text::Text;
-use proto::version::Feature;
 
 /// The close reason for an idle conversation.
 const IDLE_REASON: &str = "idle";
@@ -183,7 +183,7 @@ impl Session {
         let record = BotRecord { question_seq, handoff: Some(reason), ..BotRecord::default() };
         // A visitor who asks for a person right after an entry did not get the answer that they needed.
         let follows_entry = row.has_answered && row.missed.is_empty() && !row.entries.is_empty();
-        if work.has(Feature::Dialog)
+        if work.has(OldFeature::Dialog)
             && reason == HandoffReason::Requested
             && follows_entry
             && let Some(row) = self.bot.change()
@@ -232,7 +232,7 @@ impl Session {
                 work.tally_bot(self.site, id, row.terms.bot, Tally::Closed);
             }
         }
-        if work.has(Feature::Dialog) || (has_reply && !row.is_active) {
+        if work.has(OldFeature::Dialog) || (has_reply && !row.is_active) {
             for question_seq in row.missed {
                 work.mail(Mail::Review { site: self.site, session: id, question_seq, closed_seq: self.log.head() });
             }
@@ -308,7 +308,7 @@ impl Session {
     /// handed off too.
     fn screen_answer(&self, work: &Work, mut answer: BotAnswer) -> BotAnswer {
         let has_missed = answer.record.handoff.is_none() && self.bot.active().is_some_and(|row| !row.missed.is_empty());
-        if has_missed && self.has_mailbox() && work.has(Feature::Turns)
+        if has_missed && self.has_mailbox() && work.has(OldFeature::Turns)
             || self.append_refusal(work, AutomaticText::Bot).is_some()
         {
             answer.text.clear();
@@ -484,7 +484,7 @@ impl Shard {
     pub(crate) fn bot_due(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let state = |session: &Session| session.bot.active().map(|row| (row.terms.bot, row.has_question()));
         let is_owed = |session: &Session| {
-            self.work.has(Feature::Turns) && session.is_reachable() && session.turn() != Turn::Theirs
+            self.work.has(OldFeature::Turns) && session.is_reachable() && session.turn() != Turn::Theirs
         };
         let is_owed = self.with_session(rows, id, is_owed)? == Some(true);
         match self.with_session(rows, id, state)?.flatten() {

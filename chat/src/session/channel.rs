@@ -3,6 +3,7 @@
 //! that marks it as sent or failed.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
@@ -29,7 +30,6 @@ use proto::model::channel::{
 };
 use proto::model::desk::{About, Channel};
 use proto::model::thread::{EmailThread, Filtered};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -241,7 +241,7 @@ impl Session {
         if let SendContent::Message { reply_to, .. } = &mut content
             && self.link.get().is_some()
             && author.party == Party::Visitor
-            && Feature::ChannelContext.is_in(author.version)
+            && OldFeature::ChannelContext.is_in(author.version)
             && self.check_reply_to(rows, id, *reply_to)?.is_some()
         {
             *reply_to = None;
@@ -278,7 +278,7 @@ impl Session {
     /// Splits a reply into what may be a choice, and the rest. An email usually continues with a sign-off.
     pub(super) fn split_choice<'a>(&self, author: Author, text: &'a str) -> (&'a str, &'a str) {
         let text = text.trim();
-        let end = text.find('\n').filter(|_| self.has_mailbox() && Feature::AutomaticGate.is_in(author.version));
+        let end = text.find('\n').filter(|_| self.has_mailbox() && OldFeature::AutomaticGate.is_in(author.version));
         let (first, rest) = text.split_at(end.unwrap_or(text.len()));
         (first.trim_end(), rest)
     }
@@ -448,7 +448,7 @@ impl Shard {
         }
         if guard.about != about || guard.link.get().is_none_or(|link| link.account != account || link.to != to) {
             let session = guard.change();
-            if self.work.has(Feature::Threads) && session.has_mailbox() {
+            if self.work.has(OldFeature::Threads) && session.has_mailbox() {
                 session.keep_defaults();
             }
             session.about = about;
@@ -480,7 +480,7 @@ impl Shard {
         // A rule's text often follows a rating request, whose choices must still work.
         let keeps_choices = match &change {
             ChannelChange::Sent { queued_send, choices, .. } if choices.is_empty() => {
-                work.has(Feature::AutomaticGate) && guard.is_rule_text(rows, queued_send.seq)?
+                work.has(OldFeature::AutomaticGate) && guard.is_rule_text(rows, queued_send.seq)?
             }
             _ => false,
         };

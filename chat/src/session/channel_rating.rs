@@ -2,6 +2,7 @@
 //! Invariant: a message becomes a rating only if the visitor was asked and no conversation is open. Its files stay.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::actions::Author;
 use crate::session::message::SendContent;
@@ -13,7 +14,6 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::{Act, PrivateAct};
 use proto::model::attachment::Attachment;
 use proto::model::channel::{DEVICE, RATING_CHOICES};
-use proto::version::Feature;
 use std::sync::Arc;
 
 /// The name of the attachment with an email's whole text.
@@ -42,7 +42,7 @@ impl Shard {
         id: SessionId,
         files: &[AttachmentId],
     ) -> Result<(), ApplyError> {
-        if files.is_empty() || !self.work.has(Feature::AutomaticGate) {
+        if files.is_empty() || !self.work.has(OldFeature::AutomaticGate) {
             return Ok(());
         }
         // The files of a message count as sent, and are not found.
@@ -70,7 +70,9 @@ impl Session {
     /// leader skips it.
     pub(crate) fn publish_close(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
         let has_room = self.link.get().is_some_and(|link| link.queue.len() < crate::limits::CHANNEL_QUEUE_MAX);
-        if has_room && work.has(Feature::ChannelRatings) && self.check_visitor(Party::Visitor, work.clock_ms).is_none()
+        if has_room
+            && work.has(OldFeature::ChannelRatings)
+            && self.check_visitor(Party::Visitor, work.clock_ms).is_none()
         {
             self.publish(id, work, timers, event);
         } else {
@@ -81,7 +83,7 @@ impl Session {
     /// Whether the author was asked to rate the closed conversation. The buttons stay usable, so a second tap changes
     /// the score.
     pub(crate) fn awaits_rating(&self, author: Author) -> bool {
-        let Some(link) = self.link.get().filter(|_| Feature::ChannelRatings.is_in(author.version)) else {
+        let Some(link) = self.link.get().filter(|_| OldFeature::ChannelRatings.is_in(author.version)) else {
             return false;
         };
         let is_rated = self.rating.as_ref().is_some_and(|rating| rating.conversation == self.conversations);
@@ -98,7 +100,7 @@ impl Session {
         content: SendContent,
         is_email: bool,
     ) -> Result<SendContent, ApplyError> {
-        let allows_files = is_email && Feature::AutomaticGate.is_in(author.version);
+        let allows_files = is_email && OldFeature::AutomaticGate.is_in(author.version);
         let (text, rest) = match &content {
             SendContent::Message { text, attachments, .. } if attachments.is_empty() || allows_files => {
                 self.split_choice(author, text)
@@ -111,7 +113,7 @@ impl Session {
         }
         let is_asked = self.link.get().is_some_and(|link| link.choices == RATING_CHOICES);
         let tapped = (1_u8..).zip(RATING_CHOICES).find(|(_, label)| *label == text).map(|(score, _)| score);
-        let typed = if Feature::AutomaticGate.is_in(author.version) { typed_score(text) } else { text.parse().ok() };
+        let typed = if OldFeature::AutomaticGate.is_in(author.version) { typed_score(text) } else { text.parse().ok() };
         let score = match (tapped, typed) {
             (Some(score), _) => score,
             (_, Some(score @ 1..=5)) if is_asked && self.has_closed_recently(rows, id, author.now_ms)? => score,
@@ -122,7 +124,7 @@ impl Session {
 
     /// Shows agents an emailed comment that is more than a sign-off, because it may be a request.
     pub(super) fn review_comment(&mut self, work: &mut Work, timers: &mut TimerQueue, comment: &str) {
-        if self.has_mailbox() && work.has(Feature::Turns) && !self.is_sign_off(comment) {
+        if self.has_mailbox() && work.has(OldFeature::Turns) && !self.is_sign_off(comment) {
             self.return_to_agents(work, timers);
             self.require_review(work);
         }

@@ -1,6 +1,7 @@
 //! Reads what a shard's leader has to send to messaging platforms, or download from them.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::channel::{ChannelTask, ChannelWork, PARKED_MS, PENDING_MAX};
@@ -9,7 +10,6 @@ use crate::state::rows::{Rows, TimerRow};
 use proto::ids::SessionId;
 use proto::log::command::Event;
 use proto::model::channel::QueuedSend;
-use proto::version::Feature;
 use std::sync::Arc;
 
 impl Shard {
@@ -57,7 +57,7 @@ impl Shard {
             if let Some(at) = messages.iter().position(|message| check(message).is_some()) {
                 messages.truncate(at.max(1));
             }
-            let has_email = self.work.has(Feature::Threads) && session.has_mailbox();
+            let has_email = self.work.has(OldFeature::Threads) && session.has_mailbox();
             let mut email = has_email.then(|| session.email_work(rows, id, &mut messages)).transpose()?;
             for (headers, (queued, _)) in email.iter_mut().flat_map(|email| &mut email.headers).zip(&messages) {
                 // The subject and the references are the sender's text, which an acknowledgment must not repeat.

@@ -3,6 +3,7 @@
 //! the old one.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::ATTRIBUTES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::merge::EMAIL;
@@ -14,7 +15,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
@@ -133,7 +133,7 @@ impl Shard {
             let event = session.log.append(work.clock_ms, body);
             work.event(site, id, event);
         }
-        let is_replaced = address.is_some_and(|before| match work.has(Feature::FormerEmailKey) {
+        let is_replaced = address.is_some_and(|before| match work.has(OldFeature::FormerEmailKey) {
             true => !guard.has_address(&before),
             false => guard.detail(EMAIL) != Some(before),
         });

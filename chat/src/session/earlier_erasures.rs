@@ -5,6 +5,7 @@
 //! that keeps values of unknown origin is reported in the audit log.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::limits::MERGED_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -13,7 +14,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
 use proto::model::audit::AuditAction;
 use proto::model::desk::About;
-use proto::version::Feature;
 
 /// The number of sessions that one command reads.
 pub(crate) const SESSIONS_PER_SCAN: usize = 128;
@@ -21,7 +21,7 @@ pub(crate) const SESSIONS_PER_SCAN: usize = 128;
 impl Shard {
     /// Starts the scan if the shard is about to reach version 5.
     pub(crate) fn begin_merge_scan(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
-        if !self.work.has(Feature::InheritedDetails) && Feature::InheritedDetails.is_in(version) {
+        if !self.work.has(OldFeature::InheritedDetails) && OldFeature::InheritedDetails.is_in(version) {
             self.scan_merges(rows, None)?;
         }
         Ok(())

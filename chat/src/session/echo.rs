@@ -2,6 +2,7 @@
 //! Invariant: it is never queued for delivery, and opens no conversation.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::outcome::{ApplyError, Reply};
 use crate::session::audience::addresses;
 use crate::session::automatic::AutomaticText;
@@ -15,7 +16,6 @@ use proto::model::bot::HandoffReason;
 use proto::model::channel::{DEVICE, FailureReason};
 use proto::model::experiment::Opening;
 use proto::model::thread::{EmailSend, HeadersEvent};
-use proto::version::Feature;
 
 impl Shard {
     /// Applies a `Command::SendEmail` for which [`EmailSend::is_echo`] is true.
@@ -77,7 +77,7 @@ impl Shard {
 impl Session {
     /// Whether the message at `seq` was sent from a mail program.
     pub(super) fn is_echo(&self, rows: &dyn Rows, work: &Work, seq: u64) -> Result<bool, ApplyError> {
-        if !self.has_mailbox() || !work.has(Feature::MailFolders) {
+        if !self.has_mailbox() || !work.has(OldFeature::MailFolders) {
             return Ok(false);
         }
         let event = self.log.find_unarchived(rows, self.id, seq)?;

@@ -6,6 +6,7 @@
 use crate::apply::Shard;
 use crate::archive::files_of;
 use crate::directory::store::{DirectoryRow, Key};
+use crate::earlier::OldFeature;
 use crate::limits::ERASE_EVENTS_MAX;
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::session;
@@ -18,7 +19,6 @@ use proto::model::channel::ChannelChange;
 use proto::model::customer::CustomerChange;
 use proto::model::desk::About;
 use proto::model::email::EmailChange;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// Whether a command puts a visitor's data into the log.
@@ -79,7 +79,7 @@ impl Shard {
         upto: u64,
         forget: bool,
     ) -> Result<Reply, ApplyError> {
-        let mail = match forget && self.work.has(Feature::InheritedDetails) {
+        let mail = match forget && self.work.has(OldFeature::InheritedDetails) {
             true => self.with_session(rows, id, |session| session.erasure_mail(id))?.flatten(),
             false => None,
         };
@@ -164,7 +164,7 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         self.work.erased.add_session(id, is_urgent);
         let routed_by = self.with_session(rows, id, |session| (session.conversations > 0).then_some(session.site))?;
-        if let Some(site) = routed_by.flatten().filter(|_| self.work.has(Feature::ErasureMail)) {
+        if let Some(site) = routed_by.flatten().filter(|_| self.work.has(OldFeature::ErasureMail)) {
             self.work.mail(Mail::Erased { site, session: id, is_urgent });
         }
         Ok(())
@@ -283,7 +283,7 @@ impl Shard {
         }
         drop(guard);
         work.erased.add_session(id, false);
-        if forget && work.has(Feature::UploadsErased) {
+        if forget && work.has(OldFeature::UploadsErased) {
             files.extend(self.attachments.find(rows, id, |row| row.seq.is_none_or(|seq| seq <= last))?);
         }
         for file in files {

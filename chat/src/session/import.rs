@@ -4,6 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::directory::{identifier_hash, identifier_kind};
+use crate::earlier::OldFeature;
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CID_BYTES_MAX, COMMENT_BYTES_MAX,
     EMAIL_ADDRESS_BYTES_MAX, EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
@@ -27,7 +28,6 @@ use proto::model::import::{
 };
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailHeaders, EmailThread, HeadersEvent};
 use proto::model::ticket::PRIORITY;
-use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
@@ -119,7 +119,7 @@ impl Shard {
             session.import_attribute(id, work, name, value);
         }
         // Moving the row later would leave a deleted one behind, which lists must skip until a compaction.
-        session.listed_last.set(work.has(Feature::ListedLast));
+        session.listed_last.set(work.has(OldFeature::ListedLast));
         Ok(None)
     }
 
@@ -313,7 +313,7 @@ impl Session {
 
     /// Whether retention has erased only old messages. A requested erasure also removes the mark.
     fn is_trimmed_import(&self, work: &Work) -> bool {
-        self.erased > 0 && self.is_imported() && work.has(Feature::Turns)
+        self.erased > 0 && self.is_imported() && work.has(OldFeature::Turns)
     }
 
     /// Appends an event without notifying sockets, webhooks, channels or email.
@@ -330,7 +330,7 @@ impl Session {
     }
 
     fn lacks_thread(&self, work: &Work) -> bool {
-        work.has(Feature::ImportReconnect) && self.about.channel == Channel::EMAIL && self.link.thread().is_none()
+        work.has(OldFeature::ImportReconnect) && self.about.channel == Channel::EMAIL && self.link.thread().is_none()
     }
 
     /// Adds the people of the emails that were stored before the session became a thread.
@@ -381,7 +381,8 @@ impl Session {
         let has_to = is_ours || to.iter().chain(cc).any(|one| one.address == thread.mailbox);
         let recipients = to.iter().filter(|_| has_to).chain(cc).filter(|_| may_add).map(|one| &one.address);
         add_participants(thread, (!is_ours).then_some(author).into_iter().chain(recipients));
-        if work.has(Feature::Audiences) && thread.participants.first().is_some_and(|customer| is_on(headers, customer))
+        if work.has(OldFeature::Audiences)
+            && thread.participants.first().is_some_and(|customer| is_on(headers, customer))
         {
             let is_named =
                 |address: &&String| *address == author || to.iter().chain(cc).any(|one| one.address == **address);
@@ -391,7 +392,7 @@ impl Session {
 
     /// A reopened thread whose customer wrote last is owed an answer from now on.
     fn set_imported_turn(&mut self, rows: &dyn Rows, work: &Work) -> Result<(), ApplyError> {
-        if self.open.is_some() && work.has(Feature::Turns) {
+        if self.open.is_some() && work.has(OldFeature::Turns) {
             let events = self.events_after(rows, self.id, 0)?;
             let mut authors = events.iter().rev().filter_map(|event| event.body.message_author());
             if authors.next() == Some(Party::Visitor) {

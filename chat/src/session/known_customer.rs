@@ -4,6 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::desk::matches_all;
+use crate::earlier::OldFeature;
 use crate::known_customer::{ATTRIBUTE_PREFIX, NAME, attribute_fact, names_attribute};
 use crate::limits::{ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
@@ -17,7 +18,6 @@ use proto::log::command::Mail;
 use proto::model::action::Whose;
 use proto::model::customer::{CopiedAttributes, SenderAddress, SessionDetails, Trust};
 use proto::model::desk::{Channel, Condition, RoutingRequest};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 impl Shard {
@@ -160,7 +160,7 @@ impl Session {
     /// Whether the conversation meets the conditions of a bot or an experiment. They choose the sender's answers, so
     /// they see the customer's attributes only if the sender is verified.
     pub(crate) fn meets_disclosed(&self, work: &Work, conditions: &[Condition], request: &RoutingRequest) -> bool {
-        if !work.has(Feature::KnownCustomer) || !conditions.iter().any(|when| names_attribute(&when.fact)) {
+        if !work.has(OldFeature::KnownCustomer) || !conditions.iter().any(|when| names_attribute(&when.fact)) {
             return matches_all(conditions, request, work.version);
         }
         let mut attributes = self.attribute_facts(self.identity.copy().filter(|copy| copy.is_disclosed));
@@ -181,7 +181,7 @@ impl Session {
 
     /// Drops the page facts from before version 6 that routes would mistake for attributes.
     pub(crate) fn drop_claimed_attributes(&mut self, work: &Work) {
-        if work.has(Feature::KnownCustomer) {
+        if work.has(OldFeature::KnownCustomer) {
             self.about.facts.retain(|(name, _)| !names_attribute(name));
         }
     }

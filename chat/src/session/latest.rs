@@ -1,11 +1,11 @@
 //! Reads which conversation of a session has the newest ticket number. The number itself is at the desk.
 
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::state::rows::Rows;
 use proto::ids::SessionId;
-use proto::version::Feature;
 
 /// The open or last conversation of a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,8 +17,6 @@ pub struct LatestConversation {
     pub opened_ms: u64,
     /// Whether the desk has numbered it, or will when the session's mail arrives.
     pub expects_number: bool,
-    /// Whether a bot has a question that it may still hand off.
-    pub awaits_bot: bool,
 }
 
 impl Shard {
@@ -35,9 +33,8 @@ impl Shard {
             conversation: session.conversations,
             opened_ms: session.stats.row().opened_ms,
             expects_number: session.bot.active().is_none() && (session.open.is_some() || session.last_agent.is_some()),
-            awaits_bot: session.bot.active().is_some_and(|bot| bot.owes_answer()),
         };
         let latest = self.with_session(rows, id, read)?;
-        Ok(latest.filter(|latest| latest.conversation > 0 && self.work.has(Feature::Tickets)))
+        Ok(latest.filter(|latest| latest.conversation > 0 && self.work.has(OldFeature::Tickets)))
     }
 }

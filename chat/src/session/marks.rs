@@ -3,13 +3,13 @@
 //! Invariant: only commands of version 5 and later set a mark. No version accepts an attribute with a mark's stored
 //! name, so an attribute that a bot calls `$status` has no effect on any replica.
 
+use crate::earlier::OldFeature;
 use crate::session::Session;
 use crate::state::rows::{AttributeRow, SessionRow};
 use proto::model::action::Whose;
 use proto::model::automation::{RULE, SKIPPED};
 use proto::model::import::IMPORTED;
 use proto::model::ticket::{LEFT, LINKED, PRIORITY, STATUS, UNDELIVERED, UNREAD};
-use proto::version::Feature;
 
 /// Begins the stored name of a mark. It is a control character, which `check_attribute` refuses.
 const STORED_PREFIX: char = '\u{7f}';
@@ -19,7 +19,7 @@ pub const RESERVED_ATTRIBUTES: [&str; 9] =
 
 /// Whether clients would take an attribute with this name for a mark.
 pub(super) fn is_reserved(whose: Whose, name: &str, version: u16) -> bool {
-    let since = if [LEFT, LINKED].contains(&name) { Feature::Ownership } else { Feature::Tickets };
+    let since = if [LEFT, LINKED].contains(&name) { OldFeature::Ownership } else { OldFeature::Tickets };
     since.is_in(version) && whose == Whose::Conversation && RESERVED_ATTRIBUTES.contains(&name)
 }
 

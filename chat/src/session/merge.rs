@@ -4,6 +4,7 @@
 //! verified session.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{ATTRIBUTES_MAX, FACTS_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::carried::{CarriedTicket, MERGED_REASON};
@@ -15,7 +16,6 @@ use proto::log::command::{DetailName, EventBody, Mail, MergedData, Party, TokenH
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
 use proto::model::ticket_move::TicketMessage;
-use proto::version::Feature;
 
 /// The device name of the acts that record a merge.
 const DEVICE: &str = "merge";
@@ -42,7 +42,9 @@ impl Shard {
         let version = self.work.version;
         let check_merge = |session: &Session| match session.merged_into {
             // This is a retry after a lost reply. The first attempt merged the session and revoked the token.
-            Some(known) if Feature::VisitorLogins.is_in(version) && known == into && session.tokens.is_empty() => Ok(0),
+            Some(known) if OldFeature::VisitorLogins.is_in(version) && known == into && session.tokens.is_empty() => {
+                Ok(0)
+            }
             _ if !session.tokens.contains(&token) => Err(Rejection::NotYours),
             // Send the mail again, in case it was lost in a cluster failure.
             Some(known) if known == into => Ok(session.log.head()),
@@ -83,7 +85,7 @@ impl Shard {
     ) -> Result<Vec<Mail>, ApplyError> {
         let is_open = |session: &Session| session.open.is_some() && session.merged_into.is_none();
         let is_open = self.with_session(rows, id, is_open)? == Some(true);
-        let carries_ticket = is_open && self.work.has(Feature::TicketMoves);
+        let carries_ticket = is_open && self.work.has(OldFeature::TicketMoves);
         if is_open && !carries_ticket {
             self.close(rows, id, Party::System, MERGED_REASON.to_owned())?;
         }
@@ -110,13 +112,13 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
-        if work.has(Feature::EmailKeys) && by == MergeInitiator::Visitor {
+        if work.has(OldFeature::EmailKeys) && by == MergeInitiator::Visitor {
             // On a shared computer, the address may belong to the previous user.
             carried.attributes.retain(|(name, _)| name != EMAIL);
             carried.about.facts.retain(|(name, _)| name != EMAIL);
         }
         let (site, upto) = (session.site, session.log.head());
-        if work.has(Feature::VisitorLogins) {
+        if work.has(OldFeature::VisitorLogins) {
             // The page has a new token, so revoke the old one. Otherwise anyone who finds it on a shared computer could
             // use it.
             session.end_logins(id, work);
@@ -128,12 +130,12 @@ impl Shard {
             }
             None => Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) },
         }];
-        if let Some(address) = undelivered.filter(|_| is_open && work.has(Feature::MergedEmails)) {
+        if let Some(address) = undelivered.filter(|_| is_open && work.has(OldFeature::MergedEmails)) {
             let message = Box::new(TicketMessage::Unemailed { address, reason: None });
             mails.push(Mail::Ticket { session: into, site, from: id, message });
         }
         let lacks_address = by == MergeInitiator::Agent && session.attribute(EMAIL).is_none();
-        if lacks_address && work.has(Feature::MergedEmails) && session.unread_reply(rows, work, 0)?.is_some() {
+        if lacks_address && work.has(OldFeature::MergedEmails) && session.unread_reply(rows, work, 0)?.is_some() {
             mails.push(Mail::Ticket { session: into, site, from: id, message: Box::new(TicketMessage::NoAddress) });
         }
         if is_open && session.is_encrypted {
@@ -173,7 +175,7 @@ impl Shard {
         if session.site != site || session.merged.contains(&from) {
             return Ok(());
         }
-        if session.merged_into == Some(from) && work.has(Feature::EmailKeys) {
+        if session.merged_into == Some(from) && work.has(OldFeature::EmailKeys) {
             // Two customers were merged into each other at the same time. The one with the lower ID survives.
             if from < id {
                 return Ok(());
@@ -213,7 +215,7 @@ impl Shard {
 
 impl Session {
     fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), mut carried: MergedData) {
-        if work.has(Feature::MergedEmails) && self.detail(EMAIL).is_some() {
+        if work.has(OldFeature::MergedEmails) && self.detail(EMAIL).is_some() {
             // An attribute would hide the address that the remaining customer has typed or written from.
             carried.attributes.retain(|(name, value)| name != EMAIL || self.has_address(value));
         }
@@ -231,10 +233,10 @@ impl Session {
         if self.about == About::default() {
             self.about = carried.about;
             copied.extend(self.fact_names());
-        } else if work.has(Feature::MergedEmails) && self.copy_typed_address(carried.about) {
+        } else if work.has(OldFeature::MergedEmails) && self.copy_typed_address(carried.about) {
             copied.push(DetailName::Fact(EMAIL.to_owned()));
         }
-        if work.has(Feature::InheritedDetails) {
+        if work.has(OldFeature::InheritedDetails) {
             self.inherit(from, copied);
         }
         if self.merged.len() >= MERGED_MAX {

@@ -3,6 +3,7 @@
 //! in on a shared computer may be someone else.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::merge::EMAIL;
 use crate::session::{self, Session};
@@ -11,7 +12,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::Party;
 use proto::model::action::{Act, Whose};
 use proto::model::ticket_move::{AddressChange, TicketMessage};
-use proto::version::Feature;
 
 impl Session {
     pub(super) fn has_address(&self, address: &str) -> bool {
@@ -35,7 +35,7 @@ impl Session {
         last: u64,
     ) -> Result<(), ApplyError> {
         // Only a verified visitor is shown the earlier messages.
-        if self.merged.is_empty() || self.proofs.is_empty() || !work.has(Feature::MergedEmails) {
+        if self.merged.is_empty() || self.proofs.is_empty() || !work.has(OldFeature::MergedEmails) {
             return Ok(());
         }
         for seq in (self.first_recent_seq().max(before + 1)..=last).rev() {
@@ -54,7 +54,7 @@ impl Session {
 impl Shard {
     /// Before version 6, a supervisor's merge invalidates the links and reply addresses of the merged session.
     pub(super) fn revoke_keys_for_merge(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.has(Feature::MergedEmails) { Ok(()) } else { self.revoke_email_keys(rows, id) }
+        if self.work.has(OldFeature::MergedEmails) { Ok(()) } else { self.revoke_email_keys(rows, id) }
     }
 
     /// Applies `TicketMessage::NoAddress`. The supervisor has vouched that both customers are the same person, and an
@@ -126,7 +126,7 @@ impl Shard {
         let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
         let session = session::hold(&mut self.sessions, rows, id, work.tick)?;
-        let Some(session) = session.filter(|_| work.has(Feature::MergedEmails)) else { return Ok(()) };
+        let Some(session) = session.filter(|_| work.has(OldFeature::MergedEmails)) else { return Ok(()) };
         let is_confirmed = session.attribute(EMAIL).is_some() || session.has_mailbox();
         let Some(address) = session.detail(EMAIL).filter(|_| is_confirmed) else { return Ok(()) };
         let message = match is_unsubscribed {
@@ -183,7 +183,7 @@ impl Shard {
         message: impl Fn(&Session) -> Option<TicketMessage>,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
-        if work.has(Feature::MergedEmails)
+        if work.has(OldFeature::MergedEmails)
             && let Some(session) = session::hold(&mut self.sessions, rows, id, work.tick)?
             && let Some((into, message)) = session.merged_into.zip(message(&session))
         {

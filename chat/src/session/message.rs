@@ -5,6 +5,7 @@
 use crate::admission::DEVICE_QUEUED;
 use crate::apply::{Shard, Work};
 use crate::attachments::Attachments;
+use crate::earlier::OldFeature;
 use crate::limits::{CID_BYTES_MAX, DEVICE_BYTES_MAX, DEVICES_PER_SESSION_MAX, TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
@@ -25,7 +26,6 @@ use proto::model::experiment::Opening;
 use proto::model::notice::Notice;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
-use proto::version::Feature;
 
 /// Stored instead of a seq when a send was rejected. Real seqs start at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
@@ -149,7 +149,7 @@ impl Shard {
             // A platform can also add a note to a session on the website, which never had a link.
             Party::Agent(_) | Party::System | Party::Bot(_) => session.is_forgotten(),
         };
-        Ok(self.work.has(Feature::LateFilesRefused)
+        Ok(self.work.has(OldFeature::LateFilesRefused)
             && self.with_session(rows, id, is_unlinked)? == Some(true)
             && self.find_sent(rows, id, sender.from, &sender.device, sender.n, sender.cid.as_str())?.is_none())
     }
@@ -183,7 +183,7 @@ impl Shard {
             Dedup::New => {}
         }
         let author = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let people = named.filter(|_| work.has(Feature::Audiences)).map(|addresses| session.people(addresses));
+        let people = named.filter(|_| work.has(OldFeature::Audiences)).map(|addresses| session.people(addresses));
         let mut data = session.private_if_about_note(rows, id, author, data)?;
         // Only the customer was offered the choices.
         if people.as_ref().is_none_or(|people| people.has_customer) {
@@ -265,7 +265,7 @@ impl Session {
         file: Download,
     ) -> Result<(), ApplyError> {
         // Nodes hold messages only once the cluster is at that version, which its shards reach a little later.
-        if work.has(Feature::HeldMessages) || file.is_held() {
+        if work.has(OldFeature::HeldMessages) || file.is_held() {
             let slot = self.devices.load(rows, id, Party::Visitor, DEVICE_QUEUED)?;
             let at = self.devices.get_or_add(slot, Party::Visitor, DEVICE_QUEUED);
             if self.devices.get(at).sent(rows, id, 0, &file.cid)?.is_none() {
@@ -409,7 +409,7 @@ fn validate_send(
         SendContent::Message { .. } | SendContent::Encrypted(_)
             if author.party == Party::Visitor
                 && session.merged_into.is_some()
-                && Feature::LateMessagesRefused.is_in(author.version) =>
+                && OldFeature::LateMessagesRefused.is_in(author.version) =>
         {
             return Ok(Err(Rejection::Changed));
         }

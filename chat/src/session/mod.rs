@@ -65,6 +65,7 @@ pub(crate) use stored::{hold, hold_or_create};
 
 use crate::apply::{Shard, Work};
 use crate::desk::email_facts;
+use crate::earlier::OldFeature;
 use crate::inbox::index::Indexed;
 use crate::limits::{REASON_BYTES_MAX, TOKENS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
@@ -88,7 +89,6 @@ use proto::model::bot::HandoffReason;
 use proto::model::desk::RoutingRequest;
 use proto::model::ticket::{LEFT, UNREAD};
 use proto::peer::search::Standing;
-use proto::version::Feature;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
@@ -219,7 +219,7 @@ impl Session {
     pub(crate) fn base_routing_request(&self, work: &Work, last: Option<(AgentId, u64)>) -> RoutingRequest {
         let mut request = RoutingRequest::of(&self.about, last);
         request.facts.extend(self.attribute_facts(self.identity.copy()));
-        if work.has(Feature::Mailboxes) {
+        if work.has(OldFeature::Mailboxes) {
             email_facts::set(&mut request, self.mailbox(), self.subject());
         }
         request.facts.sort();

@@ -2,6 +2,7 @@
 //! Invariant: visitors never see notes, and a text that was replaced or deleted is no longer stored.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::limits::{MENTIONS_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::{ApplyError, Rejection};
 use crate::session::actions::{Author, is_recalled};
@@ -17,7 +18,6 @@ use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
 use proto::model::ticket::SPAM;
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the notes with an email reply that may not join its chat. They bring the chat back to agents.
@@ -128,7 +128,7 @@ impl Session {
         let SendContent::Act(act @ (Act::Edit { seq, .. } | Act::Recall { seq })) = &content else {
             return Ok(content);
         };
-        if !Feature::EditableNotes.is_in(author.version)
+        if !OldFeature::EditableNotes.is_in(author.version)
             || author.party == Party::Visitor
             || *seq <= self.log.archived.last()
         {

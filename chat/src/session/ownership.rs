@@ -4,6 +4,7 @@
 //! its visitor is there.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::outcome::{ApplyError, Reply};
 use crate::session::turn::Turn;
 use crate::session::{self, Session};
@@ -14,11 +15,10 @@ use proto::log::command::{Mail, Party};
 use proto::model::ownership::{Load, OwnerRequest};
 use proto::model::ticket::LEFT;
 use proto::testing::mutants::Mutant;
-use proto::version::Feature;
 
 impl Session {
     pub(crate) fn is_ticket(&self, work: &Work) -> bool {
-        (self.about.channel.has_tickets() || self.has_left()) && work.has(Feature::Ownership)
+        (self.about.channel.has_tickets() || self.has_left()) && work.has(OldFeature::Ownership)
     }
 
     /// Whether this is a live chat whose visitor is gone.

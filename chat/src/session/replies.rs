@@ -3,6 +3,7 @@
 //! never both.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::EMAIL_HEADERS_BYTES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
@@ -17,7 +18,6 @@ use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody};
 use proto::model::channel::QueuedSend;
 use proto::model::thread::{EMAIL_WAIT_MS, EmailHeaders, EmailSend, HeadersEvent};
-use proto::version::Feature;
 use std::sync::Arc;
 
 /// How many events after a visitor's message are searched for its headers.
@@ -112,7 +112,7 @@ impl Shard {
             }
             headers.references = lines.collect();
             // An email to others must not change the subject or Cc of the next one to the customer.
-            if session.people(&recipients).has_customer || !self.work.has(Feature::Audiences) {
+            if session.people(&recipients).has_customer || !self.work.has(OldFeature::Audiences) {
                 session.keep_defaults();
                 let email = session.link.change_email();
                 email.replies.next_defaults = seq;
@@ -156,7 +156,7 @@ impl Session {
         let Some(seq) = sends.first().filter(|_| is_next).map(|first| first.seq) else {
             return Ok(Some(Rejection::Changed));
         };
-        if work.has(Feature::AutomaticGate) {
+        if work.has(OldFeature::AutomaticGate) {
             for queued in &sends {
                 let event = self.log.find_unarchived(rows, id, queued.seq)?;
                 if self.queued_refusal(work, queued, event.as_deref()).is_some() {
@@ -210,7 +210,7 @@ impl Session {
         // A leader that began an email before the upgrade to version 5 has logged no `Start`.
         let due_ms = queue.first().map_or(0, |first| first.since_ms + EMAIL_WAIT_MS);
         // An email with its own headers was written after that upgrade.
-        let needs_start = Feature::MailboxOutages.is_in(author.version)
+        let needs_start = OldFeature::MailboxOutages.is_in(author.version)
             && self.headers_of(rows, id, seq, OWN_HEADERS_SCAN_MAX)?.is_some();
         let is_due = |queued: &QueuedSend| !needs_start && queued.since_ms < due_ms && due_ms <= author.now_ms;
         let is_waiting = queue

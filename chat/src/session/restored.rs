@@ -4,6 +4,7 @@
 
 use crate::apply::Shard;
 use crate::archive::is_message;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::merge::MergeInitiator;
 use crate::session::{self, Session};
@@ -11,7 +12,6 @@ use crate::state::rows::Rows;
 use proto::ids::SessionId;
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct};
-use proto::version::Feature;
 
 /// The device name of a repeated recall.
 const DEVICE: &str = "restore";
@@ -33,7 +33,7 @@ impl Shard {
         let Some(event) = self.event(rows, id, seq)?.filter(|event| event.ts_ms == sent_ms) else { return Ok(None) };
         Ok(match event.body.note() {
             Some((_, "", _)) if event.body.attachments().is_empty() => None,
-            Some((from, ..)) => self.work.has(Feature::EditableNotes).then_some((from, true)),
+            Some((from, ..)) => self.work.has(OldFeature::EditableNotes).then_some((from, true)),
             None => event.body.message_author().filter(|_| is_message(&event.body)).map(|from| (from, false)),
         })
     }

@@ -4,6 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::automation::{RuleCondition, wording};
+use crate::earlier::OldFeature;
 use crate::known_customer::KnownCustomer;
 use crate::limits::{ATTRIBUTE_BYTES_MAX, PRECONDITION_SCAN_MAX};
 use crate::outcome::ApplyError;
@@ -19,7 +20,6 @@ use proto::model::customer::SessionDetails;
 use proto::model::desk::Channel;
 use proto::model::ticket::{Priority, SPAM, WAITING};
 use proto::peer::search::Standing;
-use proto::version::Feature;
 use std::sync::Arc;
 
 /// How many events are read at a time when scanning backward. The wanted one is usually among the newest.
@@ -237,7 +237,7 @@ impl Session {
     pub(super) fn continues_at(&self, work: &Work, event: &Event) -> bool {
         matches!(event.body, EventBody::Act { act: Act::Merge { .. }, .. })
             && self.open.is_some_and(|open| event.seq <= open.first_seq)
-            && work.has(Feature::TicketMoves)
+            && work.has(OldFeature::TicketMoves)
     }
 
     /// The text of a message, preceded by the earlier parts of the same email.

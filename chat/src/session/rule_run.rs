@@ -3,6 +3,7 @@
 //! not stored, so the leader can evaluate the rule again.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::{ATTRIBUTE_BYTES_MAX, DEVICES_PER_SESSION_MAX, RULE_ACTIONS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::automatic::{RULE_DEVICE_PREFIX, RuleText, Withheld};
@@ -17,7 +18,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::automation::{RULE, RuleAction, RuleRun, SKIPPED};
 use proto::model::experiment::Opening;
 use proto::model::ticket::TicketChange;
-use proto::version::Feature;
 
 /// Which actions a run may take.
 struct Permits {
@@ -79,7 +79,7 @@ impl Shard {
             session.change().log_act(id, &mut self.work, Party::System, attribute(SKIPPED, skipped.join(",")));
             if let RuleText::Withheld(withheld) = permits.text
                 && skipped.contains(&"say")
-                && self.work.has(Feature::AutomaticGate)
+                && self.work.has(OldFeature::AutomaticGate)
             {
                 let text = format!("The rule's message was not sent: {}.", withheld.reason());
                 session.change().log_act(id, &mut self.work, Party::System, Act::Note { text, mentions: Vec::new() });
@@ -153,7 +153,7 @@ impl Shard {
         let (session, open) = (guard.change(), OpenRow { team: team.or(open.team), ..open });
         session.open = Some(open);
         if open.snoozed.is_some() {
-            session.wake_for(id, work, &mut self.timers, !work.has(Feature::Ownership));
+            session.wake_for(id, work, &mut self.timers, !work.has(OldFeature::Ownership));
         } else if let Some(new_team) = team {
             session.record_team(new_team);
             let request = Box::new(session.routing_request(work, &open));

@@ -3,6 +3,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::attachments::attachment_bytes;
+use crate::earlier::OldFeature;
 use crate::limits::{ATTRIBUTES_MAX, EMAIL_HEADERS_BYTES_MAX, EMAIL_PARTS_MAX, THREAD_PINS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::message::{SendContent, Sender, check_text};
@@ -22,7 +23,6 @@ use proto::model::thread::{
     EmailAddress, EmailHeaders, EmailSend, EmailState, EmailThread, HeadersEvent, NewThread, ThreadChange,
 };
 use proto::model::ticket::STATUS;
-use proto::version::Feature;
 
 /// Replaces `ChannelRow` in a thread, and in the session of a sender who has email state.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -282,7 +282,7 @@ impl Shard {
     ) -> Result<bool, ApplyError> {
         Ok((sender.device == DEVICE || sender.device == DEVICE_WITHOUT_BOTS)
             && sender.from == Party::Visitor
-            && self.work.has(Feature::Threads)
+            && self.work.has(OldFeature::Threads)
             && self.with_session(rows, id, Session::has_mailbox)? == Some(true))
     }
 }

@@ -3,6 +3,7 @@
 //! is answered, the source reopens. Two merges that would form a cycle are therefore both undone.
 
 use crate::apply::{Shard, Work};
+use crate::earlier::OldFeature;
 use crate::limits::MERGE_SOURCES_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::carried::CarriedTicket;
@@ -16,7 +17,6 @@ use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Mail, Party};
 use proto::model::ticket::SPAM;
 use proto::model::ticket_move::TicketMessage;
-use proto::version::Feature;
 
 /// What a source remembers until it reopens.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -95,7 +95,7 @@ impl Shard {
         let mut guard = session::hold(&mut self.sessions, rows, id, work.tick)?
             .filter(|one| one.site == site && one.can_merge() && has_room(one));
         let session = guard.as_mut().map(|guard| guard.change());
-        let Some(session) = session.filter(|_| work.has(Feature::TicketMoves)) else {
+        let Some(session) = session.filter(|_| work.has(OldFeature::TicketMoves)) else {
             let message = Box::new(TicketMessage::MergeEnded { needs_answer: true });
             work.mail(Mail::Ticket { session: from, site, from: id, message });
             return Ok(());

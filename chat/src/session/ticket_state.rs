@@ -2,6 +2,7 @@
 //! Invariant: the state exists only from version 6 on, and is erased with the link.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::session::Session;
 use crate::session::audience::Audience;
 use crate::session::automatic::Acknowledgment;
@@ -11,7 +12,6 @@ use crate::session::turn::{Asker, EndedWait};
 use bincode::{Decode, Encode};
 use proto::ids::{AgentId, SessionId};
 use proto::model::channel::ChannelLink;
-use proto::version::Feature;
 
 /// Replaces `ChannelRow` and `ThreadRow` in a session with a [`TicketState`]. Added in version 6.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -75,7 +75,7 @@ impl TicketState {
 impl Session {
     /// `None` in a live chat, and before version 6.
     pub(crate) fn change_ticket(&mut self, work: &Work) -> Option<&mut TicketState> {
-        self.link.get().filter(|_| work.has(Feature::Turns))?;
+        self.link.get().filter(|_| work.has(OldFeature::Turns))?;
         // The seq of an answer from before version 6 is unknown.
         let earlier_answer = self.stats.has_agent_message().then_some(0);
         Some(

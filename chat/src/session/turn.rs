@@ -3,6 +3,7 @@
 //! or waits for the customer. It returns if that answer is undone or fails.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::reports::conversation_stats::UNDO_WINDOW_MS;
 use crate::reports::responses::Response;
 use crate::session::Session;
@@ -16,7 +17,6 @@ use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use proto::model::ticket::SPAM;
 use proto::testing::mutants::Mutant;
-use proto::version::Feature;
 
 /// How many answers are remembered, in case they are undone or fail.
 const ANSWERS_MAX: usize = 16;
@@ -186,7 +186,7 @@ impl Session {
 
     /// Ends our turn without counting a response.
     pub(super) fn wait_for_customer(&mut self, work: &mut Work) {
-        if !work.has(Feature::Turns) || self.turn() == Turn::Theirs {
+        if !work.has(OldFeature::Turns) || self.turn() == Turn::Theirs {
             return;
         }
         let askers = self.askers();

@@ -3,6 +3,7 @@
 //! Invariant: only the command that records a failure does this, so a repeated report changes nothing.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::limits::ATTRIBUTE_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -17,7 +18,6 @@ use proto::model::channel::{ChannelChange, FailureReason};
 use proto::model::desk::Channel;
 use proto::model::ticket::{SPAM, UNDELIVERED};
 use proto::testing::mutants::Mutant;
-use proto::version::Feature;
 
 /// The messages that a change reports as not delivered.
 pub(super) struct Failure {
@@ -37,7 +37,7 @@ impl Session {
         change: &ChannelChange,
     ) -> Result<Option<Failure>, ApplyError> {
         let (seq, count, is_unreachable) = match change {
-            _ if !work.has(Feature::Tickets) => return Ok(None),
+            _ if !work.has(OldFeature::Tickets) => return Ok(None),
             ChannelChange::Failed { seq, reason, .. } => (*seq, 1, *reason == FailureReason::Unreachable),
             ChannelChange::Bounced { seq, .. } => (*seq, 1, true),
             ChannelChange::SentToSome { queued_send, completes, .. } => (queued_send.seq, *completes as usize, true),
@@ -50,7 +50,7 @@ impl Session {
             || self.is_echo(rows, work, seq)?
             || self.is_bot_answer(rows, seq)?;
         let mut to = String::new();
-        if needs_agent && self.has_mailbox() && work.has(Feature::Audiences) && seq > self.log.archived.last() {
+        if needs_agent && self.has_mailbox() && work.has(OldFeature::Audiences) && seq > self.log.archived.last() {
             let event = self.log.find_unarchived(rows, self.id, seq)?;
             to = self.reply_headers(rows, self.id, seq, event.as_deref())?.to.join(", ");
         }
@@ -87,7 +87,7 @@ impl Session {
 
     /// Counts an agent's message as an answer again.
     pub(super) fn on_resent(&mut self, rows: &dyn Rows, work: &mut Work, seq: u64) -> Result<(), ApplyError> {
-        if !work.has(Feature::Turns) || self.open.is_none() {
+        if !work.has(OldFeature::Turns) || self.open.is_none() {
             return Ok(());
         }
         let Some(event) = self.log.find_unarchived(rows, self.id, seq)? else { return Ok(()) };
@@ -171,7 +171,7 @@ impl Session {
         timers: &mut TimerQueue,
         recipients: &str,
     ) {
-        if !work.has(Feature::Tickets) || self.conversations == 0 || self.has_status(SPAM) {
+        if !work.has(OldFeature::Tickets) || self.conversations == 0 || self.has_status(SPAM) {
             return;
         }
         let name = if recipients.is_empty() { self.recipient() } else { recipients };

@@ -2,6 +2,7 @@
 //! Invariant: only an agent's reply that the visitor has neither read nor answered does this.
 
 use crate::apply::Work;
+use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::merge::EMAIL;
@@ -12,7 +13,6 @@ use proto::log::command::Party;
 use proto::model::action::Act;
 use proto::model::ticket::SPAM;
 use proto::model::ticket_move::TicketMessage;
-use proto::version::Feature;
 
 /// How many of the newest events are searched for an unread reply.
 const SCAN_MAX: u64 = 200;
@@ -82,7 +82,7 @@ impl Session {
 
     /// Removes `$undelivered` from a chat. On a channel, the queue does that.
     pub(crate) fn clear_unemailed(&mut self, work: &mut Work) {
-        if self.link.get().is_none() && work.has(Feature::ChatBounces) {
+        if self.link.get().is_none() && work.has(OldFeature::ChatBounces) {
             self.set_undelivered(self.id, work, None);
         }
     }

@@ -2,6 +2,7 @@
 //! Invariant: the values have a limited length and are sorted by name. From version 6, none is named like an attribute.
 
 use crate::apply::Shard;
+use crate::earlier::{OldFeature, has_channel};
 use crate::known_customer::names_attribute;
 use crate::limits::{CHANNEL_MAX, FACT_BYTES_MAX, FACT_NAME_BYTES_MAX, FACTS_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
@@ -12,7 +13,6 @@ use proto::ids::SessionId;
 use proto::log::command::{DetailName, Party};
 use proto::model::desk::About;
 use proto::model::identity::IDENTITY_NAMES;
-use proto::version::Feature;
 
 pub(crate) fn is_well_formed(about: &About) -> bool {
     let is_text = |text: &String| !text.chars().any(char::is_control);
@@ -43,16 +43,16 @@ impl Shard {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        if work.has(Feature::BlockedFacts) && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
+        if work.has(OldFeature::BlockedFacts) && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
-        if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
+        if !is_well_formed(&about) || !has_channel(work.version, about.channel) || session.link.get().is_some() {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
-        if work.has(Feature::KnownCustomer) {
+        if work.has(OldFeature::KnownCustomer) {
             about.facts.retain(|(name, _)| !names_attribute(name));
         }
-        if work.has(Feature::Identity) && imitates_identity(&about) {
+        if work.has(OldFeature::Identity) && imitates_identity(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("visitor details")));
         }
         let is_fact = |name: &DetailName| matches!(name, DetailName::Fact(_));

@@ -1,10 +1,10 @@
 //! The rules for agents' own canned replies, views and push subscriptions: who owns them, and how many fit.
 //! Invariant: from version 5 on, one agent's resources never limit another's.
 
+use crate::earlier::OldFeature;
 use crate::limits::PERSONAL_RESOURCES_MAX;
 use proto::ids::AgentId;
 use proto::model::resources::{Item, ItemKind};
-use proto::version::Feature;
 
 /// The count and bytes for all agents of a site combined, while they are stored with the shared resources.
 const COMBINED_MAX_BEFORE_VERSION_5: (usize, u64) = (900, 896 << 10);
@@ -36,7 +36,7 @@ pub fn check_personal_limits(version: u16, kind: ItemKind, stored: &[Item], item
     if exceeds(&|owner| owner == agent, PERSONAL_RESOURCES_MAX) {
         return Err("you can have at most 200 personal entries, 128 KiB in total: delete some first");
     }
-    if !Feature::LargeTeams.is_in(version) && exceeds(&|_| true, COMBINED_MAX_BEFORE_VERSION_5) {
+    if !OldFeature::LargeTeams.is_in(version) && exceeds(&|_| true, COMBINED_MAX_BEFORE_VERSION_5) {
         return Err("the site has reached its limit of personal entries: delete some, or use a shared one");
     }
     Ok(())

@@ -6,6 +6,7 @@
 
 use super::personal::{check_personal_limits, item_bytes, resource_owner};
 use crate::apply::Shard;
+use crate::earlier::OldFeature;
 use crate::lifecycle::Erase;
 use crate::limits::{
     AGENT_EMAILS_BYTES_MAX, AGENT_RESOURCES_MAX, ARTICLE_IMAGE_BYTES_MAX, ARTICLE_IMAGES_BYTES_MAX, BLOCKLIST_MAX,
@@ -21,7 +22,6 @@ use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId};
 use proto::model::bot::ResourcePage;
 use proto::model::resources::{Item, ItemKind};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -66,7 +66,7 @@ pub(super) fn counts_of(text: &str) -> (u64, u64) {
 
 /// Returns the limits of a kind: the bytes per resource, the number of resources, and their total bytes.
 fn limits_of(kind: ItemKind, version: u16) -> (usize, u64, u64) {
-    let is_raised = Feature::LargeTeams.is_in(version);
+    let is_raised = OldFeature::LargeTeams.is_in(version);
     match kind {
         _ if kind.is_personal() => (RESOURCE_ITEM_BYTES_MAX, u64::MAX, u64::MAX),
         ItemKind::Picture if is_raised => (RESOURCE_PICTURE_BYTES_MAX, AGENT_RESOURCES_MAX.0, AGENT_RESOURCES_MAX.1),
@@ -114,7 +114,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::LimitReached("site resources")));
         }
         // Before version 5, shards did not limit an agent's subscriptions.
-        let is_limited = self.work.has(Feature::PersonalLimits) && key.1 != ItemKind::PushSubscription;
+        let is_limited = self.work.has(OldFeature::PersonalLimits) && key.1 != ItemKind::PushSubscription;
         if is_limited && let (Some(item), Some(agent)) = (&item, owner) {
             let stored = self.scan_items(rows, site, key.1, key.1.is_personal().then_some(agent))?;
             if let Err(reason) = check_personal_limits(self.work.version, kind, &stored, item) {
@@ -134,7 +134,7 @@ impl Shard {
 
     /// The kind in which this shard stores the agents' own resources of `kind`, if it keeps them apart.
     fn personal_kind(&self, kind: ItemKind) -> Option<ItemKind> {
-        kind.personal().filter(|_| self.work.has(Feature::LargeTeams))
+        kind.personal().filter(|_| self.work.has(OldFeature::LargeTeams))
     }
 
     /// The key at which a resource is stored, or would be.
@@ -356,7 +356,7 @@ impl Shard {
             None => (keys::items(site, kind), 0..=u128::MAX),
         };
         let mut found: BTreeMap<ItemKey, Item> = BTreeMap::new();
-        let rows_max = usize::try_from(limits_of(kind, Feature::LargeTeams.since()).1).unwrap_or(usize::MAX);
+        let rows_max = usize::try_from(limits_of(kind, OldFeature::LargeTeams.since()).1).unwrap_or(usize::MAX);
         rows::each(rows, "item", &prefix, rows_max, |_, row: ItemRow| {
             found.insert(key_of(site, kind, &row.item.name), row.item);
             Ok(())

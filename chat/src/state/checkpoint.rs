@@ -8,7 +8,7 @@ use crate::inbox::summaries::Summaries;
 use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, HeaderRow, VersionRow};
-use proto::version::VERSION_FIRST;
+use proto::version::VERSION_MIN;
 
 impl Shard {
     /// Returns the rows that have changed since the last checkpoint, including the header. `None` deletes a row. The
@@ -33,7 +33,7 @@ impl Shard {
             feed: self.work.feed.head(),
         };
         rows::save(&mut out, keys::HEADER.to_vec(), &header);
-        if self.work.version > VERSION_FIRST {
+        if self.work.version > VERSION_MIN {
             rows::save(&mut out, keys::VERSION.to_vec(), &VersionRow { version: self.work.version });
         }
         out

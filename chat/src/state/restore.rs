@@ -11,6 +11,7 @@ use crate::agent;
 use crate::attachments::ATTACHMENT_SITE;
 use crate::desk::{Desk, numbers};
 use crate::directory::restore::LiveSessions;
+use crate::earlier::OldFeature;
 use crate::lifecycle::Restore;
 use crate::outcome::ApplyError;
 use crate::session::Session;
@@ -26,7 +27,7 @@ use crate::state::rows::{
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
 use proto::model::desk::{About, RoutingRequest};
-use proto::version::{Feature, VERSION_FIRST};
+use proto::version::VERSION_MIN;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The data collected from all shards. Its size grows with sessions and agents, not with messages.
@@ -236,7 +237,7 @@ impl Reconciliation {
             self.rebuild_desk(site, rows, &mut out, &mut summary)?;
         }
         // A shard that was backed up before it reached that version gets its pins from the scan of the sessions.
-        let has_directories = Feature::Directory.is_in(version_of(rows)?);
+        let has_directories = OldFeature::Directory.is_in(version_of(rows)?);
         out.extend(self.live.changes(rows, |site| has_directories && Target::Desk(site).shard(self.shards) == shard)?);
         summary.logins = self.rebuild_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
@@ -318,7 +319,7 @@ impl Reconciliation {
         let mut changes = Changes::new();
         desk.save(site, &mut changes);
         out.extend(changes);
-        if Feature::Tickets.is_in(version) {
+        if OldFeature::Tickets.is_in(version) {
             let open = self.conversations.get(&site).into_iter().flatten();
             out.extend(numbers::restored(
                 rows,
@@ -426,7 +427,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
 }
 
 fn version_of(rows: &dyn Rows) -> Result<u16, ApplyError> {
-    Ok(rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_FIRST, |row| row.version))
+    Ok(rows::read::<VersionRow>(rows, "version", keys::VERSION)?.map_or(VERSION_MIN, |row| row.version))
 }
 
 fn put_request(out: &mut BTreeMap<Vec<u8>, Option<Vec<u8>>>, site: SiteId, session: SessionId, request: RequestRow) {

@@ -5,6 +5,7 @@ use crate::archive::orphans::ObjectKey;
 use crate::desk::Desk;
 use crate::desk::numbers::{NumberKey, NumberRow};
 use crate::desk::queue::QueueKey;
+use crate::earlier::OldFeature;
 use crate::reports::rollup::{self, RollupKey};
 use crate::reports::sla;
 use crate::session::Session;
@@ -16,7 +17,6 @@ use crate::state::side_rows::{AuditRow, ObjectRow, QuarterHoursRow};
 use proto::ids::{AgentId, SessionId, SiteId, WebhookId};
 use proto::model::resources::ItemKind;
 use proto::model::sla::SiteSla;
-use proto::version::Feature;
 
 impl TableRow<SessionId> for Session {
     fn write(&mut self, id: SessionId, checkpoint: &mut Checkpoint) {
@@ -24,7 +24,7 @@ impl TableRow<SessionId> for Session {
             checkpoint.amended.push(id);
         }
         self.save(id, &mut checkpoint.changes);
-        if Feature::InboxIndex.is_in(checkpoint.version) {
+        if OldFeature::InboxIndex.is_in(checkpoint.version) {
             self.save_index(id, checkpoint.version, &mut checkpoint.changes);
         }
     }

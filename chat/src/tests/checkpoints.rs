@@ -404,7 +404,7 @@ impl Pair {
         for id in (0..AGENTS).map(AgentId) {
             assert_eq!(real.shard.agent(&real.rows, id).unwrap(), model.shard.agent(&model.rows, id).unwrap());
         }
-        if real.shard.has_inbox() {
+        if real.shard.inbox_index.is_complete() {
             inbox::check(real, super::channels::LINKED + 1);
         }
         assert_eq!(real.shard.desk(&real.rows, SITE).unwrap(), model.shard.desk(&model.rows, SITE).unwrap());

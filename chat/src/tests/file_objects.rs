@@ -2,6 +2,7 @@
 
 use super::attachments::{all_bytes, chunk, done, file, read, send, upload, upload_small, with_session};
 use super::world::*;
+use crate::earlier::OldFeature;
 use crate::limits::RECALL_WINDOW_MS;
 use crate::{LocalFile, Rejection, Reply, Shard};
 use proto::ids::AttachmentId;
@@ -9,7 +10,6 @@ use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
 use proto::model::archive::{ArchiveChange, FILE_OBJECT_BYTES, FILE_PART_BYTES, FileObject};
 use proto::model::attachment::{Attachment, CHUNK_BYTES_MAX, Variant};
-use proto::version::Feature;
 
 const CHANGED: Reply = Reply::Rejected(Rejection::Changed);
 
@@ -243,7 +243,7 @@ fn recall_or_erasure_marks_the_file_object_for_deletion() {
 /// Session 1 has a message with file 7, which needs two objects. A leader has announced the first one as "old".
 fn with_interrupted_move() -> World {
     let mut world = with_session();
-    world.apply(Command::SetShardVersion { version: Feature::LargeFiles.since() });
+    world.apply(Command::SetShardVersion { version: OldFeature::LargeFiles.since() });
     let full = (FILE_OBJECT_BYTES / CHUNK_BYTES_MAX as u64) as u32;
     for number in 0..=full {
         world.apply(chunk(1, 7, Party::Visitor, number, vec![1; if number < full { CHUNK_BYTES_MAX } else { 9 }]));

@@ -97,7 +97,7 @@ fn world() -> World {
     let mut world = World::single_shard();
     world.apply(Command::SetShardVersion { version: 2 });
     world.checkpoint();
-    assert!(world.shard.has_inbox());
+    assert!(world.shard.inbox_index.is_complete());
     world
 }
 
@@ -245,9 +245,9 @@ fn version_1_sessions_are_indexed_once_version_2_is_active() {
     assert_eq!(world.rows.count(b'i'), 0);
     world.apply(Command::SetShardVersion { version: 2 });
     world.apply(say(3, Party::Visitor, 2, "still there?"));
-    assert!(!world.shard.has_inbox());
+    assert!(!world.shard.inbox_index.is_complete());
     world.checkpoint();
-    assert!(world.shard.has_inbox());
+    assert!(world.shard.inbox_index.is_complete());
     check(&world, 6);
     world.checkpoint_and_evict();
     check(&world, 6);

@@ -268,7 +268,7 @@ fn skill_and_channel_requirements_do_not_block_the_queue() {
 #[test]
 fn unknown_channel_counts_as_web() {
     let mut desk = Desk::new();
-    desk.world.apply(Command::SetShardVersion { version: Channel(CHANNEL_MAX).version() });
+    desk.world.apply(Command::SetShardVersion { version: crate::earlier::OldFeature::MoreChannels.since() });
     let channel = |channel| RoutingRequest { channel: Channel(channel), ..RoutingRequest::default() };
     let rules = SeatRules { capacity: 3, channels: vec![(Channel(CHANNEL_MAX), 1)], ..SEAT_DEFAULT };
     desk.rules(3, rules);

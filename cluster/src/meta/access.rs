@@ -1,6 +1,7 @@
 //! The rules for the admin API: tokens, settings and idempotency keys. Pure and deterministic.
 //! Invariant: every map has a maximum size, and stored answers to writes are deleted after a day.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::{ApiTokenRow, IdempotencyRow, SettingRow};
 use super::state::{MetaState, is_valid_name, refused};
@@ -8,7 +9,6 @@ use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, IdempotencyState, IdempotentResponse, TokenHash};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -90,7 +90,7 @@ impl MetaState {
     /// Whether a setting counts toward `SETTINGS_MAX`.
     fn is_counted(&self, name: &str) -> bool {
         let site = name.strip_prefix(QUOTA_SETTING_PREFIX).and_then(|id| id.parse::<SiteId>().ok());
-        !Feature::QuotasExempt.is_in(self.version()) || site.is_none_or(|site| !self.sites.contains_key(&site))
+        !OldFeature::QuotasExempt.is_in(self.version()) || site.is_none_or(|site| !self.sites.contains_key(&site))
     }
 
     /// Whether a write with this idempotency key is stored.
@@ -136,7 +136,7 @@ impl MetaState {
     fn has_used_its_share(&self, now_ms: u64, key: &TokenHash) -> bool {
         let own =
             self.idempotency_keys.iter().filter(|(other, row)| other[..4] == key[..4] && !is_finished(row, now_ms));
-        Feature::SiteShares.is_in(self.version()) && self.sites.len() > 1 && own.count() >= IDEMPOTENCY_KEYS_MAX / 2
+        OldFeature::SiteShares.is_in(self.version()) && self.sites.len() > 1 && own.count() >= IDEMPOTENCY_KEYS_MAX / 2
     }
 
     /// Returns the oldest key whose request was answered or abandoned. Keys of requests in progress must stay, or those
@@ -146,7 +146,7 @@ impl MetaState {
     fn key_to_evict(&self, now_ms: u64) -> Option<TokenHash> {
         let finished = || self.idempotency_keys.iter().filter(|(_, row)| is_finished(row, now_ms));
         let mut counts: BTreeMap<&[u8], usize> = BTreeMap::new();
-        if Feature::SiteIdempotencyKeys.is_in(self.version()) {
+        if OldFeature::SiteIdempotencyKeys.is_in(self.version()) {
             finished().for_each(|(key, _)| *counts.entry(&key[..4]).or_default() += 1);
         }
         let count = |key: &TokenHash| counts.get(&key[..4]).copied().unwrap_or_default();
@@ -178,7 +178,7 @@ impl MetaState {
     /// Empties the bodies of a site's stored responses, so that none outlives its erasure. The keys are kept, so that a
     /// retry still runs only once.
     pub(super) fn clear_stored_responses(&mut self, site: SiteId) {
-        if !Feature::ResponsesCleared.is_in(self.version()) {
+        if !OldFeature::ResponsesCleared.is_in(self.version()) {
             return;
         }
         let mut cleared = Vec::new();

@@ -1,6 +1,7 @@
 //! Changes agents' accounts: passwords, roles, suspension, and links to set a password. Pure and deterministic.
 //! Invariant: nobody can change an agent with a higher role. Roles are checked when the command is applied.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::{AccountRow, AgentRow};
 use super::state::{MetaState, is_valid_name, refused};
@@ -8,7 +9,6 @@ use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of agents in a cluster. Before version 4, removed agents count too.
@@ -79,7 +79,7 @@ impl MetaState {
                 refused("an agent with this name already exists in this site")
             };
         }
-        let is_limited = by != ChangedBy::Operator && Feature::StrictAccounts.is_in(self.version());
+        let is_limited = by != ChangedBy::Operator && OldFeature::StrictAccounts.is_in(self.version());
         let has_room = if is_limited { self.check_site_limit(site) } else { Ok(()) };
         if let Err(reason) = self.check_new_agent(&name).and(has_room) {
             return refused(reason);
@@ -98,7 +98,7 @@ impl MetaState {
         if !is_valid_name(name) {
             return Err("the agent name must be 1 to 64 letters, digits or -_.@");
         }
-        let rows_max = if Feature::StrictAccounts.is_in(self.version()) { AGENT_ROWS_MAX } else { AGENTS_MAX };
+        let rows_max = if OldFeature::StrictAccounts.is_in(self.version()) { AGENT_ROWS_MAX } else { AGENTS_MAX };
         match self.is_full(self.agents.keys().copied(), AGENTS_MAX, rows_max) {
             true => Err("the cluster has reached its limit of agents"),
             false => Ok(()),
@@ -147,7 +147,7 @@ impl MetaState {
         if !is_allowed {
             return refused(if is_own { "you cannot make this change to your own account" } else { HIGHER_ROLE_TEXT });
         }
-        if Feature::StrictAccounts.is_in(self.version()) && self.demotes_peer(agent, by, &change) {
+        if OldFeature::StrictAccounts.is_in(self.version()) && self.demotes_peer(agent, by, &change) {
             return refused("you can demote only agents whose role is lower than yours");
         }
         self.apply_change(agent, change);
@@ -197,7 +197,7 @@ impl MetaState {
                 continue;
             }
             names.push(row.name.clone());
-            if !Feature::Accounts.is_in(version) {
+            if !OldFeature::Accounts.is_in(version) {
                 // Version 1 has no other way to lock an agent out.
                 row.password = String::new();
                 continue;
@@ -252,7 +252,7 @@ impl MetaState {
 
     /// Ends earlier logins when `AddAgent` has replaced the password of an existing agent.
     pub(super) fn password_changed(&mut self, agent: AgentId) {
-        if Feature::Accounts.is_in(self.version()) {
+        if OldFeature::Accounts.is_in(self.version()) {
             self.accounts.entry(agent).or_default().generation += 1;
             self.changed(Kind::Account, &agent.0.to_be_bytes());
         }

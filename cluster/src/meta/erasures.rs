@@ -3,6 +3,7 @@
 //! Invariant: the list is bounded. Above the limit, the oldest IDs are removed; by then they are stored with the
 //! backups.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::ErasureRow;
 use super::state::MetaState;
@@ -11,7 +12,6 @@ use proto::log::command::{AccountChange, MetaCommand, SiteChange};
 use proto::model::restore_record::RestoreRecord;
 use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 /// Maximum number of recorded erasures. An email thread with several participants takes about two for each email.
 const ERASURES_MAX: usize = 100_000;
@@ -32,7 +32,7 @@ impl MetaState {
     }
 
     fn erasures_max(&self) -> usize {
-        let has_threads = self.cluster.as_ref().is_some_and(|cluster| Feature::Directory.is_in(cluster.version));
+        let has_threads = self.cluster.as_ref().is_some_and(|cluster| OldFeature::Directory.is_in(cluster.version));
         if has_threads { ERASURES_MAX } else { LEGACY_ERASURES_MAX }
     }
 
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn full_list_keeps_the_time_of_its_newest_dropped_erasure() {
         let mut state = super::super::restore::tests::founded();
-        state.cluster.as_mut().unwrap().version = Feature::Directory.since();
+        state.cluster.as_mut().unwrap().version = OldFeature::Directory.since();
         let entry = |at_ms: u64| (SessionId(at_ms.into()), at_ms);
         state.import_erasures((1..=ERASURES_MAX as u64).map(entry));
         assert_eq!(state.erasures_dropped_ms(), 0);

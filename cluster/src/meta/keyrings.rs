@@ -2,13 +2,13 @@
 //! to do it.
 //! Invariant: only a reset replaces a site's signing key or removes a site key.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::ErasureRow;
 use super::state::{MetaState, refused};
 use proto::ids::{AgentId, SiteId};
 use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 const KEYS_MAX: usize = 500;
 /// Allows two devices for each agent that a site can have. The keyring must fit in one row.
@@ -34,7 +34,7 @@ impl MetaState {
             return refused(reason);
         }
         let were_deleted = self.keyring(site).is_some_and(|before| before.keys.is_empty());
-        if were_deleted && !row.keyring.keys.is_empty() && Feature::KeysReplaced.is_in(self.version()) {
+        if were_deleted && !row.keyring.keys.is_empty() && OldFeature::KeysReplaced.is_in(self.version()) {
             self.keys_replaced.insert(site, ErasureRow { at_ms: now_ms });
             self.changed(Kind::KeysReplaced, &site.0.to_be_bytes());
         }
@@ -107,7 +107,7 @@ fn add_device(
     if own().any(|device| device.public_key == public_key) {
         return Ok(());
     }
-    let (site_max, reason) = if Feature::LargeTeams.is_in(version) {
+    let (site_max, reason) = if OldFeature::LargeTeams.is_in(version) {
         (DEVICES_PER_SITE_MAX, "an agent can have at most 8 devices, and a site 20,000: remove unused ones")
     } else {
         (

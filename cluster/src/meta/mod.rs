@@ -9,6 +9,7 @@ mod api_keys;
 pub(crate) mod audit_queue;
 mod backups;
 mod connectors;
+mod earlier;
 mod erasures;
 mod keyrings;
 mod kinds;
@@ -59,3 +60,5 @@ pub use rows::{
 pub use rows::{BackupLocationsRow, BackupResult, BackupsRow, VisitorAccessRow, WechatFilesRow};
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, is_valid_name};
+pub(crate) use versions::UPGRADED_AT;
+pub use versions::{FINALIZE_AFTER, FINALIZE_AFTER_DEFAULT_S};

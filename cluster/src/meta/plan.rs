@@ -1,11 +1,11 @@
 //! Computes which replicas each group should have, and where. Pure functions.
 //! Invariant: with three or more nodes, a group has an odd number of voters, all on different nodes.
 
+use super::earlier::OldFeature;
 use super::rows::NodeRow;
 use super::state::MetaState;
 use proto::ids::{META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{MetaCommand, NodeState};
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of replicas of a data shard.
@@ -127,7 +127,8 @@ pub fn majority_zone<'a>(zones: impl Iterator<Item = &'a str>) -> Option<&'a str
 
 /// The replica that should lead each data shard: one in the [`LEADER_ZONE`] if possible, and spread evenly over nodes.
 pub fn preferred_leaders(state: &MetaState) -> BTreeMap<ShardId, u64> {
-    let zone = state.setting(LEADER_ZONE).filter(|zone| !zone.is_empty() && Feature::LeaderZone.is_in(state.version()));
+    let zone =
+        state.setting(LEADER_ZONE).filter(|zone| !zone.is_empty() && OldFeature::LeaderZone.is_in(state.version()));
     let is_elsewhere =
         |node: &NodeId| zone.is_some_and(|zone| state.nodes.get(node).is_none_or(|row| row.zone != zone));
     let mut leader_counts: BTreeMap<NodeId, usize> = BTreeMap::new();

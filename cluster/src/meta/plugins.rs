@@ -1,6 +1,7 @@
 //! The rules for plug-in modules, which are stored by their hash.
 //! Invariant: every plug-in has a connector and a complete module.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::{ModuleChunkRow, PluginRow};
 use super::state::{MetaState, refused};
@@ -9,13 +10,12 @@ use proto::ids::{SiteId, WebhookId};
 use proto::log::command::{SecretBytes, TokenHash};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const MODULE_CHUNK_BYTES: usize = 256 << 10;
 /// Maximum total size of all modules in use. A site can use at most as many bytes as remain free for the others.
 const MODULES_BYTES_MAX: usize = 32 << 20;
-/// The maximum before `Feature::SiteShares`, all of which one site could use.
+/// The maximum before `OldFeature::SiteShares`, all of which one site could use.
 const UNSHARED_BYTES_MAX: usize = 16 << 20;
 /// Additional room for unfinished uploads, so that a full cluster can still replace a module.
 const UPLOADS_BYTES_MAX: usize = 4 << 20;
@@ -30,7 +30,7 @@ impl MetaState {
 
     pub(super) fn put_chunk(&mut self, now_ms: u64, id: (TokenHash, u8), bytes: SecretBytes) -> MetaReply {
         self.delete_unused_chunks(|_, row| row.stored_ms.saturating_add(UPLOAD_TIMEOUT_MS) < now_ms);
-        let has_shares = Feature::SiteShares.is_in(self.version());
+        let has_shares = OldFeature::SiteShares.is_in(self.version());
         let bytes_max = UPLOADS_BYTES_MAX + if has_shares { MODULES_BYTES_MAX } else { UNSHARED_BYTES_MAX };
         while self.module_chunks.values().map(|row| row.bytes.0.len()).sum::<usize>() + bytes.0.len() > bytes_max {
             // Chunks do not record their site. Evict the oldest upload, so that one site's refused uploads cannot block
@@ -82,7 +82,7 @@ impl MetaState {
     fn check_module_room(&self, key: &ConnectorKey, module: (TokenHash, u32)) -> Result<(), &'static str> {
         let others = || self.plugins.iter().filter(|(other, _)| *other != key);
         let total = distinct_bytes(others(), Some(module));
-        if !Feature::SiteShares.is_in(self.version()) {
+        if !OldFeature::SiteShares.is_in(self.version()) {
             return match total > UNSHARED_BYTES_MAX {
                 true => Err("the modules of a cluster can be at most 16 MiB in total: remove unused plug-ins"),
                 false => Ok(()),
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn site_with_many_modules_leaves_room_for_other_sites() {
         let mut state = cluster();
-        state.cluster.as_mut().unwrap().version = Feature::SiteShares.since();
+        state.cluster.as_mut().unwrap().version = OldFeature::SiteShares.since();
         assert!((0..16).all(|n| upload(&mut state, 1, 1, &format!("p{n}"), n)), "one site keeps its 16 MiB");
         for (site, share) in [(2_u8, 8), (3, 4), (4, 2)] {
             state.apply(1, MetaCommand::AddSite { name: format!("site{site}") });

@@ -2,11 +2,11 @@
 //! Invariant: IDs are never reused: new nodes, replicas, agents and sites get higher numbers than those of the old
 //! cluster.
 
+use super::earlier::OldFeature;
 use super::rows::{AGENT_MAX, FounderRow, LineageRow, NUMBER_MAX, NodeRow, ReplicaRow};
 use super::state::MetaState;
 use proto::ids::{ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{IdentityMode, NodeAddress, NodeState, TokenHash};
-use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The new values for a cluster that is restored or recovered.
@@ -77,7 +77,7 @@ impl MetaState {
         self.versions.clear();
         let node = NodeId(cluster.next_node);
         cluster.next_node += 1;
-        if Feature::FounderNode.is_in(version) && params.admin_token.is_some() {
+        if OldFeature::FounderNode.is_in(version) && params.admin_token.is_some() {
             self.founder = Some(FounderRow { node: Some(node), ..self.founder.take().unwrap_or_default() });
         }
         // A restored cluster may run next to the original, so it writes to a location only after its own backup there.

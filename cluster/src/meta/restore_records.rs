@@ -2,6 +2,7 @@
 //! Nodes write these records next to the backups, so that a restore can repeat them.
 //! Invariant: locations, visitors and amendments are bounded. Above the limit, the oldest ones are removed.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::{BackupLocationsRow, ErasureRow, VisitorAccessRow};
 use super::state::{MetaState, refused};
@@ -10,7 +11,6 @@ use proto::log::command::{MetaCommand, SiteChange};
 use proto::model::email::EmailRules;
 use proto::model::restore_record::{Amendment, RestoreRecord};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 /// Maximum number of remembered backup locations.
 pub const BACKUP_LOCATIONS_MAX: usize = 16;
@@ -20,9 +20,15 @@ const VISITORS_MAX: usize = 20_000;
 const AMENDMENTS_MAX: usize = 20_000;
 
 impl MetaState {
+    /// Whether this state, which comes from a backup, is from a version that kept no such records.
+    pub fn predates_restore_records(&self) -> bool {
+        !OldFeature::RestoreRecords.is_in(self.version())
+    }
+
     /// Whether a backup may exist that lacks a change to a visitor.
     pub fn needs_restore_records(&self) -> bool {
-        Feature::RestoreRecords.is_in(self.version()) && (!self.backup_locations().is_empty() || self.lineage.is_some())
+        OldFeature::RestoreRecords.is_in(self.version())
+            && (!self.backup_locations().is_empty() || self.lineage.is_some())
     }
 
     /// The backup locations, each with the node that last made a backup there. The newest is last.

@@ -1,12 +1,12 @@
 //! Counts the changes of settings, so that a client can write only if nothing has changed since it read.
 //! Invariant: from version 4 on, every change raises the revision, whichever API made it.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use proto::ids::SiteId;
 use proto::log::command::ConfigChange;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 /// No site has this number. The revision of the cluster's own settings is stored under it.
 pub const CLUSTER_SETTINGS: SiteId = SiteId(0);
@@ -26,7 +26,7 @@ impl MetaState {
         change: impl FnOnce(&mut MetaState) -> MetaReply,
     ) -> MetaReply {
         let reply = change(self);
-        if reply == MetaReply::Done && Feature::Revisions.is_in(self.version()) {
+        if reply == MetaReply::Done && OldFeature::Revisions.is_in(self.version()) {
             let row = self.revisions.entry(site).or_default();
             row.revision = row.revision.saturating_add(1);
             self.changed(Kind::Revision, &site.0.to_be_bytes());

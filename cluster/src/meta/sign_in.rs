@@ -1,6 +1,7 @@
 //! The rules for sign-in records.
 //! Invariant: only a writer that has seen the latest record can replace it.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::state::{MetaState, refused};
 use super::stored::sign_in_id;
@@ -8,7 +9,6 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{SecretBytes, TokenHash};
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 /// The reason for a refusal after which the writer should read the record again.
 pub const SIGN_IN_CONFLICT: &str = "another request has changed the sign-in record";
@@ -50,7 +50,7 @@ impl MetaState {
         }
         if let SignInOwner::Agent(agent) = owner
             && self.is_removed(agent)
-            && Feature::RemovedIdentities.is_in(self.version())
+            && OldFeature::RemovedIdentities.is_in(self.version())
             && stored.is_none()
         {
             self.keep_identity(owner, row);
@@ -83,7 +83,7 @@ impl MetaState {
     /// Deletes the record of a removed agent, except for the hash of their identity. That prevents single sign-on from
     /// creating a new account for them.
     pub(super) fn retire_sign_in(&mut self, agent: AgentId) {
-        let (owner, keeps_identity) = (SignInOwner::Agent(agent), Feature::RemovedIdentities.is_in(self.version()));
+        let (owner, keeps_identity) = (SignInOwner::Agent(agent), OldFeature::RemovedIdentities.is_in(self.version()));
         let kept = self.sign_ins.get(&owner).filter(|_| keeps_identity).cloned();
         self.remove_sign_in(owner);
         if let Some(row) = kept {
@@ -184,7 +184,7 @@ mod tests {
     fn erasing_a_site_forgets_its_removed_agents() {
         use proto::model::restore_record::RestoreRecord;
         let mut state = with_agents();
-        state.cluster.as_mut().unwrap().version = Feature::RemovedIdentities.since();
+        state.cluster.as_mut().unwrap().version = OldFeature::RemovedIdentities.since();
         assert!(put(&mut state, ANN, 1, 1, Some([9; 32])));
         let (agent, by) = (AgentId(1), ChangedBy::Operator);
         state.apply(1, MetaCommand::ChangeAccount { agent, by, change: AccountChange::Removed });

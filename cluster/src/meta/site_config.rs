@@ -2,6 +2,7 @@
 //! emails.
 //! Invariant: at most two identity keys are valid at a time, so that a new key can replace an old one without a gap.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::rows::{LoginRules, SiteEmailRow, SiteFilesRow, SiteRulesRow};
 use super::state::{MetaState, is_valid_name, refused};
@@ -11,7 +12,6 @@ use proto::model::attachment::LARGE_FILE_BYTES_MAX;
 use proto::model::email::EmailRules;
 use proto::model::expiry::ExpiryKind;
 use proto::peer::MetaReply;
-use proto::version::Feature;
 
 /// Maximum retention in days. A retention of 0 means forever.
 const RETENTION_DAYS_MAX: u32 = 36_500;
@@ -83,7 +83,7 @@ impl MetaState {
     }
 
     fn record_retention_change(&mut self, now_ms: u64, site: SiteId, days: u32) {
-        if !Feature::RetentionChanges.is_in(self.version()) {
+        if !OldFeature::RetentionChanges.is_in(self.version()) {
             return;
         }
         let effective_days = |days: u32| if days == 0 { u32::MAX } else { days };

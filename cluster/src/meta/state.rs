@@ -1,6 +1,7 @@
 //! The rules of the meta group: pure, deterministic and without I/O.
 //! Invariant: a refused command changes nothing.
 
+use super::earlier::OldFeature;
 use super::kinds::Kind;
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
@@ -21,7 +22,7 @@ use proto::model::end_to_end::KeyringRow;
 use proto::model::restore_record::Amendment;
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
-use proto::version::{Feature, Versions};
+use proto::version::Versions;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of nodes per cluster.
@@ -227,7 +228,7 @@ impl MetaState {
     fn create_token(&mut self, now_ms: u64, token: TokenHash, expires_ms: u64) -> MetaReply {
         let is_obsolete = |row: &TokenRow| match row.spent {
             None => row.expires_ms <= now_ms,
-            Some((_, node)) => Feature::TokenCleanup.is_in(self.version()) && !self.is_member(node),
+            Some((_, node)) => OldFeature::TokenCleanup.is_in(self.version()) && !self.is_member(node),
         };
         let obsolete: Vec<TokenHash> =
             self.tokens.iter().filter(|(_, row)| is_obsolete(row)).map(|(hash, _)| *hash).collect();

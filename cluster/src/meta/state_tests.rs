@@ -2,8 +2,8 @@
 
 use super::super::rows::NodeRowV1;
 use super::*;
+use crate::meta::earlier::OldFeature;
 use proto::codec;
-use proto::version::Feature;
 
 pub(in crate::meta) fn address() -> NodeAddress {
     NodeAddress { peer: "h:1".into(), client: "h:2".into(), admin: "h:3".into() }
@@ -71,7 +71,7 @@ fn join_tokens_of_removed_nodes_do_not_count_toward_the_limit() {
         matches!(state.apply(1, create(TOKENS_MAX)), MetaReply::Refused { .. }),
         "older versions still count the tokens of removed nodes"
     );
-    state.cluster.as_mut().unwrap().version = Feature::TokenCleanup.since();
+    state.cluster.as_mut().unwrap().version = OldFeature::TokenCleanup.since();
     assert_eq!(state.apply(1, create(TOKENS_MAX)), MetaReply::Done);
     assert_eq!(state.apply(1, join(0)), MetaReply::Node { node: NodeId(2), shards: 6 }, "a member can retry");
     assert!(matches!(state.apply(1, join(1)), MetaReply::Refused { .. }), "a removed node cannot return");

@@ -7,6 +7,13 @@ use proto::ids::NodeId;
 use proto::peer::MetaReply;
 use proto::version::Versions;
 
+/// The setting with the seconds from the last node's upgrade until the next version is activated. With 0, only an
+/// operator can activate it.
+pub const FINALIZE_AFTER: &str = "finalize_after_s";
+pub const FINALIZE_AFTER_DEFAULT_S: u64 = 86_400;
+/// The internal setting with the time of the last node's upgrade, in milliseconds since 1970.
+pub(crate) const UPGRADED_AT: &str = "upgrade.last_node_ms";
+
 impl MetaState {
     /// The cluster's active version, or 0 while there is no cluster.
     pub fn version(&self) -> u16 {
@@ -21,8 +28,22 @@ impl MetaState {
 
     /// Members that do not support the next version, or have not reported their versions.
     pub fn behind(&self) -> Vec<NodeId> {
-        let next = self.version() + 1;
-        self.members().map(|(node, _)| node).filter(|node| !self.node_supports(*node, next)).collect()
+        self.lacking(self.version() + 1)
+    }
+
+    /// When the next version is activated automatically, in milliseconds since 1970. `None` while a member lacks it,
+    /// or if the operator holds it.
+    pub fn finalize_at_ms(&self) -> Option<u64> {
+        self.next_version()?;
+        let number = |name: &str| self.setting(name)?.parse::<u64>().ok();
+        let after_s = number(FINALIZE_AFTER).unwrap_or(FINALIZE_AFTER_DEFAULT_S);
+        let upgraded_ms = number(UPGRADED_AT).filter(|_| after_s > 0)?;
+        Some(upgraded_ms.saturating_add(after_s.saturating_mul(1_000)))
+    }
+
+    /// Members whose last report lacks this version.
+    pub(crate) fn lacking(&self, version: u16) -> Vec<NodeId> {
+        self.members().map(|(node, _)| node).filter(|node| !self.node_supports(*node, version)).collect()
     }
 
     fn is_supported_by_all(&self, version: u16) -> bool {
@@ -66,6 +87,20 @@ mod tests {
     use super::super::state::tests::{address, cluster};
     use super::*;
     use proto::log::command::MetaCommand;
+
+    #[test]
+    fn next_version_is_due_a_day_after_the_last_upgrade_unless_held() {
+        let mut state = cluster();
+        let set = |state: &mut MetaState, name: &str, value: &str| state.set_setting(name.into(), Some(value.into()));
+        set(&mut state, UPGRADED_AT, "5");
+        assert_eq!(state.finalize_at_ms(), None, "the node lacks the next version");
+        state.set_versions(NodeId(1), Versions { min: 1, max: state.version() + 1 });
+        assert_eq!(state.finalize_at_ms(), Some(86_400_005));
+        set(&mut state, FINALIZE_AFTER, "2");
+        assert_eq!(state.finalize_at_ms(), Some(2_005));
+        set(&mut state, FINALIZE_AFTER, "0");
+        assert_eq!(state.finalize_at_ms(), None);
+    }
 
     #[test]
     fn version_activates_permanently_once_all_members_support_it() {

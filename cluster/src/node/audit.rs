@@ -9,7 +9,6 @@ use proto::ids::{META_SHARD, SiteId};
 use proto::log::command::{Command, MetaCommand, Target};
 use proto::model::audit::{AuditAction, AuditEntry, AuditPage, AuditPhase};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
-use proto::version::Feature;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +35,7 @@ pub enum AuditWriteError {
 impl ClusterNode {
     /// Whether audit entries can be written even if the shard of their chain is unavailable.
     pub fn can_queue_audit(&self) -> bool {
-        Feature::AuditQueue.is_in(self.version()) && self.nodes_missing_for_quorum(META_SHARD).is_empty()
+        self.nodes_missing_for_quorum(META_SHARD).is_empty()
     }
 
     /// Writes an entry to the disks of a quorum. Returns the value for `begun` in the entry with the action's result.

@@ -128,7 +128,7 @@ mod tests {
         let (dir, engine) = (tempfile::tempdir().unwrap(), storage::MemEngine::new());
         let check = || check_unused(dir.path(), &*engine, &Watermarks::in_memory(&engine));
         check().unwrap();
-        crate::node::write_version_marker(dir.path(), 1).unwrap();
+        crate::node::versions::write_version_marker(dir.path(), 1).unwrap();
         check().unwrap();
         finish_creating(dir.path()).unwrap();
         assert!(matches!(check(), Err(StartError::NoIdentity)));

@@ -16,7 +16,6 @@ use proto::log::command::NodeAddress;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Timeout for the check at startup. An unresponsive peer delays the start by this long.
@@ -33,8 +32,9 @@ const INCARNATIONS: &str = "incarnations";
 pub(super) type Incarnations = BTreeMap<NodeId, Incarnation>;
 
 /// Reads the stored incarnations, and gives the node `me` a new one with its stored generation. If no generation is
-/// stored, the age of the data is unknown, so the node gets the lowest generation.
-pub(super) fn load_incarnations(data_dir: &Path, me: NodeId) -> Result<Incarnations, StartError> {
+/// stored, the age of the data is unknown, so the node gets the lowest generation. `process` is random, and the same
+/// for all links of one start.
+pub(super) fn load_incarnations(data_dir: &Path, me: NodeId, process: u32) -> Result<Incarnations, StartError> {
     let text = atomic_file::read(data_dir, INCARNATIONS)?.unwrap_or_default();
     let parse = |line: &str| {
         let (node, incarnation) = line.split_once(' ')?;
@@ -42,7 +42,7 @@ pub(super) fn load_incarnations(data_dir: &Path, me: NodeId) -> Result<Incarnati
     };
     let mut all: Incarnations = String::from_utf8_lossy(&text).lines().filter_map(parse).collect();
     let generation = all.get(&me).map_or(1, |own| own.generation());
-    all.insert(me, Incarnation(generation << 32 | u64::from(super::start::random_u128()? as u32)));
+    all.insert(me, Incarnation(generation << 32 | u64::from(process)));
     Ok(all)
 }
 
@@ -65,9 +65,7 @@ impl ClusterNode {
 
     /// Whether another process of a peer has announced a later generation than `started`.
     pub(super) fn is_older_copy(&self, node: NodeId, started: Incarnation) -> bool {
-        let is_newer = |last: &Incarnation| {
-            !last.is_same_process(started) && (1..last.generation()).contains(&started.generation())
-        };
+        let is_newer = |last: &Incarnation| !last.is_same_process(started) && started.generation() < last.generation();
         self.incarnations.lock().get(&node).is_some_and(is_newer)
     }
 
@@ -108,10 +106,8 @@ impl ClusterNode {
         self.record_incarnation(self.me, own);
         self.transport.set_incarnation(own.0);
         for peer in self.transport.peers() {
-            if Incarnation(peer.incarnation.load(Ordering::SeqCst)).generation() > 0 {
-                // If the link is down, the next generation is announced when it is up again.
-                let _ = peer.send(Lane::Control, MessageKind::Incarnation, META_SHARD.0, own.0, |_| {});
-            }
+            // If the link is down, the next generation is announced when it is up again.
+            let _ = peer.send(Lane::Control, MessageKind::Incarnation, META_SHARD.0, own.0, |_| {});
         }
     }
 
@@ -151,7 +147,7 @@ mod tests {
     /// Waits until all nodes know a later generation of node `number` than the machine `copy` has.
     async fn wait_until_outdated(cluster: &TestCluster, number: usize, copy: usize) {
         let id = NodeId(number as u32);
-        let started = load_incarnations(cluster.machines[copy - 1].dir.path(), id).unwrap()[&id];
+        let started = load_incarnations(cluster.machines[copy - 1].dir.path(), id, 0).unwrap()[&id];
         until("the copy is outdated", || cluster.nodes().all(|node| node.is_older_copy(id, started)).then_some(()))
             .await;
     }
@@ -208,7 +204,7 @@ mod tests {
         }
         wait_until_outdated(&cluster, 3, copy).await;
         // The snapshot is newer than the original's start, but the original must still count as the newer one.
-        let snapshot = load_incarnations(cluster.machines[copy - 1].dir.path(), NodeId(3)).unwrap()[&NodeId(3)];
+        let snapshot = load_incarnations(cluster.machines[copy - 1].dir.path(), NodeId(3), 0).unwrap()[&NodeId(3)];
         cluster.node(1).record_incarnation(NodeId(3), snapshot);
         assert_ne!(
             cluster.node(3).transport.fetch_refusal_reason(NodeId(1), &cluster.address(1)).await.as_deref(),

@@ -11,7 +11,7 @@ use proto::ids::{META_SHARD, ReplicaId, ShardId};
 use proto::peer::{LogPoint, VoteRow};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
-use proto::version::{Feature, VERSION_FIRST};
+use proto::version::SERVED_MIN;
 use std::sync::Arc;
 use std::time::Instant;
 use storage::{LogOptions, Opened, RaftLog, StateTable, StorageError};
@@ -112,7 +112,7 @@ impl ClusterNode {
 
     fn start_shard(self: &Arc<Self>, group: Arc<Group>, machine: Arc<ShardMachine>) -> Arc<Shard> {
         let node = Arc::downgrade(self);
-        let version: ClusterVersion = Box::new(move || node.upgrade().map_or(VERSION_FIRST, |node| node.version()));
+        let version: ClusterVersion = Box::new(move || node.upgrade().map_or(SERVED_MIN, |node| node.version()));
         let router = Arc::downgrade(&self.router);
         Shard::start(group, machine, self.hooks.clone(), (router, version), self.round.clone(), &self.tasks)
     }
@@ -160,7 +160,7 @@ impl ClusterNode {
             group.halt_as_diverged().await;
             return false;
         }
-        !reports.is_empty() || others.is_empty() || !Feature::ReplicaReports.is_in(self.version())
+        !reports.is_empty() || others.is_empty()
     }
 
     pub(crate) async fn destroy_rows(&self, replica: ReplicaId) {

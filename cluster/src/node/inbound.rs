@@ -13,7 +13,7 @@ use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::NodeState;
 use proto::peer::backup::{BackupCall, BackupReply};
 use proto::peer::{Hello, HelloReply, MetaCall, MetaReply, Pushes};
-use proto::version::{VERSION_MIN, version_text};
+use proto::version::{SERVED_MIN, version_text};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
@@ -177,7 +177,7 @@ impl Inbound for NodeInbound {
     }
 
     fn version(&self) -> u16 {
-        self.node.upgrade().map_or(VERSION_MIN, |node| node.version())
+        self.node.upgrade().map_or(SERVED_MIN, |node| node.version())
     }
 
     fn outdated(&self, version: u16) {

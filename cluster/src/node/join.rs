@@ -10,7 +10,7 @@ use proto::ids::NodeId;
 use proto::log::command::{MetaCommand, NodeAddress};
 use proto::peer::{Hello, HelloReply, MetaReply};
 use proto::testing::failpoints::FailPoint;
-use proto::version::{VERSION_MAX, VERSION_MIN, Versions, version_text};
+use proto::version::{SERVED_MIN, VERSION_MAX, Versions, version_text};
 use sha2::Digest;
 use std::path::Path;
 use std::time::Duration;
@@ -43,7 +43,7 @@ pub(super) async fn join_cluster(
         request: request_number(&key),
         address: address.clone(),
         certificate_request: request(&key)?,
-        protocol_min: VERSION_MIN,
+        protocol_min: SERVED_MIN,
         protocol_max: VERSION_MAX,
     };
     let mut target = join.address.clone();

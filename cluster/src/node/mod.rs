@@ -19,6 +19,7 @@ mod load;
 mod log_retention;
 mod members;
 mod meta_calls;
+mod migration;
 mod origin;
 mod quiet;
 #[cfg(test)]
@@ -43,10 +44,11 @@ pub use handover::{HandoverSummary, TransferError};
 pub use identity::{Identity, IdentityError, UNFINISHED, is_unfinished, mark_finished, mark_unfinished};
 pub use members::DEAD_AFTER;
 pub use meta_calls::UPGRADE_PENDING_TEXT;
+pub(crate) use migration::mark_directory;
+pub use migration::needs_migration;
 pub use start::{Join, NodeConfig, StartError, Storage};
 pub use status::{ClusterStatus, NodeStatus, ReplicaStatus, ShardStatus};
-pub(crate) use versions::write_version_marker;
-pub use versions::{FINALIZE_AFTER, UpgradeStatus, read_version_marker};
+pub use versions::{UpgradeStatus, read_version_marker};
 
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};

@@ -32,7 +32,6 @@ impl ClusterNode {
     pub(crate) async fn supervise(self: Arc<Self>, address: NodeAddress, zone: String) {
         let mut led_since: BTreeMap<ReplicaId, Instant> = BTreeMap::new();
         let mut outages = Outages::default();
-        let mut ready_since = None;
         let mut last_transfer = Instant::now();
         loop {
             if !self.follow_own_state().await {
@@ -50,12 +49,11 @@ impl ClusterNode {
             self.reconcile_certificates(leads_meta).await;
             self.reconcile_version().await;
             if leads_meta {
-                self.finalize_when_due(&mut ready_since).await;
+                self.finalize_when_due().await;
                 self.update_node_liveness(&mut outages).await;
                 self.allocate_replicas().await;
             } else {
                 outages = Outages::default();
-                ready_since = None;
             }
             for running in self.running() {
                 let group = running.group;

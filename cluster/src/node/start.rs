@@ -5,8 +5,9 @@ use super::data_loss::{check_address_unused, check_unused, check_watermarks, fin
 use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed};
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
+use super::migration::{await_majority, mark_directory};
 use super::readiness::JOINING_FILE;
-use super::versions::{read_version_marker, write_version_marker};
+use super::versions::read_version_marker;
 use super::{ClusterNode, Identity, duplicates, on_disk, origin};
 use crate::atomic_file::{self, FileError};
 use crate::config::{Compaction, RaftTimings};
@@ -19,7 +20,7 @@ use proto::ids::{ClusterId, META_SHARD, NodeId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
 use proto::peer::MetaReply;
 use proto::testing::failpoints::FailPoint;
-use proto::version::{VERSION_FIRST, VERSION_MAX, Versions};
+use proto::version::{MIGRATION_ADVICE, SERVED_MIN, VERSION_MAX, VERSION_MIN, Versions};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
@@ -30,7 +31,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 /// This file holds the version of a new cluster until that version is active. It distinguishes an interrupted founding
-/// from an upgrade, which only the operator may finalize.
+/// from an upgrade, which is not finalized at once.
 const FOUNDING_FILE: &str = "founding";
 
 /// How to join an existing cluster.
@@ -117,6 +118,10 @@ pub enum StartError {
         "the data directory is at version {version}, but this build supports {supports}: use a build that supports version {version}"
     )]
     Version { version: u16, supports: Versions },
+    #[error(
+        "{peer} runs a release before 0.5.0, and this build cannot serve format version {version} beside it. Nothing has changed, so you can start the previous build again. To upgrade, {MIGRATION_ADVICE}"
+    )]
+    OlderPeer { peer: NodeId, version: u16 },
     #[error("join refused: {0}")]
     JoinRefused(String),
     #[error(
@@ -130,7 +135,8 @@ pub enum StartError {
 }
 
 impl ClusterNode {
-    /// Starts the node. Returns once its storage is open, its links are served and its replicas run.
+    /// Starts the node. Returns once its storage is open, its links are served, its replicas run, and data from
+    /// before `SERVED_MIN` is migrated.
     /// If `storage` is `None`, RocksDB is opened in the data directory. `admin_password` is called only if this start
     /// founds a cluster, because it returns an argon2id hash in PHC form, which is deliberately slow to compute.
     /// # Errors
@@ -152,6 +158,12 @@ impl ClusterNode {
         }
         duplicates::check_not_marked(&config.data_dir)?;
         let known = Identity::load(&config.data_dir)?;
+        let listener = Arc::new(listener);
+        let process = random_u128()? as u32;
+        let stored = marked.unwrap_or(VERSION_MIN);
+        if let Some(known) = known.as_ref().filter(|_| stored < SERVED_MIN) {
+            Box::pin(await_majority(&config, known, stored, process, listener.clone())).await?;
+        }
         let Storage { engine, writer } = match storage {
             Some(open) => check_watermarks(known.as_ref(), open.writer.watermarks()).map(|()| open)?,
             None => open_storage(&config, known.clone()).await?,
@@ -165,7 +177,7 @@ impl ClusterNode {
                 if let Some(join) = &config.join {
                     check_same_cluster(join, &credentials).await?;
                 }
-                (Identity { incarnation: known.incarnation + 1, ..known }, credentials, VERSION_FIRST)
+                (Identity { incarnation: known.incarnation + 1, ..known }, credentials, stored)
             }
             None => match &config.join {
                 Some(join) => join_cluster(join, &config.address, &config.data_dir).await?,
@@ -174,10 +186,11 @@ impl ClusterNode {
         };
         FailPoint::BeforeIdentitySaved.pass();
         // Write the identity last: it marks the directory as initialized, so all other files must exist first.
-        let version = marked.unwrap_or(version);
-        if marked.is_none() {
-            write_version_marker(&config.data_dir, version)?;
-        }
+        let version = if marked == Some(version) && version >= SERVED_MIN {
+            version
+        } else {
+            mark_directory(&config.data_dir, version)?
+        };
         if identity.founder && identity.incarnation == 1 {
             mark_founding(&config.data_dir, VERSION_MAX)?;
         }
@@ -188,7 +201,7 @@ impl ClusterNode {
         identity.save(&config.data_dir)?;
         finish_creating(&config.data_dir)?;
         FailPoint::AfterIdentitySaved.pass();
-        let node = assemble(&config, (identity.clone(), credentials, version), engine, writer, make_hooks)?;
+        let node = assemble(&config, (identity.clone(), credentials, version), process, engine, writer, make_hooks)?;
         node.transport.serve(listener);
         node.check_not_duplicate(&identity.peers).await?;
         for (peer, address) in &identity.peers {
@@ -204,6 +217,7 @@ impl ClusterNode {
             node.bootstrap(&config, admin_password).await?;
         }
         node.clone().spawn_tasks(config.address.clone(), config.zone.clone());
+        Box::pin(node.finish_migration()).await?;
         Ok(node)
     }
 
@@ -250,11 +264,10 @@ impl ClusterNode {
         let within = Duration::from_secs(10);
         let report = MetaCommand::SetNodeVersions { node: self.me, versions: Versions::SUPPORTED };
         self.meta_propose(report, within).await;
-        // One version at a time, until the command is refused. An operator can repeat this at any time.
+        // One version at a time, until the command is refused.
         while self.finalize(within).await == MetaReply::Done {}
         if self.version() < VERSION_MAX {
-            tracing::warn!("the new cluster is not at the newest version: run `everdesk admin upgrade finalize`");
-            return Ok(());
+            return Err(StartError::Invalid("creating the cluster timed out: start the node again".into()));
         }
         let dir = self.data_dir.clone();
         on_disk(move || atomic_file::remove(&dir, FOUNDING_FILE)).await
@@ -351,7 +364,7 @@ fn create_cluster(config: &NodeConfig) -> Result<(Identity, Credentials, u16), S
         peers: Vec::new(),
     };
     let credentials = Credentials::found(ClusterId(identity.cluster), identity.node)?;
-    Ok((identity, credentials, VERSION_FIRST))
+    Ok((identity, credentials, SERVED_MIN))
 }
 
 /// The node's credentials. A node that knows no other nodes may get new ones when its file is missing.
@@ -366,6 +379,7 @@ fn known_credentials(config: &NodeConfig, known: &Identity) -> Result<Credential
 fn assemble(
     config: &NodeConfig,
     (identity, credentials, version): (Identity, Credentials, u16),
+    process: u32,
     engine: Arc<dyn Engine>,
     writer: Arc<LogWriter>,
     make_hooks: impl FnOnce(std::sync::Weak<ClusterNode>) -> Arc<dyn Hooks>,
@@ -373,7 +387,7 @@ fn assemble(
     let stop = CancellationToken::new();
     let cluster = ClusterId(identity.cluster);
     let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
-    let incarnations = duplicates::load_incarnations(&config.data_dir, identity.node)?;
+    let incarnations = duplicates::load_incarnations(&config.data_dir, identity.node, process)?;
     let is_copy = origin::detect_copy(&config.data_dir)?;
     Ok(Arc::new_cyclic(|me: &std::sync::Weak<ClusterNode>| {
         let hooks = make_hooks(me.clone());
@@ -442,15 +456,14 @@ mod tests {
     use super::*;
     use crate::node::test_node::{config, start_alone};
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_restart_finalizes_an_interrupted_founding_but_not_an_upgrade() {
-        let dir = tempfile::tempdir().unwrap();
-        let config = config(dir.path(), "127.0.0.1:1".to_owned(), Compaction::default());
-        // Found the cluster by hand, to stop right after its first command.
+    /// Founds a cluster by hand, to stop right after its first command.
+    async fn found_at_version_1(dir: &Path) -> (Arc<ClusterNode>, NodeConfig) {
+        let config = config(dir, "127.0.0.1:1".to_owned(), Compaction::default());
         let (identity, credentials, _) = create_cluster(&config).unwrap();
-        credentials.save(dir.path()).unwrap();
-        Identity { founder: false, ..identity }.save(dir.path()).unwrap();
-        let node = start_alone(dir.path(), Compaction::default()).await;
+        credentials.save(dir).unwrap();
+        Identity { founder: false, ..identity }.save(dir).unwrap();
+        mark_directory(dir, SERVED_MIN).unwrap();
+        let node = start_alone(dir, Compaction::default()).await;
         node.start_meta_replica(FOUNDING_REPLICA, true).await.unwrap();
         let command = MetaCommand::Bootstrap {
             cluster: node.cluster.0,
@@ -460,15 +473,38 @@ mod tests {
             admin_password: String::new(),
         };
         assert_eq!(node.meta_propose(command, Duration::from_secs(30)).await, MetaReply::Done);
+        (node, config)
+    }
 
+    #[tokio::test(flavor = "multi_thread")]
+    async fn migration_reaches_the_served_version_although_a_member_is_down() {
+        let dir = tempfile::tempdir().unwrap();
+        let (node, config) = found_at_version_1(dir.path()).await;
+        let token = [7; 32];
+        let join = MetaCommand::Join { token, request: 1, address: config.address };
+        for command in [MetaCommand::CreateJoinToken { token, expires_ms: u64::MAX }, join] {
+            node.meta_propose(command, Duration::from_secs(30)).await;
+        }
+        mark_directory(dir.path(), VERSION_MIN).unwrap();
+        node.finish_migration().await.unwrap();
+        assert_eq!(node.with_meta(|state| state.version()), Some(SERVED_MIN));
+        assert!(node.with_meta(|state| state.behind()).unwrap().contains(&NodeId(2)), "it holds the next version");
+        assert!(!crate::node::needs_migration(dir.path()));
+        node.stop().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_restart_finalizes_an_interrupted_founding_but_not_an_upgrade() {
+        let dir = tempfile::tempdir().unwrap();
+        let (node, config) = found_at_version_1(dir.path()).await;
         for (marker, expected) in
-            [(None, VERSION_FIRST), (Some(VERSION_MAX - 1), VERSION_FIRST), (Some(VERSION_MAX), VERSION_MAX)]
+            [(None, VERSION_MIN), (Some(VERSION_MAX - 1), VERSION_MIN), (Some(VERSION_MAX), VERSION_MAX)]
         {
             if let Some(version) = marker {
                 mark_founding(dir.path(), version).unwrap();
             }
             node.bootstrap(&config, || Ok(String::new())).await.unwrap();
-            assert_eq!(node.version(), expected, "with the marker {marker:?}");
+            assert_eq!(node.with_meta(|state| state.version()), Some(expected), "with the marker {marker:?}");
         }
         assert!(!dir.path().join(FOUNDING_FILE).exists());
         node.stop().await;

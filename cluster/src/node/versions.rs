@@ -4,23 +4,21 @@
 
 use super::{ClusterNode, Running, StartError, on_disk};
 use crate::atomic_file::{self, FileError};
+use crate::meta::{MetaState, UPGRADED_AT};
 use crate::router::ReplyTo;
+use crate::shard::now_ms;
 use proto::ids::{NodeId, ShardId};
 use proto::log::command::{Command, MetaCommand};
 use proto::peer::MetaReply;
-use proto::version::{VERSION_MIN, Versions};
+use proto::version::{VERSION_MAX, Versions};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The file holds one line of text, which people and all builds can read.
 const FILE: &str = "version";
 const PREFIX: &str = "everdesk data directory, version ";
-
-/// The name of the setting that activates a new version automatically, this many seconds after every node supports it.
-/// If it is 0 or unset, only an operator can activate a version.
-pub const FINALIZE_AFTER: &str = "finalize_after_s";
 
 /// The state of an upgrade, for operators.
 #[derive(Debug, Clone)]
@@ -33,6 +31,8 @@ pub struct UpgradeStatus {
     pub shards: Vec<(ShardId, u16)>,
     /// The version that could be activated now.
     pub next: Option<u16>,
+    /// When `next` is activated automatically, in milliseconds since 1970.
+    pub finalize_at_ms: Option<u64>,
 }
 
 /// Reads the version of a data directory; `None` when it has no version marker yet.
@@ -62,10 +62,10 @@ pub(crate) fn write_version_marker(data_dir: &Path, version: u16) -> Result<(), 
 }
 
 impl ClusterNode {
-    /// The cluster's active version, as far as this node knows.
+    /// The cluster's active version, as far as this node knows. It is at least `SERVED_MIN`, like the directory's mark.
     pub fn version(&self) -> u16 {
         let active = self.with_meta(|state| state.version()).unwrap_or(0);
-        active.max(VERSION_MIN).max(self.marked.load(Ordering::Acquire))
+        active.max(self.marked.load(Ordering::Acquire))
     }
 
     pub fn upgrade_status(&self) -> UpgradeStatus {
@@ -79,7 +79,8 @@ impl ClusterNode {
         let version = |running: &Running| running.shard.as_ref().map(|shard| shard.version());
         let shards =
             self.running().iter().filter_map(|running| Some((running.group.shard, version(running)?))).collect();
-        UpgradeStatus { version: self.version(), nodes, shards, next }
+        let finalize_at_ms = self.with_meta(MetaState::finalize_at_ms).flatten();
+        UpgradeStatus { version: self.version(), nodes, shards, next, finalize_at_ms }
     }
 
     /// Activates the next version if every node supports it. Afterwards, no node can return to a build that does not
@@ -103,31 +104,32 @@ impl ClusterNode {
         format!("these nodes support no version newer than {version} and must be upgraded first: {}", names.join(", "))
     }
 
-    /// Runs one round on the meta leader. `ready_since` holds the version that was ready for activation in the last
-    /// round, and since when.
-    pub(super) async fn finalize_when_due(&self, ready_since: &mut Option<(u16, Instant)>) {
-        let due = self.with_meta(|state| {
-            let after = state.setting(FINALIZE_AFTER)?.parse().ok().filter(|after| *after > 0)?;
-            Some((state.next_version()?, Duration::from_secs(after)))
-        });
-        let Some((version, after)) = due.flatten() else {
-            *ready_since = None;
-            return;
-        };
-        let since = match *ready_since {
-            Some((before, since)) if before == version => since,
-            _ => ready_since.insert((version, Instant::now())).1,
-        };
-        if since.elapsed() >= after {
+    /// Runs one round on the meta leader.
+    pub(super) async fn finalize_when_due(&self) {
+        let due = self.with_meta(|state| state.next_version().zip(state.finalize_at_ms())).flatten();
+        if let Some((version, at_ms)) = due
+            && at_ms <= now_ms()
+        {
             self.submit_to_meta(MetaCommand::Finalize { version }).await;
         }
+    }
+
+    /// Reports the versions that this build supports. If that is an upgrade, its time is stored first, so that the time
+    /// of an upgrade that was rolled back cannot end the wait.
+    async fn report_versions(&self) {
+        if self.version() < VERSION_MAX {
+            let record = MetaCommand::SetSetting { name: UPGRADED_AT.into(), value: Some(now_ms().to_string()) };
+            if !matches!(self.submit_to_meta(record).await, MetaReply::Done | MetaReply::Refused { .. }) {
+                return;
+            }
+        }
+        self.submit_to_meta(MetaCommand::SetNodeVersions { node: self.me, versions: Versions::SUPPORTED }).await;
     }
 
     /// Runs one round: marks the directory, reports the versions that this build supports, and upgrades the shards that
     /// this node leads to the active version.
     pub(super) async fn reconcile_version(&self) {
         let version = self.version();
-        self.snapshot_limits.set_version(version);
         if version > self.marked.load(Ordering::Acquire) {
             let dir = self.data_dir.clone();
             match on_disk(move || write_version_marker(&dir, version)).await {
@@ -141,7 +143,7 @@ impl ClusterNode {
         if let Some(Some(reported)) = reported
             && reported != Some(Versions::SUPPORTED)
         {
-            self.submit_to_meta(MetaCommand::SetNodeVersions { node, versions: Versions::SUPPORTED }).await;
+            self.report_versions().await;
         }
         let Some(version) = self.with_meta(|state| state.version()) else { return };
         for running in self.running() {

@@ -5,7 +5,7 @@ use super::OfflineError;
 use super::revocations::{self, MergeOutcome};
 use super::shard_builder::{EMPTY_SHARD_POSITION, ShardBuilder};
 use crate::meta::{MetaState, NewClusterParams, RevokedCredentials};
-use crate::node::{Identity, UNFINISHED, write_version_marker};
+use crate::node::{Identity, UNFINISHED, mark_directory};
 use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
 use proto::codec;
@@ -15,7 +15,6 @@ use proto::log::command::Target;
 use proto::model::audit::{AuditAction, AuditPhase, OPERATORS};
 use proto::peer::MetaReply;
 use proto::peer::{AppliedRow, LogPoint, MembershipRow, VoteRow};
-use proto::version::VERSION_MIN;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
@@ -190,7 +189,7 @@ impl ClusterBuilder {
             peers: Vec::new(),
         };
         // The first start must write data in the active version.
-        write_version_marker(&self.dir, self.meta.version().max(VERSION_MIN))?;
+        mark_directory(&self.dir, self.meta.version())?;
         identity.save(&self.dir)?;
         let name = self.meta.name().expect("reset_for_restore() found a cluster");
         Ok(RestoreSummary {

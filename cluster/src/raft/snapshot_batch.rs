@@ -12,14 +12,13 @@ pub(super) const BYTES_MAX: usize = 5 << 20;
 /// The size of the next batch. It stays at one chunk on a local network.
 pub(super) struct BatchSize {
     chunks: usize,
-    chunks_max: usize,
     /// The fastest answer so far.
     round_trip: Duration,
 }
 
 impl BatchSize {
-    pub fn new(round_trip: Duration, chunks_max: usize) -> BatchSize {
-        BatchSize { chunks: 1, chunks_max, round_trip }
+    pub fn new(round_trip: Duration) -> BatchSize {
+        BatchSize { chunks: 1, round_trip }
     }
 
     pub fn chunks(&self) -> usize {
@@ -32,7 +31,7 @@ impl BatchSize {
         self.round_trip = self.round_trip.min(took);
         let busy = took - self.round_trip;
         let chunks = if busy < self.round_trip { self.chunks + 1 } else { self.chunks * 3 / 4 };
-        self.chunks = chunks.clamp(1, self.chunks_max);
+        self.chunks = chunks.clamp(1, CHUNKS_MAX);
         busy.saturating_sub(self.round_trip)
     }
 }
@@ -48,10 +47,10 @@ mod tests {
         largest_batch: usize,
     }
 
-    fn run(round_trip_ms: u64, chunk_ms: u64, chunks_max: usize) -> Run {
+    fn run(round_trip_ms: u64, chunk_ms: u64) -> Run {
         let round_trip = Duration::from_millis(round_trip_ms);
         let per_chunk = Duration::from_millis(chunk_ms);
-        let mut size = BatchSize::new(round_trip, chunks_max);
+        let mut size = BatchSize::new(round_trip);
         let mut batches = Vec::new();
         let mut elapsed = Duration::ZERO;
         for _ in 0..200 {
@@ -66,10 +65,10 @@ mod tests {
 
     #[test]
     fn a_distant_link_is_almost_as_fast_as_a_local_one() {
-        let local = run(0, 6, CHUNKS_MAX);
+        let local = run(0, 6);
         assert_eq!(local.largest_batch, 1);
         for round_trip_ms in [20, 80, 150] {
-            let ratio = run(round_trip_ms, 6, CHUNKS_MAX).chunks_per_s / local.chunks_per_s;
+            let ratio = run(round_trip_ms, 6).chunks_per_s / local.chunks_per_s;
             assert!(ratio > 0.8, "{round_trip_ms} ms: {ratio}");
         }
     }
@@ -77,20 +76,19 @@ mod tests {
     #[test]
     fn half_of_any_link_stays_free() {
         for (round_trip_ms, chunk_ms) in [(0, 6), (80, 6), (80, 1_000), (300, 1)] {
-            let share = run(round_trip_ms, chunk_ms, CHUNKS_MAX).busy_share;
+            let share = run(round_trip_ms, chunk_ms).busy_share;
             assert!(share < 0.501, "{round_trip_ms} ms, {chunk_ms} ms per chunk: {share}");
         }
     }
 
     #[test]
-    fn a_slow_link_or_an_older_receiver_gets_one_chunk_at_a_time() {
-        assert_eq!(run(80, 1_000, CHUNKS_MAX).largest_batch, 1);
-        assert_eq!(run(80, 6, 1).largest_batch, 1);
+    fn a_slow_link_gets_one_chunk_at_a_time() {
+        assert_eq!(run(80, 1_000).largest_batch, 1);
     }
 
     #[test]
     fn a_stall_during_the_first_measurement_is_corrected() {
-        let mut size = BatchSize::new(Duration::from_secs(1), CHUNKS_MAX);
+        let mut size = BatchSize::new(Duration::from_secs(1));
         size.answered(Duration::from_millis(6));
         assert_eq!(size.answered(Duration::from_millis(30)), Duration::from_millis(18));
         assert_eq!(size.chunks(), 1);

@@ -1,11 +1,8 @@
 //! The limits that all snapshots of a node share: the sending rate, the free disk space, and one incoming snapshot at a
 //! time.
 
-use super::snapshot_batch::CHUNKS_MAX;
 use parking_lot::Mutex;
-use proto::version::Feature;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
@@ -32,8 +29,6 @@ pub struct SnapshotLimits {
     pub disk: Mutex<Option<Disk>>,
     receiving: Arc<Semaphore>,
     rate: Mutex<Rate>,
-    /// The cluster's active version, which every receiver supports.
-    version: AtomicU16,
 }
 
 struct Rate {
@@ -46,27 +41,13 @@ struct Rate {
 impl Default for SnapshotLimits {
     fn default() -> SnapshotLimits {
         let rate = Rate { bytes_per_s: f64::from(u32::MAX), ahead_bytes: 0.0, at: Instant::now() };
-        SnapshotLimits {
-            disk: Mutex::new(None),
-            receiving: Arc::new(Semaphore::new(1)),
-            rate: Mutex::new(rate),
-            version: AtomicU16::new(0),
-        }
+        SnapshotLimits { disk: Mutex::new(None), receiving: Arc::new(Semaphore::new(1)), rate: Mutex::new(rate) }
     }
 }
 
 impl SnapshotLimits {
     pub fn set_rate(&self, bytes_per_s: u64) {
         self.rate.lock().bytes_per_s = bytes_per_s.max(1) as f64;
-    }
-
-    pub fn set_version(&self, version: u16) {
-        self.version.store(version, Ordering::Relaxed);
-    }
-
-    /// How many chunks every receiver accepts at once.
-    pub(super) fn chunks_max(&self) -> usize {
-        if Feature::SnapshotBatches.is_in(self.version.load(Ordering::Relaxed)) { CHUNKS_MAX } else { 1 }
     }
 
     /// Counts sent bytes, and returns how long all senders must wait.
@@ -94,15 +75,5 @@ mod tests {
         assert_eq!([500, 500].map(|bytes| limits.charge(bytes).as_millis()), [500, 1_000]);
         tokio::time::advance(Duration::from_secs(60)).await;
         assert_eq!([0, 250].map(|bytes| limits.charge(bytes).as_millis()), [0, 250]);
-    }
-
-    #[test]
-    fn batches_start_with_format_version_6() {
-        let limits = SnapshotLimits::default();
-        let chunks_max = [5, 6].map(|version| {
-            limits.set_version(version);
-            limits.chunks_max()
-        });
-        assert_eq!(chunks_max, [1, CHUNKS_MAX]);
     }
 }

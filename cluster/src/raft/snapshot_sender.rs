@@ -143,7 +143,7 @@ impl SnapshotSender {
         let table = self.core.table.clone();
         let total_bytes = crate::blocking(move || table.snapshot_bytes()).await.map_err(|error| error.to_string())?;
         tracing::info!(shard = %self.shard, replica, index, total_bytes, "sending snapshot");
-        let mut size = BatchSize::new(round_trip(to, from).await?, self.limits.chunks_max());
+        let mut size = BatchSize::new(round_trip(to, from).await?);
         let began = Instant::now();
         let mut sent_bytes = 0;
         let mut chunks = 0;

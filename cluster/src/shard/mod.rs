@@ -1,5 +1,6 @@
 //! Runs this node's replica of one data shard: proposals, reads, timers and mail to other shards.
-//! Invariant: a call is answered only by the serving leader, and only after apply.
+//! Invariant: a call is answered only by the serving leader, and only after apply. A leader serves only once its shard
+//! has reached `SERVED_MIN`.
 
 mod archive;
 mod backpressure;
@@ -8,6 +9,7 @@ mod command_queue;
 pub(crate) mod election;
 mod latency;
 mod machine;
+mod migration;
 #[cfg(feature = "next")]
 mod next_version;
 mod outbox;
@@ -35,7 +37,7 @@ use proto::log::command::{Command, Event, EventBody};
 use proto::peer::{Page, Refused, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
-use proto::version::VERSION_FIRST;
+use proto::version::SERVED_MIN;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -120,7 +122,7 @@ impl Shard {
         }
         let Some(epoch) = self.serving() else { return reply.send(self.not_leader()) };
         let needed = self.version_for(command);
-        if needed > VERSION_FIRST
+        if needed > SERVED_MIN
             && needed > self.version()
             && let Some(refusal) = self.raise_version(epoch, needed)
         {
@@ -302,6 +304,13 @@ async fn follow(shard: Arc<Shard>) {
     let mut leadership = shard.group.watch_leadership();
     loop {
         let now = *leadership.borrow_and_update();
+        if now.serving && !shard.peek(|state, _| state.can_serve()) {
+            shard.migrate(now.epoch).await;
+            if leadership.has_changed().is_err() {
+                return shard.proposer.epoch_changed(None);
+            }
+            continue;
+        }
         let epoch = if now.serving { now.epoch.0 } else { 0 };
         let before = shard.serving.load(Ordering::Acquire);
         if before != epoch {

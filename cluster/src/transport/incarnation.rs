@@ -5,7 +5,6 @@
 pub(crate) struct Incarnation(pub u64);
 
 impl Incarnation {
-    /// Release 0.3.0 and earlier always have generation 0, and do not accept announcements.
     pub fn generation(self) -> u64 {
         self.0 >> 32
     }

@@ -68,6 +68,8 @@ pub trait Inbound: Send + Sync + 'static {
     fn is_older_copy(&self, peer: NodeId, incarnation: u64) -> bool;
     /// The active version, as far as this node knows.
     fn version(&self) -> u16;
+    /// A handshake showed the newest version that this build and the peer's both support.
+    fn negotiated(&self, _peer: NodeId, _version: u16) {}
     /// A peer uses a version that this build does not support, because this node was not upgraded in time.
     fn outdated(&self, version: u16);
     /// A peer refuses to link to this node. `reason` is the text of its `refusal`.
@@ -165,7 +167,7 @@ impl Transport {
     }
 
     /// Accepts links until the stop token fires.
-    pub fn serve(self: &Arc<Self>, listener: Listener) {
+    pub fn serve(self: &Arc<Self>, listener: Arc<Listener>) {
         let transport = self.clone();
         let permits = Arc::new(tokio::sync::Semaphore::new(HANDSHAKES_MAX));
         self.tasks.spawn(async move {
@@ -223,7 +225,10 @@ impl Transport {
             HelloReply::Linked { incarnation, .. } if self.inbound.is_older_copy(peer.node, incarnation) => {
                 Err(HandshakeError::Refused(DUPLICATE_TEXT.into()))
             }
-            HelloReply::Linked { incarnation, .. } => Ok((socket, incarnation)),
+            HelloReply::Linked { incarnation, protocol } => {
+                self.inbound.negotiated(peer.node, protocol);
+                Ok((socket, incarnation))
+            }
             HelloReply::Refused { reason } => {
                 self.inbound.refused(&reason);
                 Err(HandshakeError::Refused(reason))
@@ -352,10 +357,9 @@ impl Transport {
                 if *node > self.config.node && self.peer(*node).is_some_and(|peer| peer.is_up()) {
                     return refuse(CONNECTED_TEXT);
                 }
-                HelloReply::Linked {
-                    incarnation: self.incarnation.load(Ordering::SeqCst),
-                    protocol: VERSION_MAX.min(*protocol_max),
-                }
+                let protocol = VERSION_MAX.min(*protocol_max);
+                self.inbound.negotiated(*node, protocol);
+                HelloReply::Linked { incarnation: self.incarnation.load(Ordering::SeqCst), protocol }
             }
             Hello::Join { .. } => refuse("this cluster requires a certificate request: join with a newer version"),
             Hello::Enroll { .. } => self.inbound.join(hello).await,

@@ -3,8 +3,8 @@
 
 use crate::http::problem::Problem;
 use crate::telemetry::FILTER_BYTES_MAX;
-use cluster::meta::LEADER_ZONE;
-use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
+use cluster::meta::{FINALIZE_AFTER, LEADER_ZONE};
+use cluster::node::{ClusterNode, DEAD_AFTER};
 use cluster::tls::{PEER_CIPHER, PeerCipher};
 
 pub const DRAIN_DURATION: &str = "drain_over_s";
@@ -62,8 +62,8 @@ const SETTINGS: &[Setting] = &[
     Setting {
         name: FINALIZE_AFTER,
         kind: Kind::Number { least: 0, most: 2_592_000 },
-        default: Some("0"),
-        about: "Seconds until a new format version is activated automatically, once every node supports it. 0 means never.",
+        default: Some("86400"),
+        about: "Seconds from the last node's upgrade until the new format version is activated, which ends the option to roll back. 0 waits for `upgrade finalize`.",
     },
     Setting {
         name: JOIN_TOKEN_TTL,
@@ -178,6 +178,12 @@ pub fn text(node: &ClusterNode, name: &'static str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn listed_finalization_delay_is_the_one_that_applies() {
+        let applied = cluster::meta::FINALIZE_AFTER_DEFAULT_S.to_string();
+        assert_eq!(find_setting(FINALIZE_AFTER).unwrap().default, Some(applied.as_str()));
+    }
 
     #[test]
     fn settings_accept_defaults_and_bounds_and_reject_other_values() {

@@ -4,6 +4,7 @@
 pub mod config;
 pub mod data_dir;
 pub(crate) mod founding;
+mod migration_notice;
 pub(crate) mod setup_link_watch;
 pub(crate) mod tasks;
 
@@ -11,9 +12,10 @@ use actix_web::middleware::from_fn;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
 use anyhow::Context;
-use cluster::node::{ClusterNode, HandoverSummary, Join, NodeConfig};
+use cluster::node::{ClusterNode, HandoverSummary, Join, NodeConfig, needs_migration};
 use config::Config;
 use data_dir::DataDir;
+use migration_notice::MigrationNotice;
 use node_backup::archive::retention::RetentionConfig;
 use node_base::settings::{DRAIN_DURATION, DRAIN_RETRY, number};
 use node_base::supervisor::supervise;
@@ -108,7 +110,9 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let bots = Bots::new(Some(config.data_dir.clone()), allowed.clone());
     let activity = Arc::<RecentActivity>::default();
     let services = Services { allowed, mailer: mailer.clone(), aging, bots: bots.clone(), activity: activity.clone() };
+    let notice = needs_migration(&config.data_dir).then(|| MigrationNotice::start([&clients, &admin])).transpose()?;
     let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, services)?;
+    drop(notice);
     let app = Data::new(App {
         client: ClusterClient { cluster, runtime: handle },
         hub,

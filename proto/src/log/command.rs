@@ -5,7 +5,7 @@ use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamI
 use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
-use crate::model::attachment::{Attachment, LEGACY_CHUNKS_MAX, Variant};
+use crate::model::attachment::{Attachment, Variant};
 use crate::model::audit::AuditAction;
 use crate::model::automation::RuleRun;
 use crate::model::bot::{BotAnswer, BotCandidate, HandoffReason};
@@ -28,7 +28,7 @@ use crate::model::thread::{EmailSend, ThreadChange};
 use crate::model::ticket::TicketChange;
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
-use crate::version::{Feature, VERSION_FIRST};
+use crate::version::SERVED_MIN;
 use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
@@ -308,96 +308,11 @@ pub enum Command {
 crate::frozen!(Batch = 1, Event = 2, Mail = 4,);
 
 impl Command {
-    /// The version that introduced this command. It may be logged once that version is active for the shard.
+    /// The first served version with this command. It may be logged once that version is active for the shard.
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => crate::version::VERSION_MAX,
-            Command::Ownership { .. } | Command::LeftChat { .. } => Feature::Ownership.since(),
-            Command::CloseIfRead { .. } => Feature::Turns.since(),
-            Command::MergeTicket { .. } | Command::LinkTicket { .. } => Feature::TicketMoves.since(),
-            Command::Directory { change, .. } if matches!(**change, DirectoryChange::NewCustomer(_)) => {
-                Feature::TicketMoves.since()
-            }
-            Command::Thread { change, .. } if matches!(**change, ThreadChange::Link(_)) => Feature::Audiences.since(),
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::SentByAgent { .. }) => {
-                Feature::Turns.since()
-            }
-            Command::Channel { change, .. }
-                if matches!(
-                    **change,
-                    ChannelChange::TemplateCopied { .. } | ChannelChange::Address { .. } | ChannelChange::Quote { .. }
-                ) =>
-            {
-                Feature::Audiences.since()
-            }
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::AllowAcknowledgment { .. }) => {
-                Feature::AutomaticGate.since()
-            }
-            Command::Directory { change, .. } if matches!(**change, DirectoryChange::CountEmail(_)) => {
-                Feature::AutomaticGate.since()
-            }
-            Command::Directory { change, .. } if matches!(**change, DirectoryChange::IssueNumber { .. }) => {
-                Feature::BotNumbers.since()
-            }
-            Command::QueuedAudit { .. } => Feature::AuditQueue.since(),
-            Command::PruneAudit { .. } => Feature::AuditPruning.since(),
-            Command::AttachmentChunk { number, .. } if *number >= LEGACY_CHUNKS_MAX => Feature::LargeFiles.since(),
-            Command::Directory { .. } | Command::ReportIdentifiers { .. } => Feature::Directory.since(),
-            Command::Customer { change, .. } if **change == CustomerChange::ListLast => Feature::ListedLast.since(),
-            Command::Customer { change, .. }
-                if matches!(
-                    **change,
-                    CustomerChange::Copy(_) | CustomerChange::VerifyEmail(_) | CustomerChange::SetShared { .. }
-                ) =>
-            {
-                Feature::KnownCustomer.since()
-            }
-            Command::Customer { change, .. }
-                if matches!(**change, CustomerChange::Tombstone | CustomerChange::Erase { .. }) =>
-            {
-                Feature::Directory.since()
-            }
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::Backdate { .. }) => {
-                Feature::ChannelContext.since()
-            }
-            Command::Notice { .. } => Feature::Notices.since(),
-            Command::Ticket { .. } | Command::SetSiteSla { .. } => Feature::Tickets.since(),
-            Command::Channel { change, .. } if matches!(**change, ChannelChange::Bounced { .. }) => {
-                Feature::Tickets.since()
-            }
-            Command::RunRule { .. } => Feature::Automation.since(),
-            Command::BotTurn { .. } => Feature::Dialog.since(),
-            Command::SendEmail { email, .. } if email.is_echo() => Feature::MailFolders.since(),
-            Command::SendEmail { email, .. } => email.headers.verification.since(),
-            Command::Thread { .. } => Feature::Threads.since(),
-            Command::Channel { change, .. }
-                if matches!(**change, ChannelChange::Start { .. } | ChannelChange::SentToSome { .. }) =>
-            {
-                Feature::Threads.since()
-            }
-            Command::Import { .. } => Feature::Import.since(),
-            Command::SetIdentity { .. } => Feature::Identity.since(),
-            Command::RecordUse { .. } | Command::Expire { .. } => Feature::Expiry.since(),
-            Command::SendOpening { .. }
-            | Command::BotAnswer { .. }
-            | Command::Handoff { .. }
-            | Command::SetSla { .. }
-            | Command::VisitorLeft { .. }
-            | Command::NoteWithFiles { .. }
-            | Command::Customer { .. }
-            | Command::Channel { .. }
-            | Command::Experiment { .. }
-            | Command::SendEncrypted { .. }
-            | Command::RejectPlainText { .. }
-            | Command::CountTokens { .. } => 4,
-            Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::PutSiteIfUnchanged { .. } => 2,
-            Command::Archive { change, .. } => change.version(),
-            Command::Email { change } => change.version(),
-            Command::PutResource { kind, .. } => kind.version(),
-            Command::ReplaceResources { .. } => 5,
-            Command::PutResources { kind, .. } => kind.version().max(4),
-            Command::Act { act: Act::Ask { .. }, .. } => 2,
             Command::OpenSession { .. }
             | Command::Send { .. }
             | Command::Cursor { .. }
@@ -425,6 +340,7 @@ impl Command {
             | Command::SetOpenState { .. }
             | Command::DismissMention { .. }
             | Command::Webhook { .. }
+            | Command::PutResource { .. }
             | Command::Block { .. }
             | Command::RejectSend { .. }
             | Command::Erase { .. }
@@ -434,7 +350,46 @@ impl Command {
             | Command::Audit { .. }
             | Command::AttachmentChunk { .. }
             | Command::AttachmentDone { .. }
-            | Command::Prompt { .. } => VERSION_FIRST,
+            | Command::Prompt { .. }
+            | Command::Archive { .. }
+            | Command::Email { .. }
+            | Command::PutSiteIfUnchanged { .. }
+            | Command::EndVisitorLogins { .. }
+            | Command::Agent { .. }
+            | Command::SendOpening { .. }
+            | Command::BotAnswer { .. }
+            | Command::Handoff { .. }
+            | Command::PutResources { .. }
+            | Command::CountTokens { .. }
+            | Command::SetSla { .. }
+            | Command::VisitorLeft { .. }
+            | Command::NoteWithFiles { .. }
+            | Command::Customer { .. }
+            | Command::Channel { .. }
+            | Command::Experiment { .. }
+            | Command::SendEncrypted { .. }
+            | Command::RejectPlainText { .. }
+            | Command::QueuedAudit { .. }
+            | Command::Notice { .. }
+            | Command::SetIdentity { .. }
+            | Command::RecordUse { .. }
+            | Command::Expire { .. }
+            | Command::Directory { .. }
+            | Command::ReportIdentifiers { .. }
+            | Command::Ticket { .. }
+            | Command::SetSiteSla { .. }
+            | Command::BotTurn { .. }
+            | Command::ReplaceResources { .. }
+            | Command::SendEmail { .. }
+            | Command::Thread { .. }
+            | Command::RunRule { .. }
+            | Command::Import { .. }
+            | Command::PruneAudit { .. }
+            | Command::Ownership { .. }
+            | Command::MergeTicket { .. }
+            | Command::LinkTicket { .. }
+            | Command::LeftChat { .. }
+            | Command::CloseIfRead { .. } => SERVED_MIN,
         }
     }
 

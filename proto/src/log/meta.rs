@@ -12,7 +12,7 @@ use crate::model::expiry::ExpiryKind;
 use crate::model::restore_record::RestoreRecord;
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
-use crate::version::{Feature, VERSION_FIRST, Versions};
+use crate::version::{SERVED_MIN, Versions};
 use bincode::{Decode, Encode};
 
 /// One Raft entry of the meta group.
@@ -196,54 +196,9 @@ pub enum AccountChange {
 }
 
 impl MetaCommand {
-    /// The version that introduced this command. It may be logged once that version is active in the cluster.
+    /// The first served version with this command. It may be logged once that version is active in the cluster.
     pub fn version(&self) -> u16 {
         match self {
-            MetaCommand::CreateAgent { .. }
-            | MetaCommand::ChangeAccount { .. }
-            | MetaCommand::RedeemPasswordLink { .. } => 2,
-            MetaCommand::SetOperatorPassword { .. }
-            | MetaCommand::SetFounderToken { .. }
-            | MetaCommand::RecordErasures { .. } => 2,
-            MetaCommand::PutConnector { key, .. } | MetaCommand::RemoveConnector { key } => key.kind.version(),
-            MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
-            MetaCommand::ConfigureSite { change: SiteChange::WechatFiles { .. }, .. } => Feature::WechatFiles.since(),
-            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
-                if changes.iter().any(|change| matches!(change, SiteChange::WechatFiles { .. })) =>
-            {
-                Feature::WechatFiles.since()
-            }
-            MetaCommand::ConfigureSite { change: SiteChange::FileSize { .. }, .. } => Feature::LargeFiles.since(),
-            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
-                if changes.iter().any(|change| matches!(change, SiteChange::FileSize { .. })) =>
-            {
-                Feature::LargeFiles.since()
-            }
-            MetaCommand::ConfigureSite { change: SiteChange::Expiry { .. }, .. } => Feature::Expiry.since(),
-            MetaCommand::PutConfig { change: ConfigChange::Site(_, changes), .. }
-                if changes.iter().any(|change| matches!(change, SiteChange::Expiry { .. })) =>
-            {
-                Feature::Expiry.since()
-            }
-            MetaCommand::PutModuleChunk { .. }
-            | MetaCommand::SetPluginModule { .. }
-            | MetaCommand::PutConfig { .. } => 4,
-            MetaCommand::ChangeKeyring { .. } => 4,
-            MetaCommand::SwapConnector { .. } => 5,
-            MetaCommand::ChangeBackups { .. } => Feature::BackupSchedule.since(),
-            MetaCommand::QueueAudit { .. } | MetaCommand::DequeueAudit { .. } => Feature::AuditQueue.since(),
-            MetaCommand::RecordForRestore { .. } => Feature::RestoreRecords.since(),
-            // Builds of version 1 cannot read the role `Monitor`.
-            MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
-            MetaCommand::ConfigureSite {
-                change:
-                    SiteChange::Logins { .. }
-                    | SiteChange::AgentName { .. }
-                    | SiteChange::AgentPicture { .. }
-                    | SiteChange::Closed { .. }
-                    | SiteChange::KeepLogins { .. },
-                ..
-            } => 2,
             MetaCommand::Bootstrap { .. }
             | MetaCommand::CreateJoinToken { .. }
             | MetaCommand::Join { .. }
@@ -274,7 +229,26 @@ impl MetaCommand {
             | MetaCommand::RemoveWebhook { .. }
             | MetaCommand::CreateApiKey { .. }
             | MetaCommand::RevokeApiKey { .. }
-            | MetaCommand::ConfigureSite { .. } => VERSION_FIRST,
+            | MetaCommand::ConfigureSite { .. }
+            | MetaCommand::CreateAgent { .. }
+            | MetaCommand::ChangeAccount { .. }
+            | MetaCommand::RedeemPasswordLink { .. }
+            | MetaCommand::SetOperatorPassword { .. }
+            | MetaCommand::SetFounderToken { .. }
+            | MetaCommand::RecordErasures { .. }
+            | MetaCommand::PutConnector { .. }
+            | MetaCommand::RemoveConnector { .. }
+            | MetaCommand::PutAcme { .. }
+            | MetaCommand::PutSignIn { .. }
+            | MetaCommand::PutModuleChunk { .. }
+            | MetaCommand::SetPluginModule { .. }
+            | MetaCommand::PutConfig { .. }
+            | MetaCommand::ChangeKeyring { .. }
+            | MetaCommand::QueueAudit { .. }
+            | MetaCommand::DequeueAudit { .. }
+            | MetaCommand::RecordForRestore { .. }
+            | MetaCommand::SwapConnector { .. }
+            | MetaCommand::ChangeBackups { .. } => SERVED_MIN,
         }
     }
 }

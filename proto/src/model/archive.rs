@@ -3,7 +3,6 @@
 
 use crate::ids::{AttachmentId, SessionId};
 use crate::log::command::Event;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 
 /// An object of the archive that holds events.
@@ -76,20 +75,6 @@ pub enum ArchiveChange {
     FileMoved { file: AttachmentId, objects: Vec<FileObject> },
     /// Changes nothing. Refused unless the object is referenced or is being written. Since version 5.
     ConfirmUsed { object: String },
-}
-
-/// The first version with [`ArchiveChange::ConfirmUsed`].
-pub const CONFIRM_USED_SINCE: u16 = Feature::ConfirmUsed.since();
-
-impl ArchiveChange {
-    /// The version that introduced the change.
-    pub fn version(&self) -> u16 {
-        if matches!(self, ArchiveChange::ConfirmUsed { .. }) {
-            Feature::ConfirmUsed.since()
-        } else {
-            crate::version::VERSION_FIRST
-        }
-    }
 }
 
 crate::frozen!(ArchivedEvents = 142,);

@@ -4,16 +4,11 @@
 use crate::ids::{AttachmentId, SiteId};
 use crate::log::command::{Party, TokenHash};
 use crate::model::archive::{FILE_OBJECT_BYTES, FileObject};
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use std::ops::Range;
 
 /// Size of the largest chunk of a file, in bytes. Each chunk is one command.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
-/// The first version with files of up to `LARGE_FILE_BYTES_MAX`, and without a limit on the files of a site.
-pub const LARGE_FILES_SINCE: u16 = Feature::LargeFiles.since();
-/// The number of chunks of the largest file before that version.
-pub(crate) const LEGACY_CHUNKS_MAX: u32 = (crate::client::limits::ATTACHMENT_BYTES_MAX / CHUNK_BYTES_MAX) as u32;
 /// Size of the largest file, in bytes.
 pub const LARGE_FILE_BYTES_MAX: u64 = 100 << 20;
 

@@ -3,7 +3,6 @@
 //! (docs/operate/audit.md).
 
 use crate::ids::SiteId;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 
 /// SHA-256.
@@ -12,10 +11,6 @@ pub type AuditHash = [u8; 32];
 /// The id of the operators' audit chain; no site has it.
 pub const OPERATORS: SiteId = SiteId(0);
 
-/// From this format version on, entries wait in the meta group while the shard of their chain is unavailable.
-pub const AUDIT_QUEUE_SINCE: u16 = Feature::AuditQueue.since();
-/// The first format version with `Command::PruneAudit`.
-pub const AUDIT_PRUNING_SINCE: u16 = Feature::AuditPruning.since();
 /// The route in the audit entry of a transcript.
 pub const TRANSCRIPT_ROUTE: &str = "/v1/conversations/{session}/transcript/mail";
 

@@ -4,12 +4,9 @@
 
 use crate::ids::{AgentId, TeamId, WebhookId};
 use crate::model::ticket::Priority;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// The first format version with automation rules.
-pub const AUTOMATION_SINCE: u16 = Feature::Automation.since();
 /// A shard stores the rules' position in its feed under this ID. Webhooks and plug-ins are numbered from 1.
 pub const RULES_CURSOR: WebhookId = WebhookId(0);
 /// The attribute event that begins a run. Its value is the rule's name.

@@ -5,12 +5,8 @@ use crate::ids::{BotId, TeamId};
 use crate::model::action::Act;
 use crate::model::desk::Condition;
 use crate::model::resources::Item;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
-
-/// The format version that introduced bots.
-pub const BOTS_SINCE: u16 = Feature::Bots.since();
 
 /// A bot that takes a new conversation if all of its conditions match.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -5,7 +5,6 @@
 use crate::ids::{AgentId, VisitorId};
 use crate::model::desk::Channel;
 use crate::model::thread::EmailState;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -17,11 +16,6 @@ pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
 pub const DEVICE_EMAIL: &str = "email";
 /// The device name under which a session records the client IDs (cids) of messages that were not stored.
 pub const DEVICE_LEFT_OUT: &str = "left-out";
-/// The format version from which a session can hold messages. Earlier releases would mistake them for files.
-pub const HELD_SINCE: u16 = Feature::HeldMessages.since();
-/// The format version from which a reply window starts at the platform's time, and a message that quotes a deleted one
-/// is stored without the quote.
-pub const CONTEXT_SINCE: u16 = Feature::ChannelContext.since();
 /// The start of a held message's cid. The cids of files are hexadecimal.
 const HELD_PREFIX: &str = "held-";
 
@@ -274,7 +268,5 @@ pub enum FailureReason {
     Other,
 }
 
-/// The format version from which a closed conversation asks for a rating on its channel.
-pub const RATINGS_SINCE: u16 = Feature::ChannelRatings.since();
 /// The choices of that request, for the scores 1 to 5. Replicas compare messages with them, so they never change.
 pub const RATING_CHOICES: [&str; 5] = ["★☆☆☆☆", "★★☆☆☆", "★★★☆☆", "★★★★☆", "★★★★★"];

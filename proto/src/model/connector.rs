@@ -34,11 +34,6 @@ impl ConnectorKind {
         ConnectorKind::Source,
         ConnectorKind::Action,
     ];
-
-    /// The version that introduced the kind.
-    pub fn version(self) -> u16 {
-        if self > ConnectorKind::Alert { 5 } else { 4 }
-    }
 }
 
 /// Identifies a connector.

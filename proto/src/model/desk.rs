@@ -25,11 +25,6 @@ impl Channel {
         Channel::NAMES.get(usize::from(self.0)).unwrap_or(&Channel::NAMES[0])
     }
 
-    /// The format version that introduced the channel.
-    pub fn version(self) -> u16 {
-        if self.0 > 6 { 4 } else { 1 }
-    }
-
     /// Whether its conversations are tickets, whose customers get replies without keeping a page open.
     pub fn has_tickets(self) -> bool {
         !self.is_visitor_selectable()

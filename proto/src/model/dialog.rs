@@ -4,11 +4,7 @@
 use crate::ids::BotId;
 use crate::model::bot::BotRecord;
 use crate::text::Text;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The format version that introduced dialogs.
-pub const DIALOG_SINCE: u16 = Feature::Dialog.since();
 
 /// The event that follows a bot's message, instead of a plain `BotRecord`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -6,11 +6,7 @@ use crate::ids::SessionId;
 use crate::model::email::AutomaticEmail;
 use crate::model::import::ImportLink;
 use crate::model::ticket_move::NewCustomer;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The first format version with a directory.
-pub const DIRECTORY_SINCE: u16 = Feature::Directory.since();
 
 /// A change of a site's directory. Repeating one leaves the directory as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -3,7 +3,6 @@
 
 use crate::ids::{SessionId, SiteId};
 use crate::log::command::SecretBytes;
-use crate::version::{Feature, VERSION_FIRST};
 use bincode::{Decode, Encode};
 
 /// Whether and how a site sends e-mails.
@@ -209,27 +208,6 @@ pub struct BouncedEmail {
 }
 
 impl EmailChange {
-    /// The version that introduced this change.
-    pub fn version(&self) -> u16 {
-        match self {
-            EmailChange::Bounced(_) => Feature::ChatBounces.since(),
-            EmailChange::RequestPartialTranscript { .. } | EmailChange::Confirm { .. } => 2,
-            EmailChange::Results(results)
-                if results
-                    .iter()
-                    .any(|one| matches!(one.delivery_outcome, EmailOutcome::ConfirmationRequested { .. })) =>
-            {
-                2
-            }
-            EmailChange::Step(..)
-            | EmailChange::Results(..)
-            | EmailChange::RequestTranscript { .. }
-            | EmailChange::Unsubscribe { .. }
-            | EmailChange::Retry { .. }
-            | EmailChange::Discard { .. } => VERSION_FIRST,
-        }
-    }
-
     /// The session whose shard must apply this, or `None` if the change does not name one.
     pub fn session(&self) -> Option<SessionId> {
         match self {

@@ -7,13 +7,10 @@ use crate::ids::{AgentId, AttachmentId};
 use crate::log::command::Party;
 use crate::model::attachment::Attachment;
 use crate::text::Text;
-use crate::version::Feature;
 use base64ct::{Base64, Encoding};
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// The first format version with end-to-end encryption.
-pub const END_TO_END_SINCE: u16 = Feature::EndToEnd.since();
 /// Shown wherever the text of an encrypted message would be.
 pub const PLACEHOLDER: &str = "🔒";
 /// Why an encrypted conversation is closed when its site has no keys any more.

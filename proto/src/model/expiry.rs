@@ -1,10 +1,6 @@
 //! The data besides events that a site can let expire.
 
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The first version in which this data can expire.
-pub const EXPIRY_SINCE: u16 = Feature::Expiry.since();
 
 /// A kind of data that expires if the site opts in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

@@ -1,12 +1,9 @@
 //! The identity that a site has signed for a visitor.
 //! Invariant: it is stored apart from attributes and facts, so no form, message, bot, import or merge can change it.
 
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// The first version that stores the identity apart from the attributes.
-pub const IDENTITY_SINCE: u16 = Feature::Identity.since();
 /// The names of an identity's values, which are also the names of the attributes that show them to agents.
 pub const IDENTITY_NAMES: [&str; 3] = ["user", "name", "email"];
 

@@ -5,11 +5,8 @@ use crate::ids::{AgentId, AttachmentId, SessionId, VisitorId};
 use crate::log::command::Party;
 use crate::model::desk::About;
 use crate::model::thread::EmailHeaders;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 
-/// The first format version with imports.
-pub const IMPORT_SINCE: u16 = Feature::Import.since();
 /// The conversation attribute that names the source of an imported conversation.
 pub const IMPORTED: &str = "$imported";
 /// The name and value of the fact of an imported customer who has no verified identifier.

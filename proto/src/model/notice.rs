@@ -6,11 +6,7 @@ use crate::ids::{SessionId, SiteId};
 use crate::log::command::{Command, Party};
 use crate::model::action::Act;
 use crate::text::Text;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The first format version with `Command::Notice`.
-pub const NOTICES_SINCE: u16 = Feature::Notices.since();
 
 /// A note with a fixed text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

@@ -2,11 +2,7 @@
 //! Their contents are JSON that other parts interpret.
 //! Invariant: enums grow only at their end, structs never change.
 
-use crate::version::{Feature, VERSION_FIRST};
 use bincode::{Decode, Encode};
-
-/// From this version on, personal resources are stored per agent, and the limits of a site fit a large team.
-pub const LARGE_TEAMS_SINCE: u16 = Feature::LargeTeams.since();
 
 /// The kind of a resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -102,34 +98,6 @@ impl ItemKind {
         ItemKind::ArticleImage,
         ItemKind::ArticleImageUse,
     ];
-
-    /// The version that introduced the kind.
-    pub fn version(self) -> u16 {
-        match self {
-            ItemKind::Appearance | ItemKind::Picture | ItemKind::Label => 2,
-            ItemKind::PushSubscription => 3,
-            ItemKind::Sla
-            | ItemKind::ChannelState
-            | ItemKind::Knowledge
-            | ItemKind::Revision
-            | ItemKind::BotModel
-            | ItemKind::Review
-            | ItemKind::TokenCount
-            | ItemKind::AgentEmail => 4,
-            ItemKind::PersonalCanned | ItemKind::PersonalView | ItemKind::PersonalPushSubscription => {
-                Feature::LargeTeams.since()
-            }
-            ItemKind::SourceRun | ItemKind::SourcePage | ItemKind::Rule | ItemKind::ImportRun => 5,
-            ItemKind::ArticleImage | ItemKind::ArticleImageUse => Feature::ArticleImages.since(),
-            ItemKind::Canned
-            | ItemKind::Macro
-            | ItemKind::Attribute
-            | ItemKind::Blocked
-            | ItemKind::View
-            | ItemKind::Trigger
-            | ItemKind::TriggerCount => VERSION_FIRST,
-        }
-    }
 
     /// The kind that stores the agents' own resources of this kind, if they can have any.
     pub fn personal(self) -> Option<ItemKind> {

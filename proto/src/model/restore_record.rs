@@ -2,12 +2,8 @@
 //! Invariant: enums grow only at their end.
 
 use crate::ids::{NodeId, SessionId, SiteId};
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
-
-/// The first format version with these records.
-pub const RESTORE_RECORDS_SINCE: u16 = Feature::RestoreRecords.since();
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum RestoreRecord {

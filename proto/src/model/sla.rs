@@ -4,11 +4,7 @@
 use crate::client::{SlaClock, SlaTarget};
 use crate::ids::TeamId;
 use crate::model::desk::Channel;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The version that introduced SLAs, reports by channel, and tracking visitors who left the queue.
-pub const SLA_SINCE: u16 = Feature::Sla.since();
 
 /// The longest times to a reply, in seconds. `None` means no target.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]

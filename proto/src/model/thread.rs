@@ -5,12 +5,9 @@ use crate::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
 use crate::log::command::Party;
 use crate::model::attachment::Attachment;
 use crate::model::experiment::Opening;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-/// The first format version with threads and headers.
-pub const THREADS_SINCE: u16 = Feature::Threads.since();
 /// The maximum number of addresses in the headers of an email, and of participants in a thread.
 pub const EMAIL_ADDRESSES_MAX: usize = 50;
 /// How long a reply waits before it is sent, in milliseconds. Meanwhile, messages can join it and it can be undone.
@@ -63,14 +60,6 @@ impl Verification {
             Verification::Unrecorded if has_trusted_server => Verification::Failed,
             Verification::Unrecorded => Verification::Unknown,
             recorded => recorded,
-        }
-    }
-
-    /// The first format version that can store this value.
-    pub fn since(self) -> u16 {
-        match self {
-            Verification::Unrecorded | Verification::Passed => Feature::Threads.since(),
-            Verification::Failed | Verification::Unknown => Feature::Audiences.since(),
         }
     }
 }

@@ -1,12 +1,7 @@
 //! The ticket fields that agents set on a conversation: its priority, its status, and whether it is unread.
 //! Invariant: these fields are conversation attributes whose names begin with `$`, which no site can define.
 
-use crate::version::Feature;
 use bincode::{Decode, Encode};
-
-/// The version that introduced ticket numbers and fields, SLA targets per channel, and queuing emails behind live
-/// chats.
-pub const TICKETS_SINCE: u16 = Feature::Tickets.since();
 
 pub const PRIORITY: &str = "$priority";
 pub const STATUS: &str = "$status";

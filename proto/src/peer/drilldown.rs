@@ -3,12 +3,8 @@
 
 use super::report::ReportKind;
 use crate::ids::SiteId;
-use crate::version::Feature;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
-
-/// The first version that records which conversations were counted.
-pub const DRILLDOWN_SINCE: u16 = Feature::Drilldown.since();
 
 /// A metric whose conversations can be listed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]

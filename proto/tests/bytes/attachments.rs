@@ -6,7 +6,7 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::AttachmentId;
-use proto::log::command::{Command, ConfigChange, MetaCommand, Party, SecretBytes, SiteChange};
+use proto::log::command::{Command, MetaCommand, Party, SecretBytes, SiteChange};
 use proto::model::attachment::{Attachment, AttachmentState, UrlSecret, Variant};
 use proto::peer::{ShardCall, ShardReply};
 
@@ -137,11 +137,4 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
 
 pub fn meta_samples() -> Vec<(&'static str, MetaCommand)> {
     vec![("file size", MetaCommand::ConfigureSite { site: SITE, change: SiteChange::FileSize { mib: 25 } })]
-}
-
-#[test]
-fn file_size_needs_version_5_in_every_command_that_carries_it() {
-    let change = ConfigChange::Site(SITE, vec![SiteChange::FileSize { mib: 25 }]);
-    assert_eq!(MetaCommand::PutConfig { expected: 1, request: 1, change }.version(), 5);
-    assert!(meta_samples().iter().all(|(_, command)| command.version() == 5));
 }

@@ -16,8 +16,3 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ("issue number", Command::Directory { site: SITE, change: number }),
     ]
 }
-
-#[test]
-fn gate_commands_need_version_6() {
-    assert!(command_samples().iter().all(|(_, command)| command.version() == 6));
-}

@@ -13,6 +13,8 @@ use proto::model::action::{Act, PrivateAct};
 use proto::model::customer::{CopiedAttributes, CustomerChange};
 
 const ADA: Party = Party::Agent(AgentId(4));
+/// The later changes are sampled after all earlier commands, because golden files grow only at their end.
+pub const CHANGES_BEFORE_VERSION_6: usize = 4;
 
 pub fn changes() -> Vec<(&'static str, CustomerChange)> {
     let values = vec![("name".into(), Some("Mia".into())), ("phone".into(), None)];
@@ -40,13 +42,12 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         mentions: vec![AgentId(5)],
         attachments: vec![AttachmentId(7)],
     };
-    std::iter::once(("note with files", note)).chain(samples_of(|version| version < 6)).collect()
+    std::iter::once(("note with files", note)).chain(change_samples().take(CHANGES_BEFORE_VERSION_6)).collect()
 }
 
-/// The samples of changes, by their format version, because golden files grow only at their end.
-pub fn samples_of(has_version: fn(u16) -> bool) -> impl Iterator<Item = (&'static str, Command)> {
+pub fn change_samples() -> impl Iterator<Item = (&'static str, Command)> {
     let command = |(name, change)| (name, Command::Customer { session: SESSION, site: SITE, change: Box::new(change) });
-    changes().into_iter().map(command).filter(move |(_, command)| has_version(command.version()))
+    changes().into_iter().map(command)
 }
 
 pub fn body_sample() -> (&'static str, EventBody) {

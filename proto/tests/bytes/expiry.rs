@@ -4,7 +4,7 @@ use super::arbitrary::{session, word};
 use super::samples::{HASH, NOW_MS, SESSION, SITE};
 use proptest::option;
 use proptest::prelude::*;
-use proto::log::command::{Command, ConfigChange, MetaCommand, SiteChange};
+use proto::log::command::{Command, MetaCommand, SiteChange};
 use proto::model::expiry::ExpiryKind;
 use proto::model::identity::SignedIdentity;
 
@@ -49,14 +49,4 @@ pub fn command() -> impl Strategy<Value = Command> {
 
 pub fn site_change() -> impl Strategy<Value = SiteChange> {
     (kind(), any::<bool>()).prop_map(|(kind, on)| SiteChange::Expiry { kind, on })
-}
-
-#[test]
-fn expiry_needs_version_5_in_every_command_that_carries_it() {
-    let put =
-        |change| MetaCommand::PutConfig { expected: 1, request: 1, change: ConfigChange::Site(SITE, vec![change]) };
-    assert_eq!(put(SiteChange::Retention { days: 1 }).version(), 4);
-    assert_eq!(put(SiteChange::Expiry { kind: ExpiryKind::Customer, on: false }).version(), 5);
-    assert!(meta_samples().iter().all(|(_, command)| command.version() == 5));
-    assert!(command_samples().iter().all(|(_, command)| command.version() == 5));
 }

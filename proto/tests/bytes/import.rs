@@ -52,8 +52,3 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ("import link", Command::Directory { site: SITE, change: Box::new(DirectoryChange::Import(link)) }),
     ]
 }
-
-#[test]
-fn import_commands_need_version_5() {
-    assert!(command_samples().iter().all(|(_, command)| command.version() == 5));
-}

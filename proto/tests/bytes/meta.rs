@@ -190,13 +190,6 @@ pub fn wechat_samples() -> Vec<(&'static str, MetaCommand)> {
     vec![("wechat files", MetaCommand::ConfigureSite { site: SITE, change })]
 }
 
-#[test]
-fn wechat_files_need_version_6() {
-    let change = ConfigChange::Site(SITE, vec![SiteChange::WechatFiles { files: Vec::new() }]);
-    assert_eq!(MetaCommand::PutConfig { expected: 1, request: 1, change }.version(), 6);
-    assert!(wechat_samples().iter().all(|(_, command)| command.version() == 6));
-}
-
 pub fn meta_batch() -> impl Strategy<Value = MetaBatch> {
     (any::<u64>(), vec(meta_command(), 0..6)).prop_map(|(now_ms, commands)| MetaBatch { now_ms, commands })
 }

@@ -87,8 +87,3 @@ pub fn merged_email_mails() -> [(&'static str, Mail); 6] {
         ("merged no address", mail(TicketMessage::NoAddress)),
     ]
 }
-
-#[test]
-fn ownership_commands_need_version_6() {
-    assert!(command_samples().iter().all(|(_, command)| command.version() == 6));
-}

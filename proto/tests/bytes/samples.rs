@@ -107,7 +107,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.push(audit::prune_sample());
     commands.extend(super::ownership::command_samples());
     commands.extend(super::automatic::command_samples());
-    commands.extend(super::customers::samples_of(|version| version == 6));
+    commands.extend(super::customers::change_samples().skip(super::customers::CHANGES_BEFORE_VERSION_6));
     commands.push(emails::bounced_sample());
     commands
 }

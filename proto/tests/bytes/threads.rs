@@ -76,7 +76,6 @@ fn verification_extends_the_bytes_of_a_bool() {
     use proto::codec::encode_bare;
     let values = [Verification::Unrecorded, Verification::Passed, Verification::Failed, Verification::Unknown];
     assert_eq!(values.map(|value| encode_bare(&value)), [encode_bare(&false), encode_bare(&true), vec![2], vec![3]]);
-    assert_eq!(values.map(Verification::since), [5, 5, 6, 6]);
 }
 
 #[test]

@@ -52,8 +52,7 @@ pub fn discarded() -> (&'static str, Mail) {
 }
 
 #[test]
-fn ticket_commands_need_version_5_and_keep_their_bytes() {
-    assert!(command_samples().iter().all(|(_, command)| command.version() == 5));
+fn ticket_commands_keep_their_bytes() {
     let changes = [
         TicketChange::Priority(Priority::High),
         TicketChange::Wait { seen: 7 },

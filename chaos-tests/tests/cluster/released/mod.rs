@@ -356,8 +356,6 @@ async fn third_release_audit_log_loses_addresses_only_on_request() -> anyhow::Re
     let verified = wait::until("the log verifies", WAIT_TIMEOUT, async || audit(&["verify"]).await.ok()).await?;
     let head = verified.lines().last().context("no head")?;
     record::back_up(&cluster).await?;
-    ensure!(prune(false).await.is_err(), "the upgrade is not finalized");
-    finalize(&cluster).await?;
     let planned = prune(true).await?;
     ensure!(audit(&["export"]).await?.contains("ada@example.org"), "{planned}");
     ensure!(prune(false).await? == planned && prune(false).await?["entries"] == 0, "{planned}");

@@ -1,6 +1,6 @@
 {{- /*
 The cluster stores and runs the schedule, and this Job only sets it. It is not a hook, because it may wait long after Helm
-has returned: the cluster refuses a schedule until an upgrade from 0.4.0 is finalized, or a restored copy is promoted.
+has returned: the cluster refuses a schedule until a restored copy is promoted.
 */ -}}
 
 {{- define "everdesk.schedulePod" -}}

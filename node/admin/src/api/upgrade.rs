@@ -3,7 +3,9 @@
 
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
+use cluster::meta::MetaState;
 use node_base::http::problem::Problem;
+use node_base::util::time::format_time;
 use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
@@ -74,6 +76,8 @@ pub struct UpgradeView {
     pub version: Option<u16>,
     /// The version that can be activated now, if any.
     pub next: Option<u16>,
+    /// When `next` is activated automatically, in milliseconds since 1970. That ends the option to roll back. Null without `next`, or if the setting `finalize_after_s` is 0.
+    pub finalize_at_ms: Option<u64>,
     pub nodes: Vec<NodeVersions>,
     pub shards: Vec<ShardVersion>,
 }
@@ -90,27 +94,38 @@ async fn show(app: Data<App>) -> Answer<UpgradeView> {
     });
     let nodes = nodes.collect();
     let shards = status.shards.into_iter().map(|(shard, version)| ShardVersion { shard, version: version.into() });
-    Ok(Json(UpgradeView { version: status.version.into(), next: status.next, nodes, shards: shards.collect() }))
+    Ok(Json(UpgradeView {
+        version: status.version.into(),
+        next: status.next,
+        finalize_at_ms: status.finalize_at_ms,
+        nodes,
+        shards: shards.collect(),
+    }))
 }
 
 /// Returns the remaining steps of an unfinished upgrade. It is no warning, because a rolling upgrade waits for a
 /// healthy cluster after each node.
 pub(super) fn advice(app: &App) -> Option<String> {
-    let read = app.cluster.with_meta(|state| state.cluster.is_some().then(|| (state.version(), state.behind())));
-    let (version, behind) = read.flatten()?;
-    remaining_steps(version, &behind)
+    let read = |state: &MetaState| remaining_steps(state.version(), &state.behind(), state.finalize_at_ms());
+    app.cluster.with_meta(|state| state.cluster.as_ref().and_then(|_| read(state))).flatten()
 }
 
 /// `behind` has the nodes that do not support the version after the active `version`.
-fn remaining_steps(version: u16, behind: &[NodeId]) -> Option<String> {
+fn remaining_steps(version: u16, behind: &[NodeId], finalize_at_ms: Option<u64>) -> Option<String> {
     if version >= VERSION_MAX {
         return None;
     }
-    let steps =
-        if behind.is_empty() { "Run".to_owned() } else { format!("Upgrade or remove {}, then run", listed(behind)) };
+    let steps = match finalize_at_ms {
+        _ if !behind.is_empty() => format!("Upgrade or remove {}.", listed(behind)),
+        Some(at_ms) => format!(
+            "It is finalized automatically on {}, which ends the option to roll back. To finalize it now, run \
+             `everdesk admin upgrade finalize`. To hold it, set `finalize_after_s` to 0.",
+            format_time(at_ms)
+        ),
+        None => "Run `everdesk admin upgrade finalize`, which ends the option to roll back.".to_owned(),
+    };
     Some(format!(
-        "The upgrade is unfinished: the fixes and features of format version {} are off. {steps} \
-         `everdesk admin upgrade finalize`, which ends the option to roll back.",
+        "The upgrade is unfinished: the fixes and features of format version {} are off. {steps}",
         version + 1
     ))
 }
@@ -191,10 +206,12 @@ mod tests {
 
     #[test]
     fn upgrade_is_unfinished_until_the_newest_version_is_active() {
-        assert_eq!(remaining_steps(VERSION_MAX, &[NodeId(1)]), None);
-        let pending = remaining_steps(VERSION_MAX - 1, &[]).unwrap();
+        assert_eq!(remaining_steps(VERSION_MAX, &[NodeId(1)], None), None);
+        let pending = remaining_steps(VERSION_MAX - 1, &[], None).unwrap();
         assert!(pending.contains(&format!("version {VERSION_MAX} are off. Run `everdesk admin upgrade")), "{pending}");
-        let rolling = remaining_steps(VERSION_MAX - 1, &[NodeId(2), NodeId(3)]).unwrap();
-        assert!(rolling.contains("Upgrade or remove n2 and n3, then run"), "{rolling}");
+        let rolling = remaining_steps(VERSION_MAX - 1, &[NodeId(2), NodeId(3)], None).unwrap();
+        assert!(rolling.contains("Upgrade or remove n2 and n3."), "{rolling}");
+        let due = remaining_steps(VERSION_MAX - 1, &[], Some(86_400_000)).unwrap();
+        assert!(due.contains("automatically on 1970-01-02") && due.contains("ends the option to roll back"), "{due}");
     }
 }

@@ -9,6 +9,7 @@ use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::model::end_to_end::KeyringChange;
 use proto::model::sign_in::{SignInOwner, SignInRow};
 use proto::peer::MetaReply;
+use proto::version::SERVED_MIN;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +90,8 @@ pub fn revoke_missing(
     let mut lines: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for entry in missing {
         let name = entry.name(state);
-        let command = entry.revocation(state, unknown_password).filter(|command| command.version() <= state.version());
+        let version = state.version().max(SERVED_MIN);
+        let command = entry.revocation(state, unknown_password).filter(|command| command.version() <= version);
         let text = match command.map(|command| state.apply(now_ms, command)) {
             None | Some(MetaReply::Refused { .. }) => "Repeat this change, which the restore could not reapply",
             Some(_) => "Reapplied",

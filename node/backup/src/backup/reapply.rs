@@ -13,7 +13,6 @@ use proto::log::command::Target;
 use proto::model::audit::OPERATORS;
 use proto::model::resources::{Item, ItemKind};
 use proto::model::sign_in::SignInOwner;
-use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The changes that are still to be repeated in the data shards, and the report so far.
@@ -48,7 +47,7 @@ impl Revocations {
         fresh: &NewClusterParams,
     ) -> Result<Revocations, BackupError> {
         let mut found = Revocations::find(state, since, backup, fresh.at_ms);
-        if !Feature::RestoreRecords.is_in(state.version()) {
+        if state.predates_restore_records() {
             found.lines.push(BEFORE_UPGRADE.to_owned());
         }
         for site in &found.erased_sites {

@@ -15,7 +15,7 @@ use at_rest::{KEYS_FILE, KeyError, Keyring, MasterKeys, StoredFile};
 use cluster::shard::now_ms;
 use node_base::util::secrets::Secret;
 use parking_lot::Mutex;
-use proto::version::Feature;
+use proto::version::SERVED_MIN;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
 
@@ -77,13 +77,10 @@ pub fn check(settings: &EncryptionSettings, dir: &Path, join_token: Option<&Secr
     let mut masters = settings.source.load()?;
     let is_encrypted = unlock(dir, &masters)?.is_some();
     match cluster::node::read_version_marker(dir) {
-        Ok(Some(version)) if !Feature::EncryptedFiles.is_in(version) && !is_encrypted && !masters.0.is_empty() => {
-            let advice = "start without the key, run `everdesk admin upgrade finalize`, and then add the key";
-            let text = format!(
-                "encryption requires format version {}, but the cluster uses {version}: {advice}",
-                Feature::EncryptedFiles.since()
-            );
-            return Err(KeyError(text).into());
+        // The migration can still be refused, and the directory must then be unchanged.
+        Ok(Some(version)) if version < SERVED_MIN && !is_encrypted && !masters.0.is_empty() => {
+            let advice = "start once without the key to migrate it, and then add the key";
+            return Err(KeyError(format!("the data directory is at format version {version}: {advice}")).into());
         }
         Ok(None) => {
             let marked = join_token.and_then(|token| token.expose().split_once(TOKEN_KEY_PREFIX));

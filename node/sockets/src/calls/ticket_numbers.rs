@@ -85,8 +85,7 @@ mod tests {
     #[test]
     fn number_is_awaited_only_for_a_recent_event_of_a_routed_conversation() {
         let session = SessionId(1);
-        let latest =
-            LatestConversation { session, conversation: 2, opened_ms: 1, expects_number: true, awaits_bot: false };
+        let latest = LatestConversation { session, conversation: 2, opened_ms: 1, expects_number: true };
         let wanted = Wanted { latest, age_ms: 5 };
         let earlier = Numbers::from([((session, 1), 41)]);
         assert!(wanted.is_pending(&earlier) && wanted.number(&earlier).is_none());

@@ -7,9 +7,9 @@ use crate::calls::shards::unreadable;
 use crate::push::replying::{self, Replying};
 use crate::reads::customers::Customer;
 use crate::site::desk::ChannelName;
-use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, InboxReader, Rows};
+use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
 use cluster::node::ClusterNode;
-use cluster::shard::{RowsView, Shard, now_ms};
+use cluster::shard::{Shard, now_ms};
 use node_base::http::problem::Problem;
 use node_base::peer_request::PeerRequest;
 use proto::client::{InboxLine, SlaCounts, SlaState};
@@ -244,25 +244,12 @@ pub(super) fn peek<T>(
     shard: &Shard,
     read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
 ) -> Result<T, Problem> {
-    shard
-        .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
-        .map_err(|error| unreadable(shard, &error))?
-        .ok_or_else(no_lists)
-}
-
-/// Returns what a scan of the site's lists needs, so that the shard keeps applying commands during the scan.
-fn reader_of(shard: &Shard, site: SiteId) -> Result<(InboxReader, RowsView), Problem> {
-    let (reader, rows) = shard.detach(|state| state.has_inbox().then(|| state.inbox_reader(site)));
-    Ok((reader.ok_or_else(no_lists)?, rows))
-}
-
-fn no_lists() -> Problem {
-    Problem::unavailable("the conversation lists are still being built: try again in a moment")
+    shard.peek(|state, rows| read(state, rows)).map_err(|error| unreadable(shard, &error))
 }
 
 /// The part of a list that is in the shards led by this node.
 /// # Errors
-/// Rows cannot be read, or the index of the lists is not complete yet.
+/// Rows cannot be read.
 pub fn local_list(node: &ClusterNode, request: &InboxRequest) -> Result<PartialInboxPage, Problem> {
     let (open, closed) = request.filters();
     read_list(node, request, &[open, closed], line)
@@ -296,7 +283,7 @@ fn read_list<Line>(
     let mut found = PartialInboxPage { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
     let mut places = Vec::new();
     for shard in node.router.led() {
-        let (reader, rows) = reader_of(&shard, request.site)?;
+        let (reader, rows) = shard.detach(|state| state.inbox_reader(request.site));
         // Reading closed conversations may take many slices. The others need only one.
         for filter in filters.iter().flatten() {
             let mut after = request.after.map(|Place(after)| after);
@@ -343,7 +330,7 @@ pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
 pub fn local_counts(node: &ClusterNode, request: &CountsRequest) -> Result<Counts, Problem> {
     let (mut shards, mut sla, mut counts) = (Vec::new(), SlaCounts::default(), BTreeMap::new());
     for shard in node.router.led() {
-        let (reader, rows) = reader_of(&shard, request.site)?;
+        let (reader, rows) = shard.detach(|state| state.inbox_reader(request.site));
         let late = reader.sla_counts(&rows, now_ms()).map_err(|error| unreadable(&shard, &error))?;
         sla = [sla, late].into_iter().sum();
         shards.push(shard.id);
