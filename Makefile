@@ -39,7 +39,7 @@ ARGS ?=
 N ?= 1
 
 # `make help` lists these first.
-EVERYDAY := run run3 test unit verify fix
+EVERYDAY := run dev run3 test unit verify fix
 
 .PHONY: help
 help: ## list the targets
@@ -92,6 +92,12 @@ build-server: setup-build ## build only `everdesk`, without the benchmark and th
 run: build-server ## set up, build and start one node on 127.0.0.1:8080 with its data in ./data (ARGS goes to `everdesk start`)
 	@exec '$(EVERDESK_BIN)' start $(ARGS)
 
+.PHONY: dev
+dev: setup-build ## like run, with an unoptimized build that compiles much sooner and runs slower
+	@$(CARGO) build --locked -p everdesk --bin everdesk
+	@install -D -m 755 '$(CARGO_TARGET_DIR)/debug/everdesk' '$(BIN_DIR)/dev/everdesk'
+	@exec '$(BIN_DIR)/dev/everdesk' start $(ARGS)
+
 .PHONY: run3
 run3: build-server ## start three nodes on 127.0.0.1:8081-8083 with their data in ./data/1..3; Ctrl-C stops all
 	@exec scripts/run3.sh all
@@ -134,6 +140,13 @@ UNIT_FLAGS = $(if $(filter node node-% everdesk,$(P)),$(TEST_FLAGS) -E 'package(
 unit: setup ## build and run only the unit tests of the crate P: make unit P=chat (ARGS goes to nextest)
 	@$(if $(P),,$(error name a crate: make unit P=chat))
 	@$(CARGO) nextest run $(UNIT_FLAGS) --profile unit --lib $(ARGS)
+
+# Naming a test selects the same features as `build-tests`, but compiles and links only these two programs.
+.PHONY: test-cluster
+test-cluster: setup ## build only the server and the cluster tests, and run those that match: make test-cluster ARGS=email::
+	@$(CARGO) build $(TEST_FLAGS) --bin everdesk --test cluster
+	@install -D -m 755 '$(CARGO_TARGET_DIR)/release/everdesk' '$(TEST_BIN_DIR)/everdesk'
+	@$(NEXTEST) --test cluster $(ARGS)
 
 .PHONY: test-rust
 test-rust:
