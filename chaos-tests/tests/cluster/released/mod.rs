@@ -47,7 +47,8 @@ use std::time::Duration;
 const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The file with the master key, in the folder of encrypted data.
 const MASTER_KEY: &str = "master-key";
-/// The folder with the same data as its parent, from a node that was killed before it wrote its state.
+/// The folder with the data of a node that was killed before it wrote its state. From version 6 on, it holds the same
+/// data as its parent. Before that, it has its own responses, and before version 4 the release's backup.
 const KILLED: &str = "killed";
 
 /// A `GET` request.
@@ -289,6 +290,20 @@ async fn check_opens(folder: &Path) -> anyhow::Result<()> {
     check_complete(run(unpack_cluster(folder)?).await?, folder, &answers).await
 }
 
+/// Starts on the data of a node that was killed with an unapplied log. Nothing is logged before a shard's migration, so
+/// the hash that the node reports then must be the one that the release had at the kill.
+async fn check_replays(version: u16) -> anyhow::Result<()> {
+    let folder = released(version).join(KILLED);
+    let cluster = run(unpack_cluster(&folder)?).await?;
+    let hashes: Vec<String> = read(&folder, "state-hashes.json")?;
+    ensure!(hashes.len() == 2, "{hashes:?}");
+    for hash in &hashes {
+        let is_logged = async || (cluster.log_lines_with(1, hash) > 0).then_some(());
+        wait::until(&format!("a shard has the hash {hash}"), WAIT_TIMEOUT, is_logged).await?;
+    }
+    check_complete(cluster, &folder, &read::<Vec<Recorded>>(&folder, "answers.json")?).await
+}
+
 async fn check_restores(folder: &Path) -> anyhow::Result<()> {
     let (cluster, mut answers) = (restore(folder).await?, read::<Vec<Recorded>>(folder, "answers.json")?);
     for recorded in &mut answers {
@@ -302,8 +317,28 @@ async fn check_restores(folder: &Path) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_release_killed_node_replays_its_log() -> anyhow::Result<()> {
+    check_replays(1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn first_release_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(1).join(KILLED)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn first_release_data_opens_with_its_credentials() -> anyhow::Result<()> {
     check_opens(&released(1)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn second_release_killed_node_replays_its_log() -> anyhow::Result<()> {
+    check_replays(3).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn second_release_backup_restores() -> anyhow::Result<()> {
+    check_restores(&released(3).join(KILLED)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -316,6 +351,11 @@ async fn second_release_data_opens_with_its_credentials() -> anyhow::Result<()> 
         (answer["login_idle_days"], answer["login_max_days"]) = (json!(0), json!(0));
     }
     check_complete(cluster, &released(3), &answers).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn third_release_killed_node_replays_its_log() -> anyhow::Result<()> {
+    check_replays(4).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -384,6 +424,11 @@ async fn third_release_backup_restores() -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn third_release_encrypted_backup_restores() -> anyhow::Result<()> {
     check_restores(&released(4).join("encrypted")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fourth_release_killed_node_replays_its_log() -> anyhow::Result<()> {
+    check_replays(5).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
