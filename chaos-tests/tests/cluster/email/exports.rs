@@ -4,6 +4,7 @@ use super::replies::deliver;
 use super::*;
 use crate::desk::attachments::uploaded;
 use crate::email::inbound_mail::{MAILBOX, add_mailbox};
+use futures_util::future::try_join_all;
 use std::collections::BTreeMap;
 use std::io::Read;
 
@@ -135,5 +136,28 @@ async fn export_and_transcript_add_private_content_only_on_request() -> anyhow::
         );
         ensure!(page.contains("Not shared with the customer") == (has_notes || has_third_parties), "{page}");
     }
+    Box::pin(check_long_export(&mail, &session)).await
+}
+
+/// Long texts end a page early, and the next page of the ZIP file has the rest.
+async fn check_long_export(mail: &MailSite, session: &str) -> anyhow::Result<()> {
+    const NOTES: usize = 210;
+    let text = ".".repeat(16_000);
+    let events = format!("/v1/conversations/{session}/events");
+    let note = json!({ "note": { "text": text } });
+    for _ in 0..NOTES / 10 {
+        try_join_all((0..10).map(|_| mail.call_ok("POST", &events, Some(note.clone())))).await?;
+    }
+    let zip = format!("/v1/customers/{session}/export/zip?notes=true");
+    let files = unzip(&mail.call(&mail.owner, "GET", &zip, None).await?.body)?;
+    let mut next = Some("export.json".to_owned());
+    let mut counts = Vec::new();
+    while let Some(name) = next {
+        let page: Value = serde_json::from_str(files.get(&name).context("a page is missing")?)?;
+        let events = page["events"].as_array().context("no events")?;
+        counts.push(events.iter().filter(|event| event["text"] == text).count());
+        next = page["next"].as_str().map(str::to_owned);
+    }
+    ensure!(counts.len() > 1 && counts.iter().sum::<usize>() == NOTES, "{counts:?}");
     Ok(())
 }

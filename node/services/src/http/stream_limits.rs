@@ -1,4 +1,4 @@
-//! Divides the event streams that a node can serve among sites.
+//! Divides the event streams and exports that a node can serve among sites.
 //! Invariant: a site with few streams can open another one, however many the other sites have.
 
 use parking_lot::Mutex;
@@ -11,11 +11,14 @@ use tokio::sync::Semaphore;
 const OPERATOR_STREAMS_MAX: usize = 32;
 /// The maximum streams that sites can have open on a node.
 const STREAMS_MAX: usize = 2_000;
+/// The maximum ZIP exports that a node sends at a time. Each keeps a page of events in memory.
+const EXPORTS_MAX: usize = 16;
 
-/// The separate limits for the streams of sites and of operators.
+/// The separate limits for the streams of sites and of operators, and for exports.
 pub struct StreamLimits {
     pub sites: Arc<StreamLimiter>,
     pub operators: Arc<Semaphore>,
+    pub exports: Arc<StreamLimiter>,
 }
 
 impl Default for StreamLimits {
@@ -23,6 +26,7 @@ impl Default for StreamLimits {
         StreamLimits {
             sites: StreamLimiter::new(STREAMS_MAX),
             operators: Arc::new(Semaphore::new(OPERATOR_STREAMS_MAX)),
+            exports: StreamLimiter::new(EXPORTS_MAX),
         }
     }
 }

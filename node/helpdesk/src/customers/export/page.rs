@@ -1,5 +1,5 @@
 //! Reads one page of an export.
-//! Invariant: a page is complete, or reading it fails.
+//! Invariant: a page has a limited size, and is complete, or reading it fails.
 
 use super::Additions;
 use super::redaction::{ExportedEmail, ExportedEvent, ExportedSession, Reader};
@@ -17,6 +17,7 @@ use node_sockets::calls::sessions::{Conversation, read_session};
 use node_sockets::calls::shards::call_session;
 use node_sockets::site::desk::ChannelName;
 use proto::client::limits::HISTORY_LIMIT_MAX;
+use proto::codec::encode_bare;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody};
 use proto::model::attachment::Attachment;
@@ -27,6 +28,8 @@ use utoipa::ToSchema;
 
 /// Maximum number of events per page of an export.
 const EXPORT_EVENTS_MAX: usize = 10_000;
+/// A page also ends once its events have this size, so that long messages cannot fill the node's memory.
+const EXPORT_PAGE_BYTES: usize = 2 << 20;
 /// Up to this many other sessions are listed on every page of an export.
 const EXPORT_LISTED_MAX: usize = 10_000;
 /// How many of them a page covers if there are more.
@@ -115,7 +118,7 @@ pub(super) async fn read_page(
     let end = if listed.end == others { sessions.len() } else { listed.end };
     let mut content = Content { additions, ..Content::default() };
     let Cursor { mut number, mut after } = start;
-    while number < end && content.events_read < EXPORT_EVENTS_MAX {
+    while number < end && !content.is_full() {
         let rest = match earlier.get(number - listed.start).map_or(Some(&main), Option::as_ref) {
             Some((session, reader)) => Box::pin(content.add_session(app, person.site, session, reader, after)).await?,
             None => None,
@@ -158,12 +161,17 @@ struct Content {
     additions: Additions,
     /// Withheld events count too, so that they cannot make a page slow.
     events_read: usize,
+    bytes_read: usize,
     events: Vec<ExportedEvent>,
     emails: Vec<ExportedEmail>,
     files: Vec<ExportedFile>,
 }
 
 impl Content {
+    fn is_full(&self) -> bool {
+        self.events_read >= EXPORT_EVENTS_MAX || self.bytes_read >= EXPORT_PAGE_BYTES
+    }
+
     /// Adds the session's events after a seq. If the page gets full first, returns the last seq that it covers.
     async fn add_session(
         &mut self,
@@ -183,11 +191,12 @@ impl Content {
                 scanned = events.last().map(|event| event.seq).filter(|seq| *seq < session.head);
             }
         }
-        while self.events_read < EXPORT_EVENTS_MAX {
+        while !self.is_full() {
             let mut events = history(app, site, session.session, after).await?;
             // The scan may have missed the headers of an email that has arrived since.
             events.retain(|event| event.seq <= session.head);
             self.events_read += events.len();
+            self.bytes_read += encode_bare(&events).len();
             Box::pin(self.add_events(app, site, session, reader, &disclosure, &events)).await?;
             match events.last() {
                 Some(last) if last.seq < session.head => after = last.seq,

@@ -35,12 +35,15 @@ const FILE_MODE: u32 = 0o100_644;
 type Parts = LocalBoxStream<'static, Result<Bytes, Problem>>;
 
 /// # Errors
-/// The first page cannot be read.
+/// The node sends too many exports, or the first page cannot be read.
 pub(super) async fn respond(app: Data<App>, person: Person, additions: Additions) -> Result<HttpResponse, Problem> {
+    let permit = app.streams.exports.take(person.site);
+    let permit = permit.ok_or_else(|| Problem::unavailable("too many exports are in progress: try again later"))?;
     let first = Box::pin(read_page(&app, &person, additions, Cursor::default())).await?;
     let disposition = format!("attachment; filename=\"customer-{}.zip\"", person.sessions[person.sessions.len() - 1]);
     let (sender, mut receiver) = mpsc::channel(1);
     let write = async move {
+        let _permit = permit;
         let archive = Archive::new(sender.clone());
         if let Err(problem) = Box::pin(write_pages(&app, &person, additions, first, archive)).await {
             tracing::warn!(detail = %problem.detail, "an export was aborted");
