@@ -15,24 +15,32 @@ pub fn fill(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
 pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl Fn(&str) -> Option<String>) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(start) = rest.find("{{") {
-        let after = &rest[start + 2..];
-        let Some(len) = after.find("}}").filter(|len| *len <= NAME_BYTES_MAX && !after[..*len].contains("{{")) else {
-            out.push_str(&rest[..start + 2]);
-            rest = after;
-            continue;
-        };
-        out.push_str(&rest[..start]);
-        let (name, fallback) = after[..len].split_once('|').unwrap_or((&after[..len], ""));
+    while let Some((before, variable, after)) = split_at_variable(rest) {
+        out.push_str(before);
+        let (name, fallback) = variable.split_once('|').unwrap_or((variable, ""));
         match value(name.trim()).filter(|value| !value.is_empty()) {
             Some(value) => out.push_str(&value),
             None if fallback.trim().is_empty() => out.extend(default(name.trim())),
             None => out.push_str(fallback.trim()),
         }
-        rest = &after[len + 2..];
+        rest = after;
     }
     out.push_str(rest);
     out
+}
+
+/// The names of the variables that have no fallback, not even an empty one.
+pub fn without_fallback(text: &str) -> impl Iterator<Item = &str> {
+    let parts = std::iter::successors(split_at_variable(text), |&(_, _, after)| split_at_variable(after));
+    parts.map(|(_, variable, _)| variable.trim()).filter(|variable| !variable.contains('|'))
+}
+
+/// The text before the first variable, the text between its braces, and the text after it.
+fn split_at_variable(text: &str) -> Option<(&str, &str, &str)> {
+    text.match_indices("{{").find_map(|(start, _)| {
+        let (variable, after) = text[start + 2..].split_once("}}")?;
+        (variable.len() <= NAME_BYTES_MAX && !variable.contains("{{")).then_some((&text[..start], variable, after))
+    })
 }
 
 #[cfg(test)]
@@ -53,6 +61,13 @@ mod tests {
     fn fallback_takes_precedence_over_the_default() {
         let filled = fill_or("{{agent.name|our team}}, {{agent.name}}", |_| None, |_| Some("ann".into()));
         assert_eq!(filled, "our team, ann");
+    }
+
+    #[test]
+    fn only_variables_without_any_fallback_are_listed() {
+        let long = "x".repeat(NAME_BYTES_MAX + 1);
+        let text = "{{ visitor.name }} {{visitor.plan|free}} {{visitor.title|}} {{LONG}} {{site}} {{open";
+        assert!(without_fallback(&text.replace("LONG", &long)).eq(["visitor.name", "site"]));
     }
 
     #[test]

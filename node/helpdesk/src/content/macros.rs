@@ -21,6 +21,7 @@ use node_services::resources;
 use proto::log::command::AgentRole;
 use proto::model::action::Act;
 use proto::model::resources::ItemKind;
+use proto::variables;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -151,9 +152,7 @@ impl Action {
 
     /// The variables without a fallback in a reply. If one has no value, the customer would get a text with a gap.
     fn required_variables(&self) -> impl Iterator<Item = &str> {
-        let text = if let Action::Say(text) = self { text.as_str() } else { "" };
-        let variables = text.split("{{").skip(1).filter_map(|rest| Some(rest.split_once("}}")?.0.trim()));
-        variables.filter(|variable| !variable.contains('|'))
+        variables::without_fallback(if let Action::Say(text) = self { text.as_str() } else { "" })
     }
 
     /// After this action, the conversation no longer belongs to the caller.
@@ -327,8 +326,8 @@ mod tests {
 
     #[test]
     fn only_a_replys_variables_without_a_fallback_are_required() {
-        let text = "{{ visitor.name }} {{visitor.plan|free}} {{visitor.title|}} {{site}} {{open";
-        assert!(Action::Say(text.into()).required_variables().eq(["visitor.name", "site"]));
+        let text = "{{visitor.name}} {{visitor.plan|free}}";
+        assert!(Action::Say(text.into()).required_variables().eq(["visitor.name"]));
         assert_eq!(Action::Note(text.into()).required_variables().count(), 0);
     }
 
