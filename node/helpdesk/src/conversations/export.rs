@@ -15,16 +15,14 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::event_schema::SessionEvent;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
-use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::sessions::{Conversation, read_session};
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_history;
 use node_sockets::connection::client_event;
 use node_sockets::reads::tickets::TicketView;
 use proto::client;
-use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -81,8 +79,7 @@ async fn sessions(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>
 async fn read(app: &Data<App>, site: SiteId, session: SessionId) -> Result<Option<ExportedSession>, Problem> {
     let view = if_exists(read_session(app, session).await)?.filter(|view| view.site == site);
     let Some(conversation) = view.map(|view| view.shown) else { return Ok(None) };
-    let call = ShardCall::History { session, page: Page::After(0), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
-    let ShardReply::History { events, .. } = call_session(app, session, call).await? else { return Err(unexpected()) };
+    let events = read_history(app, site, session, Page::After(0)).await?;
     let emails = Box::pin(emails_among(app, site, session, &events, false)).await?;
     let events = events.iter().map(|event| client_event(session, conversation.visitor, event, true).into_owned());
     Ok(Some(ExportedSession { events: events.collect(), conversation, emails, ticket: None, customer: None }))

@@ -20,8 +20,7 @@ use node_sockets::calls::meta::{read_meta, unexpected};
 use node_sockets::calls::sessions::{
     Conversation, SessionPath, SessionState, SessionView, closed, parse_session_id, read_session, read_site_session,
 };
-use node_sockets::calls::shards::{call_session, done};
-use proto::client::limits::HISTORY_LIMIT_MAX;
+use node_sockets::calls::shards::{call_session, done, read_history};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, EventBody, Party, Target};
 use proto::model::action::Act;
@@ -175,12 +174,7 @@ impl<'a> SessionWriter<'a> {
     /// # Errors
     /// The customer has written after event `read`, and the conversation was not closed before that.
     pub async fn check_read(&self, read: u64) -> Result<(), Problem> {
-        let session = self.view.session;
-        let limit = HISTORY_LIMIT_MAX as u32;
-        let call = ShardCall::History { session, page: Page::After(read), limit, site: Some(self.caller.site) };
-        let ShardReply::History { events, .. } = call_session(self.app, session, call).await? else {
-            return Err(unexpected());
-        };
+        let events = read_history(self.app, self.caller.site, self.view.session, Page::After(read)).await?;
         let mut open = events.iter().take_while(|event| !matches!(event.body, EventBody::Closed { .. }));
         if open.any(|event| event.body.message_author() == Some(Party::Visitor) || event.body.is_visitors_edit()) {
             return Err(Problem::conflict("the customer has written since `seen`: read the message, and try again"));
@@ -259,7 +253,7 @@ impl<'a> SessionWriter<'a> {
         });
         if let Err(reply) = transferred.await.unwrap_or(Err(ShardReply::Unknown)) {
             done(reply)?;
-            return Err(node_sockets::calls::meta::unexpected());
+            return Err(unexpected());
         }
         self.expected_assignee =
             to.map(ExpectedAssignee::Is).or(assignee.map(|assignee| ExpectedAssignee::IsNot(Some(assignee))));

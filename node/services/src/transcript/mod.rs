@@ -18,14 +18,13 @@ use jiff::Timestamp;
 use knowledge::markdown::{Mode, to_html_with, to_plain_with};
 use node_base::http::problem::Problem;
 use node_sockets::calls::sessions::SessionView;
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_history;
 use node_sockets::site::site_clock::SiteClock;
-use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::model::attachment::Attachment;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -216,15 +215,11 @@ async fn read_back(
     upto: u64,
     bytes: &mut usize,
 ) -> Result<(Vec<Event>, bool), Problem> {
-    let site = Some(site);
     let mut before = upto + 1;
     let mut pages = Vec::new();
     let lowest = upto.saturating_sub(EVENTS_MAX);
     while before > lowest + 1 && *bytes < BYTES_MAX {
-        let call = ShardCall::History { session, page: Page::Before(before), limit: HISTORY_LIMIT_MAX as u32, site };
-        let ShardReply::History { events, .. } = call_session(app, session, call).await? else {
-            return Err(node_sockets::calls::meta::unexpected());
-        };
+        let events = read_history(app, site, session, Page::Before(before)).await?;
         let Some(first) = events.first() else { break };
         before = first.seq;
         *bytes += proto::codec::encode_bare(&events).len();

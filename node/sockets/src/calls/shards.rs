@@ -1,14 +1,16 @@
 //! Calls the leader of a shard, and reads a shard that this node leads.
 
 use super::client::ClusterClient;
+use super::meta::unexpected;
 use actix_web::http::StatusCode;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use node_base::http::problem::Problem;
+use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
-use proto::log::command::Target;
+use proto::log::command::{Event, Target};
 use proto::model::resources::ItemKind;
-use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use std::sync::Arc;
 
 /// Sends a call to the leader of a shard, wherever that is.
@@ -58,6 +60,22 @@ pub(crate) fn unreadable(shard: &Shard, error: &chat::ApplyError) -> Problem {
 pub async fn call_session(client: &ClusterClient, session: SessionId, call: ShardCall) -> Result<ShardReply, Problem> {
     let shard = client.cluster.router.shard_of(Target::Session(session));
     done(call_shard(client, shard, call).await)
+}
+
+/// Reads the largest page of a session's events, including those that only agents see.
+/// # Errors
+/// The site has no such session, or its shard has no leader.
+pub async fn read_history(
+    client: &ClusterClient,
+    site: SiteId,
+    session: SessionId,
+    page: Page,
+) -> Result<Vec<Event>, Problem> {
+    let call = ShardCall::History { session, page, limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
+    match call_session(client, session, call).await? {
+        ShardReply::History { events, .. } => Ok(events),
+        _ => Err(unexpected()),
+    }
 }
 
 /// Turns a refusal into a problem for HTTP.

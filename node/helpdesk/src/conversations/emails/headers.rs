@@ -13,8 +13,7 @@ use node_services::auth::access::Caller;
 use node_services::http::extractors::Answer;
 use node_sockets::attachment_urls;
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
-use node_sockets::calls::shards::call_session;
-use proto::client::limits::HISTORY_LIMIT_MAX;
+use node_sockets::calls::shards::{call_session, read_history};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::thread::{EmailAddress, EmailState, HeadersEvent, Verification};
@@ -128,11 +127,7 @@ pub async fn list(
 ) -> Answer<ConversationEmails> {
     let site = caller.site;
     let session = read_site_session(&app, site, &path.session).await?.session;
-    let (page, limit) = (query.before.map_or(Page::Latest, Page::Before), HISTORY_LIMIT_MAX as u32);
-    let call = ShardCall::History { session, page, limit, site: Some(site) };
-    let ShardReply::History { events, .. } = call_session(&app, session, call).await? else {
-        return Err(node_sockets::calls::meta::unexpected());
-    };
+    let events = read_history(&app, site, session, query.before.map_or(Page::Latest, Page::Before)).await?;
     let state = email_state(&app, site, session).await?;
     let thread = state.as_ref().and_then(|state| state.thread.as_ref());
     let filtered = thread.and_then(|thread| thread.filtered.as_ref());

@@ -12,16 +12,14 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::http::problem::Problem;
 use node_channels::email::filtered::email_state;
 use node_services::app::App;
-use node_sockets::calls::meta::unexpected;
 use node_sockets::calls::sessions::{Conversation, read_session};
-use node_sockets::calls::shards::call_session;
+use node_sockets::calls::shards::read_history;
 use node_sockets::site::desk::ChannelName;
-use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::codec::encode_bare;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody};
 use proto::model::attachment::Attachment;
-use proto::peer::{Page, ShardCall, ShardReply};
+use proto::peer::Page;
 use serde::Serialize;
 use std::ops::Range;
 use utoipa::ToSchema;
@@ -186,13 +184,13 @@ impl Content {
             // Any earlier or later event can decide who an email was for.
             let mut scanned = Some(0);
             while let Some(seq) = scanned {
-                let events = history(app, site, session.session, seq).await?;
+                let events = read_history(app, site, session.session, Page::After(seq)).await?;
                 disclosure.add(&events, |address| reader.has_address(address));
                 scanned = events.last().map(|event| event.seq).filter(|seq| *seq < session.head);
             }
         }
         while !self.is_full() {
-            let mut events = history(app, site, session.session, after).await?;
+            let mut events = read_history(app, site, session.session, Page::After(after)).await?;
             // The scan may have missed the headers of an email that has arrived since.
             events.retain(|event| event.seq <= session.head);
             self.events_read += events.len();
@@ -242,15 +240,6 @@ impl Content {
             self.events.extend(ExportedEvent::of(session, event, privacy, self.additions));
         }
         Ok(())
-    }
-}
-
-async fn history(app: &App, site: SiteId, session: SessionId, after: u64) -> Result<Vec<Event>, Problem> {
-    let call =
-        ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
-    match call_session(app, session, call).await? {
-        ShardReply::History { events, .. } => Ok(events),
-        _ => Err(unexpected()),
     }
 }
 
