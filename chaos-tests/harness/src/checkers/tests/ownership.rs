@@ -90,6 +90,32 @@ fn a_refusal_must_be_justified_at_some_moment() {
 }
 
 #[test]
+fn only_an_unread_message_or_edit_of_the_visitor_justifies_a_refused_close() {
+    let (events, base) = history_with_agent_a();
+    let refuse = |mut builder: HistoryBuilder, third: Event, seen: u64, code: &str| {
+        builder.refused(A, close_seen(seen), code);
+        with_finals(builder, &events, &[third])
+    };
+    let after_act = |act: Act, seen: u64, code: &str| {
+        let mut builder = base.clone();
+        let device = DeviceId::from("acts");
+        let op = builder.invoke(VISITOR, Request::Act { session: session(), device, n: 1, act: act.clone() });
+        builder.acked(op, 3);
+        refuse(builder, Event { kind: EventKind::Act { from: Party::Visitor, act }, ..visitor(3, "") }, seen, code)
+    };
+    let edit = Act::Edit { of: Seq(1), text: "y".into() };
+    after_act(edit.clone(), 2, "closed").assert_passes();
+    after_act(edit.clone(), 3, "closed").assert_violates("refusals");
+    after_act(edit, 2, "forbidden").assert_violates("refusals");
+    after_act(Act::React { of: Seq(1), emoji: "👍".into() }, 2, "closed").assert_violates("refusals");
+
+    let mut builder = base.clone();
+    builder.sent(VISITOR, 2, "y", 3);
+    refuse(builder.clone(), visitor(3, "y"), 2, "closed").assert_passes();
+    refuse(builder, visitor(3, "y"), 3, "closed").assert_violates("refusals");
+}
+
+#[test]
 fn an_acked_close_or_move_must_take_effect() {
     let (events, base) = history_with_agent_a();
     let broken = |client, what: Request| {
