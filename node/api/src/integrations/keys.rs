@@ -50,6 +50,13 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
     ]
 }
 
+fn stored_scopes(mut scopes: Vec<String>) -> Vec<String> {
+    if scopes.iter().any(|scope| Scope::WritePeople.name() == Some(scope.as_str())) {
+        scopes.push(NO_PASSWORDS.to_owned());
+    }
+    scopes
+}
+
 /// The stored scopes of a key, as the API shows them.
 pub fn display_scopes(scopes: &[String]) -> Vec<String> {
     scopes.iter().filter(|scope| *scope != NO_PASSWORDS).cloned().collect()
@@ -114,9 +121,7 @@ async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) -> Res
         let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         return Err(Problem::refused(format!("scopes: must be one or more of {}", known.join(", "))));
     }
-    if scopes.iter().any(|scope| Scope::WritePeople.name() == Some(scope.as_str())) {
-        scopes.push(NO_PASSWORDS.to_owned());
-    }
+    let scopes = stored_scopes(scopes);
     let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("failed to generate random bytes"))?;
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
@@ -146,4 +151,17 @@ async fn revoke(app: Data<App>, Tenant(site): Tenant, path: Path<KeyPath>) -> Re
     }
     propose(&app, MetaCommand::RevokeApiKey { site, name: path.name.clone() }).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_for_people_cannot_set_passwords_after_a_rollback() {
+        let stored = stored_scopes(vec!["people:write".to_owned()]);
+        assert_eq!(stored, ["people:write", "-passwords"]);
+        assert_eq!(display_scopes(&stored), ["people:write"]);
+        assert_eq!(stored_scopes(vec!["people:read".to_owned()]), ["people:read"]);
+    }
 }
