@@ -227,7 +227,9 @@ pub fn main() -> ExitCode {
 }
 
 fn parse_and_run() -> anyhow::Result<()> {
-    let (command, mut args) = (full_command(), std::env::args_os().collect());
+    let mut args: Vec<_> = std::env::args_os().collect();
+    // Generating the admin commands takes longer than most other commands need in total.
+    let command = if args.iter().any(|word| word == "admin") { full_command() } else { Cli::command() };
     let file = config::apply(command.clone(), &mut args)?;
     let matches = command.get_matches_from(args);
     if let Some(admin) = matches.subcommand_matches("admin")

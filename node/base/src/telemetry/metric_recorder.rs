@@ -1,10 +1,15 @@
 //! Records metrics and writes them in the text format of Prometheus.
-//! Invariant: a declared histogram adds each value to its bucket immediately. The exporter library would instead store
-//! every value with a timestamp until the next scrape, which costs 3 % of a busy node's CPU.
+//! Invariant: a histogram adds each value to its bucket immediately. The exporter library's recorder would instead store
+//! every value with a timestamp until the next scrape, which costs 3 % of a busy node's CPU. It would also delay every
+//! start by up to 200 ms, to calibrate its clock in a busy loop.
 
-use metrics::{Counter, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, SharedString, Unit};
-use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusRecorder};
-use std::fmt::Write;
+use metrics::{Counter, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Label, Metadata, SharedString, Unit};
+use metrics_exporter_prometheus::LabelSet;
+use metrics_exporter_prometheus::formatting::{write_help_line, write_metric_line, write_type_line};
+use metrics_util::registry::{AtomicStorage, Registry};
+use parking_lot::RwLock;
+use std::collections::BTreeMap;
+use std::fmt::{Display, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -12,8 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct Buckets {
     name: &'static str,
     help: &'static str,
-    /// The label's name and value.
-    label: Option<(&'static str, &'static str)>,
+    label: Option<Label>,
     /// The upper bounds, ascending. A value on a bound belongs to its bucket.
     bounds: &'static [f64],
     /// One count for each bound, and one for values above the last bound. The counts are not cumulative.
@@ -29,11 +33,12 @@ impl Buckets {
     }
 
     pub fn labeled(self, label: &'static str, value: &'static str) -> Buckets {
-        Buckets { label: Some((label, value)), ..self }
+        Buckets { label: Some(Label::new(label, value)), ..self }
     }
 
     fn render(&self, out: &mut String) -> std::fmt::Result {
-        let (name, label) = (self.name, self.label.map(|(label, value)| format!("{label}=\"{value}\"")));
+        let name = self.name;
+        let label = self.label.as_ref().map(|label| format!("{}=\"{}\"", label.key(), label.value()));
         let (label_prefix, label_set) =
             label.map(|label| (format!("{label},"), format!("{{{label}}}"))).unwrap_or_default();
         let bounds = self.bounds.iter().map(f64::to_string).chain(["+Inf".to_owned()]);
@@ -54,22 +59,32 @@ impl HistogramFn for Buckets {
     }
 }
 
-/// Holds all metrics of the process. It stores the declared histograms and delegates the rest to the exporter.
+/// Holds all metrics of the process.
 pub struct Recorder {
-    histograms: Vec<Arc<Buckets>>,
-    exporter: PrometheusRecorder,
+    /// Those with the same name are adjacent.
+    histograms: RwLock<Vec<Arc<Buckets>>>,
+    /// The counters and gauges.
+    registry: Registry<Key, AtomicStorage>,
+    descriptions: RwLock<BTreeMap<String, SharedString>>,
 }
 
 impl Recorder {
     pub fn new(histograms: impl IntoIterator<Item = Buckets>) -> Recorder {
-        let histograms = histograms.into_iter().map(Arc::new).collect();
-        Recorder { histograms, exporter: PrometheusBuilder::new().build_recorder() }
+        let histograms = RwLock::new(histograms.into_iter().map(Arc::new).collect());
+        Recorder { histograms, registry: Registry::atomic(), descriptions: RwLock::default() }
     }
 
     /// The text of `/metrics`.
     pub fn render(&self) -> String {
-        let mut text = self.exporter.handle().render();
-        for family in self.histograms.chunk_by(|one, other| one.name == other.name) {
+        let mut counters = Vec::new();
+        self.registry.visit_counters(|key, value| counters.push((key.clone(), value.load(Ordering::Acquire))));
+        let mut gauges = Vec::new();
+        self.registry.visit_gauges(|key, bits| gauges.push((key.clone(), f64::from_bits(bits.load(Ordering::Acquire)))));
+        let mut text = String::new();
+        self.render_series(&mut text, "counter", counters);
+        self.render_series(&mut text, "gauge", gauges);
+        let histograms = self.histograms.read();
+        for family in histograms.chunk_by(|one, other| one.name == other.name) {
             let Buckets { name, help, .. } = &*family[0];
             text.push_str(&format!("# HELP {name} {help}\n# TYPE {name} histogram\n"));
             family
@@ -80,41 +95,76 @@ impl Recorder {
         }
         text
     }
+
+    fn render_series<T: Display>(&self, text: &mut String, kind: &str, mut series: Vec<(Key, T)>) {
+        series.sort_by(|(one, _), (other, _)| one.name().cmp(other.name()));
+        let descriptions = self.descriptions.read();
+        for family in series.chunk_by(|(one, _), (other, _)| one.name() == other.name()) {
+            let name = family[0].0.name();
+            if let Some(help) = descriptions.get(name) {
+                write_help_line(text, name, None, None, help);
+            }
+            write_type_line(text, name, None, None, kind);
+            for (key, value) in family {
+                let labels = LabelSet::from_key_and_global(key, &Default::default());
+                write_metric_line::<&str, _>(text, name, None, &labels, None, value, None);
+            }
+            text.push('\n');
+        }
+    }
+
+    fn describe(&self, name: &KeyName, help: SharedString) {
+        self.descriptions.write().entry(name.as_str().to_owned()).or_insert(help);
+    }
 }
 
 impl metrics::Recorder for Recorder {
-    fn describe_counter(&self, name: KeyName, unit: Option<Unit>, help: SharedString) {
-        self.exporter.describe_counter(name, unit, help);
+    fn describe_counter(&self, name: KeyName, _: Option<Unit>, help: SharedString) {
+        self.describe(&name, help);
     }
 
-    fn describe_gauge(&self, name: KeyName, unit: Option<Unit>, help: SharedString) {
-        self.exporter.describe_gauge(name, unit, help);
+    fn describe_gauge(&self, name: KeyName, _: Option<Unit>, help: SharedString) {
+        self.describe(&name, help);
     }
 
-    fn describe_histogram(&self, name: KeyName, unit: Option<Unit>, help: SharedString) {
-        self.exporter.describe_histogram(name, unit, help);
+    /// A histogram has its description from the start.
+    fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
+
+    fn register_counter(&self, key: &Key, _: &Metadata<'_>) -> Counter {
+        self.registry.get_or_create_counter(key, |counter| Counter::from_arc(Arc::clone(counter)))
     }
 
-    fn register_counter(&self, key: &Key, metadata: &Metadata<'_>) -> Counter {
-        self.exporter.register_counter(key, metadata)
+    fn register_gauge(&self, key: &Key, _: &Metadata<'_>) -> Gauge {
+        self.registry.get_or_create_gauge(key, |gauge| Gauge::from_arc(Arc::clone(gauge)))
     }
 
-    fn register_gauge(&self, key: &Key, metadata: &Metadata<'_>) -> Gauge {
-        self.exporter.register_gauge(key, metadata)
-    }
-
-    fn register_histogram(&self, key: &Key, metadata: &Metadata<'_>) -> Histogram {
-        let label = key.labels().next().map(|label| (label.key(), label.value()));
-        match self.histograms.iter().find(|histogram| histogram.name == key.name() && histogram.label == label) {
-            Some(histogram) => Histogram::from_arc(histogram.clone()),
-            None => self.exporter.register_histogram(key, metadata),
-        }
+    /// A new label value gets the buckets of the declared histogram.
+    fn register_histogram(&self, key: &Key, _: &Metadata<'_>) -> Histogram {
+        let label = key.labels().next();
+        let find = |all: &[Arc<Buckets>]| {
+            let found = all.iter().find(|one| one.name == key.name() && one.label.as_ref() == label);
+            found.cloned().map(Histogram::from_arc)
+        };
+        let known = find(&self.histograms.read());
+        known.unwrap_or_else(|| {
+            let mut all = self.histograms.write();
+            if let Some(added_meanwhile) = find(&all) {
+                return added_meanwhile;
+            }
+            let Some(last) = all.iter().rposition(|one| one.name == key.name()) else { return Histogram::noop() };
+            let empty = Buckets::new(all[last].name, all[last].help, all[last].bounds);
+            let added = Arc::new(Buckets { label: label.cloned(), ..empty });
+            all.insert(last + 1, added.clone());
+            Histogram::from_arc(added)
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use metrics::Recorder as _;
+    use metrics_exporter_prometheus::PrometheusBuilder;
 
     const BOUNDS: [f64; 4] = [0.00005, 0.25, 1.0, 10.0];
 
@@ -137,6 +187,35 @@ mod tests {
             both.iter().for_each(|histogram| histogram.record(value));
             assert_eq!(ours.render(), exporter.handle().render(), "after {value}");
         }
+    }
+
+    #[test]
+    fn counters_and_gauges_render_like_the_exporter() {
+        let ours = Recorder::new([]);
+        let exporter = PrometheusBuilder::new().build_recorder();
+        let metadata = Metadata::new("", metrics::Level::INFO, None);
+        let both: [&dyn metrics::Recorder; 2] = [&ours, &exporter];
+        for recorder in both {
+            recorder.describe_counter("sent_total".into(), Some(Unit::Count), "Sent\nso far".into());
+            let key = Key::from_parts("sent_total", vec![Label::new("to", "\"Ann\""), Label::new("by", "mail")]);
+            recorder.register_counter(&key, &metadata).increment(2);
+            recorder.register_counter(&key, &metadata).increment(3);
+            recorder.register_gauge(&Key::from_name("offset_seconds"), &metadata).set(-0.25);
+        }
+        assert_eq!(ours.render(), exporter.handle().render());
+    }
+
+    #[test]
+    fn new_label_values_join_the_declared_histogram() {
+        let recorder = recorder();
+        for kind in ["api", "wechat", "api"] {
+            let key = Key::from_parts("wait_seconds", vec![Label::new("kind", kind)]);
+            recorder.register_histogram(&key, &Metadata::new("", metrics::Level::INFO, None)).record(0.5);
+        }
+        let text = recorder.render();
+        assert_eq!(text.matches("# TYPE").count(), 1, "{text}");
+        assert!(text.contains("wait_seconds_bucket{kind=\"api\",le=\"1\"} 2\n"), "{text}");
+        assert!(text.contains("wait_seconds_count{kind=\"wechat\"} 1\n"), "{text}");
     }
 
     #[test]

@@ -18,7 +18,7 @@ const COUNTS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 5
 /// The histograms of counts.
 const COUNT_HISTOGRAMS: [&str; 2] = ["chat_proposer_entry_commands", "chat_storage_sync_appends"];
 
-/// The one histogram with a label.
+/// The histogram whose label values are registered at startup.
 const BOT_ANSWER_SECONDS: &str = "chat_bot_answer_seconds";
 
 enum Kind {
