@@ -7,6 +7,7 @@ use anyhow::{Context, bail};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use node_admin::api::table;
 use node_base::util::saved_text;
+use node_services::http::openapi::build_document;
 use node_services::http::route::{Method, Route};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
@@ -38,11 +39,16 @@ enum Kind {
     Json,
 }
 
-/// One command for each route, grouped by its noun.
-pub fn commands() -> Vec<Command> {
-    let document = document();
+/// One command for each route, grouped by its noun. If `word` is a noun, only its group is generated, which is faster.
+pub fn commands(word: Option<&str>) -> Vec<Command> {
+    let is_named = |route: &Route| route.words.split(' ').next() == word;
+    let mut routes = table();
+    if routes.iter().any(is_named) {
+        routes.retain(is_named);
+    }
+    let document = document(&routes);
     let mut nouns: Vec<Command> = Vec::new();
-    for route in table() {
+    for route in routes {
         let (noun, verb) = route.words.split_once(' ').expect("a test checks that each command has two words");
         let command = route_command(&route, verb, &document);
         match nouns.iter().position(|known| known.get_name() == noun) {
@@ -83,8 +89,9 @@ fn with_verbs(noun: Command) -> Command {
     noun.about(about)
 }
 
-fn document() -> Value {
-    serde_json::to_value(node_admin::api::document()).expect("a document is plain data")
+/// The part of the OpenAPI document that describes these routes.
+fn document(routes: &[Route]) -> Value {
+    serde_json::to_value(build_document("", "", routes, |_| String::new())).expect("a document is plain data")
 }
 
 fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command {
@@ -215,7 +222,7 @@ pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
     let words = format!("{noun} {verb}");
     let Some(route) = table().into_iter().find(|route| route.words == words) else { return Ok(false) };
     let target = Target::from_arg_matches(given)?;
-    let document = document();
+    let document = document(std::slice::from_ref(&route));
     let mut path = route.path.to_owned();
     for name in route.path_parameters() {
         let value = given.get_one::<String>(name).context("clap requires this argument")?;
@@ -326,7 +333,7 @@ mod tests {
 
     #[test]
     fn every_route_has_a_valid_command() {
-        let root = Command::new("admin").subcommands(commands());
+        let root = Command::new("admin").subcommands(commands(None));
         root.clone().debug_assert();
         let count: usize = root.get_subcommands().map(|noun| noun.get_subcommands().count()).sum();
         assert_eq!(count, table().len());
@@ -334,7 +341,7 @@ mod tests {
 
     #[test]
     fn bodies_and_choices_become_flags() {
-        let root = Command::new("admin").subcommands(commands());
+        let root = Command::new("admin").subcommands(commands(None));
         let line = ["admin", "nodes", "set-state", "n2", "--state", "draining"];
         assert!(root.clone().try_get_matches_from(line).is_ok());
         let line = ["admin", "nodes", "set-state", "n2", "--state", "removed"];
@@ -346,14 +353,14 @@ mod tests {
         let (_, seats) = given.subcommand().unwrap();
         let (_, set) = seats.subcommand().unwrap();
         let route = table().into_iter().find(|route| route.words == "seats set").unwrap();
-        let body = Value::Object(values(&fields(&route, &document()), set).unwrap());
+        let body = Value::Object(values(&fields(&route, &document(&table())), set).unwrap());
         assert_eq!(body, serde_json::json!({ "capacity": 5, "teams": ["t1", "t2"], "channels": [] }));
     }
 
     #[test]
     fn help_shows_the_summary_and_uppercase_placeholders() {
         let route = table().into_iter().find(|route| route.words == "seats set").unwrap();
-        let help = route_command(&route, "set", &document()).render_long_help().to_string();
+        let help = route_command(&route, "set", &document(&table())).render_long_help().to_string();
         assert!(help.starts_with(route.about), "{help}");
         assert!(help.contains("--capacity <CAPACITY>") && help.contains("<SITE> <AGENT>"), "{help}");
     }
@@ -362,5 +369,16 @@ mod tests {
     fn an_id_cannot_lead_to_another_path() {
         assert_eq!(escaped("../x?y#z"), "..%2Fx%3Fy%23z");
         assert_eq!(escaped(".."), "%2E%2E");
+    }
+
+    #[test]
+    fn a_command_has_the_same_flags_when_only_its_route_is_described() {
+        let whole = document(&table());
+        for route in table() {
+            let help = |document: &Value| route_command(&route, "verb", document).render_long_help().to_string();
+            assert_eq!(help(&document(std::slice::from_ref(&route))), help(&whole), "{}", route.words);
+        }
+        assert_eq!(commands(Some("desks")).len(), 1);
+        assert_eq!(commands(Some("--help")).len(), commands(None).len());
     }
 }

@@ -198,7 +198,12 @@ enum AdminCommand {
 
 /// The whole command line, with a command below `admin` for each route of the admin API.
 fn full_command() -> clap::Command {
-    Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
+    command_with_admin(None)
+}
+
+/// `word` is the one after `admin`.
+fn command_with_admin(word: Option<&str>) -> clap::Command {
+    Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands(word)))
 }
 
 /// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage, an invalid configuration file or a wrong master key,
@@ -227,9 +232,12 @@ pub fn main() -> ExitCode {
 }
 
 fn parse_and_run() -> anyhow::Result<()> {
-    let mut args: Vec<_> = std::env::args_os().collect();
+    let mut args: Vec<std::ffi::OsString> = std::env::args_os().collect();
     // Generating the admin commands takes longer than most other commands need in total.
-    let command = if args.iter().any(|word| word == "admin") { full_command() } else { Cli::command() };
+    let command = match args.iter().position(|word| word == "admin") {
+        Some(at) => command_with_admin(args.get(at + 1).and_then(|word| word.to_str())),
+        None => Cli::command(),
+    };
     let file = config::apply(command.clone(), &mut args)?;
     let matches = command.get_matches_from(args);
     if let Some(admin) = matches.subcommand_matches("admin")
