@@ -148,9 +148,12 @@ test-cluster: setup ## build only the server and the cluster tests, and run thos
 	@install -D -m 755 '$(CARGO_TARGET_DIR)/release/everdesk' '$(TEST_BIN_DIR)/everdesk'
 	@$(NEXTEST) --test cluster $(ARGS)
 
+# nextest would write its report into the checkout, and only a configuration file can name another directory.
 .PHONY: test-rust
 test-rust:
-	@$(NEXTEST) $(ARGS)
+	@mkdir -p '$(TEST_BIN_DIR)'
+	@printf '%s\n' 'store.dir = "$(abspath $(CARGO_TARGET_DIR))/nextest"' 'profile.default.junit.path = "junit.xml"' >'$(TEST_BIN_DIR)/nextest.toml'
+	@$(NEXTEST) --tool-config-file 'make:$(abspath $(TEST_BIN_DIR))/nextest.toml' $(ARGS)
 
 .PHONY: test-web
 test-web: build-tests test-pages test-browser ## test the web pages, also in a browser on three real nodes (ARGS goes to vitest)

@@ -80,7 +80,7 @@ impl Target {
             return Ok(Target::External(args.external.clone()));
         }
         let node_args: Vec<&str> = args.node_args.iter().map(String::as_str).collect();
-        Ok(Target::Local(Box::new(Cluster::start_with(args.nodes, &node_args).await?)))
+        Ok(Target::Local(Box::new(Cluster::start_as_shipped(args.nodes, &node_args).await?)))
     }
 
     /// Starts the nodes, for measurements that must control their processes.

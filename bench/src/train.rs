@@ -32,7 +32,7 @@ pub async fn run() -> anyhow::Result<()> {
         protobuf: false,
         json: false,
     };
-    let mut cluster = Cluster::start(3).await?;
+    let mut cluster = Cluster::start_as_shipped(3, &[]).await?;
     desk::serve_visitors(&cluster, CONVERSATIONS).await?;
     let target = Target::External(cluster.clients_from(0));
     for in_flight in LEVELS {

@@ -105,7 +105,7 @@ async fn under_load(args: &FormatsArgs, size: usize) -> anyhow::Result<()> {
     let json =
         Load { levels, in_flight: None, secs, warmup: 1, sockets: None, size, text, protobuf: false, json: false };
     let protobuf = Load { protobuf: true, ..json.clone() };
-    let start = async || anyhow::Ok(Target::Local(Box::new(Cluster::start(3).await?)));
+    let start = async || anyhow::Ok(Target::Local(Box::new(Cluster::start_as_shipped(3, &[]).await?)));
     let mut rounds = Vec::new();
     for _ in 0..args.rounds {
         let round = measure_in_turns((&start().await?, &protobuf), (&start().await?, &json), IN_FLIGHT).await?;

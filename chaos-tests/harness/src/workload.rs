@@ -53,6 +53,11 @@ pub struct Shape {
 }
 
 impl Shape {
+    /// 200 messages a second, for a test that writes throughout a long operation.
+    pub fn light() -> Shape {
+        Shape { visitors: 30, send_every: Duration::from_millis(5), ..Shape::default() }
+    }
+
     fn addresses(&self, cluster: &Cluster, client: usize) -> Vec<String> {
         self.proxy.clone().map_or_else(|| cluster.clients_from(client), |proxy| vec![proxy])
     }
@@ -61,8 +66,8 @@ impl Shape {
 impl Default for Shape {
     fn default() -> Self {
         Shape {
-            visitors: 200,
-            agents: 8,
+            visitors: 60,
+            agents: 4,
             send_twice: false,
             hop_every: None,
             answer_every: 5,

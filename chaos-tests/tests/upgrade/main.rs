@@ -63,7 +63,7 @@ impl Upgrade {
     async fn start() -> anyhow::Result<Upgrade> {
         let new = std::env::var_os("EVERDESK_NEXT_BIN").map(PathBuf::from);
         let new = new.context("EVERDESK_NEXT_BIN names no binary: run `make upgrade-test`")?;
-        Self::new(Cluster::start(3).await?, new, None).await
+        Self::new(Cluster::start_as_shipped(3, &[]).await?, new, None).await
     }
 
     async fn new(cluster: Cluster, new: PathBuf, shop: Option<Rc<Shop>>) -> anyhow::Result<Upgrade> {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use proto::ids::SessionId;
 use proto::log::command::Target;
+use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
 pub use places::{binary, directory, free_port, is_ram_backed, start_args};
@@ -71,22 +72,30 @@ pub struct Cluster {
 
 impl Cluster {
     /// Starts `count` nodes. The first bootstraps the cluster, and the others join. Returns once it has settled.
+    /// Three nodes get one shard each to lead, because the heartbeats of more shards would only use up the tests' CPU.
     /// # Errors
     /// A node does not start or settle in time. The error includes the end of its log.
     pub async fn start(count: usize) -> anyhow::Result<Cluster> {
         Self::start_with(count, &[]).await
     }
 
-    /// Like `start`, with additional arguments for `everdesk start`.
+    /// Like `start`, with additional arguments for `everdesk start`, which may include `--shards`.
     /// # Errors
     /// Same as `start`.
     pub async fn start_with(count: usize, args: &[&str]) -> anyhow::Result<Cluster> {
-        let mut cluster = Self::empty(args)?;
-        cluster.bootstrap(count).await?;
-        Ok(cluster)
+        let names_shards = args.iter().any(|arg| arg.starts_with("--shards"));
+        let shards: &[&str] = if count == 3 && !names_shards { &["--shards", "3"] } else { &[] };
+        Self::start_as_shipped(count, &[args, shards].concat()).await
     }
 
-    /// Like `start`, with another build of `everdesk`.
+    /// Like `start_with`, with the product's default number of shards.
+    /// # Errors
+    /// Same as `start`.
+    pub async fn start_as_shipped(count: usize, args: &[&str]) -> anyhow::Result<Cluster> {
+        Self::start_build(binary()?, count, args).await
+    }
+
+    /// Like `start_as_shipped`, with another build of `everdesk`.
     /// # Errors
     /// Same as `start`.
     pub async fn start_build(binary: PathBuf, count: usize, args: &[&str]) -> anyhow::Result<Cluster> {
@@ -255,8 +264,8 @@ impl Cluster {
     /// # Errors
     /// Node 1 fails to issue a token.
     pub async fn join_token(&self) -> anyhow::Result<String> {
-        let token = self.command(&["token", "create"], "").await?;
-        Ok(token.lines().last().context("no token was printed")?.to_owned())
+        let created = self.write("POST", "/admin/v1/join-tokens", None).await?;
+        Ok(created["token"].as_str().context("the response has no token")?.to_owned())
     }
 
     /// Starts a node without waiting for it. With a token it joins the cluster.
@@ -398,27 +407,40 @@ impl Cluster {
         Ok(String::from_utf8_lossy(&out.stdout).into_owned())
     }
 
+    /// Like `command`, for a request to the admin API. It takes a fraction of the CPU time that starting a process does.
+    async fn write(&self, method: &str, path: &str, body: Option<Value>) -> anyhow::Result<Value> {
+        let bearer = format!("Bearer {}", self.admin_token()?);
+        let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/json")];
+        let body = body.map(|body| body.to_string()).unwrap_or_default();
+        let mut connection = http::Connection::open(&self.members().next().context("no node")?.admin).await?;
+        let answer = connection.request(method, path, &headers, body.as_bytes()).await?;
+        ensure!(answer.status < 300, "{method} {path}: {}: {}", answer.status, answer.text());
+        Ok(serde_json::from_slice(&answer.body)?)
+    }
+
     /// Returns the admin API token of node 1, which founded the cluster. Every node accepts it.
     /// # Errors
     /// Node 1 has not been started.
     pub fn admin_token(&self) -> anyhow::Result<String> {
         let text = std::fs::read_to_string(self.node(1).data_dir.join("admin.json"))?;
-        let credential: serde_json::Value = serde_json::from_str(&text)?;
+        let credential: Value = serde_json::from_str(&text)?;
         Ok(credential["token"].as_str().context("no token")?.to_owned())
     }
 
     /// Creates an agent of the site `demo`.
     /// # Errors
-    /// The command fails.
+    /// The request fails.
     pub async fn add_agent(&self, name: &str, password: &str) -> anyhow::Result<()> {
-        self.command(&["agent", "add", "--site", SITE, "--name", name, "--password-stdin"], password).await.map(drop)
+        let body = json!({ "site": SITE, "name": name, "password": password });
+        self.write("POST", "/admin/v1/agents", Some(body)).await.map(drop)
     }
 
     /// Sets how many chats an agent of the site `demo` gets at the same time. `agent` is an ID or a username.
     /// # Errors
-    /// The command fails.
+    /// The request fails.
     pub async fn set_capacity(&self, agent: &str, capacity: usize) -> anyhow::Result<()> {
-        self.command(&["admin", "seats", "set", SITE, agent, "--capacity", &capacity.to_string()], "").await.map(drop)
+        let path = format!("/admin/v1/sites/{SITE}/seats/{agent}");
+        self.write("PUT", &path, Some(json!({ "capacity": capacity }))).await.map(drop)
     }
 
     pub fn node(&self, number: u64) -> &Node {
@@ -485,7 +507,7 @@ impl Cluster {
     /// Returns the node's sockets from the admin API, which stays reachable when its clients are cut off.
     /// # Errors
     /// The node does not answer.
-    pub async fn sockets(&self, number: u64) -> anyhow::Result<serde_json::Value> {
+    pub async fn sockets(&self, number: u64) -> anyhow::Result<Value> {
         let bearer = format!("Bearer {}", self.admin_token()?);
         let headers = [("Connection", "close"), ("Authorization", bearer.as_str())];
         let path = format!("/admin/v1/nodes/n{number}/sockets");

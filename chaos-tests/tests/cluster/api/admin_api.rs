@@ -291,7 +291,7 @@ async fn operator_can_move_a_leader_and_drills_report_the_failover() -> anyhow::
     ensure!(shard_report["gap_ms"].as_u64().is_some_and(|gap| (50..4_000).contains(&gap)), "{report}");
     let report =
         post("/admin/v1/drills", json!({ "kind": "disk", "node": "n1", "delay_ms": 50, "for_ms": 500 })).await?;
-    ensure!(report["shards"].as_array().map(Vec::len) == Some(6), "{report}");
+    ensure!(report["shards"].as_array().map(Vec::len) == Some(3), "{report}");
     let refused = post("/admin/v1/drills", json!({ "kind": "link", "node": "n1", "for_ms": 500 })).await?;
     ensure!(refused["status"] == 422, "{refused}");
     let report =

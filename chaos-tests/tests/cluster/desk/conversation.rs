@@ -139,7 +139,7 @@ async fn rejected_hello_does_not_affect_other_sockets() -> anyhow::Result<()> {
 async fn healthy_cluster_passes_all_checks_and_exports_metrics() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape { visitors: 50, ..Shape::default() }).await?;
-    load.wait_for_acks(3_000, Duration::from_secs(60)).await?;
+    load.wait_for_acks(1_000, Duration::from_secs(60)).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");

@@ -36,6 +36,7 @@ mod webhooks;
 mod widget;
 mod workflows;
 
+use crate::support::admin_get;
 use anyhow::{Context, ensure};
 use everdesk_client::ClientError;
 use harness::cluster::{Cluster, SITE};
@@ -72,7 +73,7 @@ async fn set_seat(cluster: &Cluster, agent: AgentId, capacity: u32, args: &[&str
 }
 
 async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
-    admin(cluster, &["desks", "show", SITE]).await
+    admin_get(cluster, &format!("/admin/v1/sites/{SITE}/desk")).await
 }
 
 async fn connect_agents<const N: usize>(cluster: &Cluster, names: [&str; N]) -> anyhow::Result<Vec<(AgentId, Person)>> {
@@ -97,7 +98,7 @@ async fn leader(cluster: &Cluster, target: Target) -> anyhow::Result<u64> {
     let overview = cluster.overview().await?;
     let shard = target.shard(overview.data_shards().count() as u32).to_string();
     let found = wait::until("the shard has a leader", wait_timeout(), async || {
-        let view = admin(cluster, &["shards", "show", &shard]).await.ok()?;
+        let view = admin_get(cluster, &format!("/admin/v1/shards/{shard}")).await.ok()?;
         view["leader"].as_str()?.trim_start_matches('n').parse::<u64>().ok()
     });
     found.await

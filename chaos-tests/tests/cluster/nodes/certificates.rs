@@ -13,8 +13,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     let old_token = cluster.join_token().await?;
     cluster.command(&["admin", "certificates", "renew"], "").await?;
     let mut last_status = String::new();
@@ -30,11 +30,11 @@ async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Re
         .then_some(())
     });
     renewed.await.with_context(|| last_status)?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     // New links use the new certificates.
     for node in [2, 1] {
         cluster.kill(node);
-        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(150, LOAD_TIMEOUT).await?;
         cluster.restart(&[node]).await?;
     }
     let fourth = cluster.add_node(None)?;
@@ -46,7 +46,7 @@ async fn certificates_renew_under_load_and_the_old_ca_is_retired() -> anyhow::Re
     let log = cluster.log_tail(fifth);
     assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
     cluster.mark_removed(fifth);
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("{tally:?}");

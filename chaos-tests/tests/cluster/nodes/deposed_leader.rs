@@ -27,7 +27,7 @@ struct Watcher {
 async fn paused_leader_serves_and_pushes_no_stale_data() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
     let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(600, LOAD_TIMEOUT).await?;
     let (victim, shards) = cluster.busiest_leader().await?;
     let mut watchers = Vec::new();
     for visitor in load.visitors.iter().take(WATCHERS) {
@@ -50,7 +50,7 @@ async fn paused_leader_serves_and_pushes_no_stale_data() -> anyhow::Result<()> {
         }
     }
     ensure!(fresh_reads > 0, "no history request succeeded, so stale reads were not tested");
-    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(600, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!(

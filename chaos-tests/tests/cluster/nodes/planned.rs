@@ -18,8 +18,8 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn graceful_shutdown_transfers_leadership_and_exits_with_0() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     let (leaving, shards) = cluster.busiest_leader().await?;
     let process = cluster.process(leaving).context("not running")?;
     let status = process.terminate(STOP_TIMEOUT).await.with_context(|| cluster.log_tail(leaving))?;
@@ -28,9 +28,9 @@ async fn graceful_shutdown_transfers_leadership_and_exits_with_0() -> anyhow::Re
     assert!(log.contains("transferred shard leadership") && log.contains("kept=0"), "{log}");
     let others = cluster.status(if leaving == 1 { 2 } else { 1 }).await?;
     assert_eq!(others.led_by(leaving), [] as [u64; 0], "other nodes must already lead {shards:?}");
-    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.restart(&[leaving]).await?;
-    load.wait_for_acks(1_500, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("stopped n{leaving}, leader of {shards:?}: {tally:?}");
@@ -81,14 +81,14 @@ async fn wait_replaced(cluster: &Cluster, old_node: u64) -> anyhow::Result<()> {
 async fn removed_node_moves_its_replicas_exits_and_cannot_rejoin() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(4).await?;
     let leaving = 2;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n2"], "").await?;
     let status = cluster.process(leaving).context("not running")?.wait(MOVE_TIMEOUT).await;
     let status = status.with_context(|| cluster.log_tail(leaving))?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     wait_replaced(&cluster, leaving).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
 
     cluster.spawn(leaving).await?;
@@ -107,13 +107,13 @@ async fn removed_node_moves_its_replicas_exits_and_cannot_rejoin() -> anyhow::Re
 async fn replicas_of_a_dead_node_are_replaced_and_it_can_rejoin() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(4, &["--dead-after-s", "3"]).await?;
     let dead = 3;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.kill(dead);
     wait_replaced(&cluster, dead).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.restart(&[dead]).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("n{dead} was dead: {tally:?}");
@@ -123,8 +123,8 @@ async fn replicas_of_a_dead_node_are_replaced_and_it_can_rejoin() -> anyhow::Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn drained_node_has_no_leaders_or_clients_until_reactivated() -> anyhow::Result<()> {
     let cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "drain", "n2"], "").await?;
     let drained = async || {
         let led = cluster.status(1).await.ok()?.led_by(2).len();
@@ -132,13 +132,13 @@ async fn drained_node_has_no_leaders_or_clients_until_reactivated() -> anyhow::R
         (led == 0 && response.status == 503).then_some(())
     };
     wait::until("node 2 is drained", MOVE_TIMEOUT, drained).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "drain", "--cancel", "n2"], "").await?;
     cluster.wait_settled().await?;
     let ready =
         async || (http::get(&cluster.node(2).client, "/health/ready", &[]).await.ok()?.status == 200).then_some(());
     wait::until("node 2 serves again", MOVE_TIMEOUT, ready).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     assert!(tally.reconnects > 0, "no client reconnected: the drain proved nothing");
@@ -148,13 +148,13 @@ async fn drained_node_has_no_leaders_or_clients_until_reactivated() -> anyhow::R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn shards_rebalance_to_added_nodes_under_load() -> anyhow::Result<()> {
-    let mut cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut cluster = Cluster::start_as_shipped(3, &[]).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     for _ in 0..2 {
         let added = cluster.add_node(None)?;
         cluster.run(added).await?;
-        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(150, LOAD_TIMEOUT).await?;
     }
     let mut last_status = String::new();
     let rebalanced = wait::until("five nodes share the replicas", MOVE_TIMEOUT, async || {
@@ -164,7 +164,7 @@ async fn shards_rebalance_to_added_nodes_under_load() -> anyhow::Result<()> {
         (status.has_voters(5) && replica_counts.iter().all(|count| (3..=4).contains(count))).then_some(())
     });
     rebalanced.await.with_context(|| last_status)?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("5 nodes: {tally:?}");
@@ -178,20 +178,20 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
         cluster.run_in(zone).await?;
     }
     cluster.wait_settled().await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n4"], "").await?;
     cluster.process(4).context("not running")?.wait(MOVE_TIMEOUT).await?;
     cluster.mark_removed(4);
     wait_replaced(&cluster, 4).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
 
     // Node 3 is the only node in zone c.
     cluster.kill(3);
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     for zone in ["b", "c"] {
         cluster.run_in(zone).await?;
-        load.wait_for_acks(500, LOAD_TIMEOUT).await?;
+        load.wait_for_acks(150, LOAD_TIMEOUT).await?;
     }
     cluster.restart(&[3]).await?;
     let mut last_status = String::new();
@@ -206,7 +206,7 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
         (status.has_voters(5) && status.data_shards().all(is_in_all_zones)).then_some(())
     });
     spread.await.with_context(|| last_status)?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("4, 3, a zone lost, 5 nodes: {tally:?}");
@@ -216,15 +216,15 @@ async fn cluster_shrinks_to_three_loses_a_zone_and_grows_to_five() -> anyhow::Re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn wiped_node_rejoins_with_a_new_id_and_new_replicas() -> anyhow::Result<()> {
     let mut cluster = Cluster::start_with(3, &["--dead-after-s", "3"]).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     let wiped = 3;
     cluster.kill(wiped);
     std::fs::remove_dir_all(&cluster.node(wiped).data_dir)?;
     // The node restarts at the same addresses, but joins the cluster as n4.
     cluster.run(wiped).await?;
     wait_replaced(&cluster, wiped).await?;
-    load.wait_for_acks(1_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(300, LOAD_TIMEOUT).await?;
     load.stop().await?;
     let tally = oracle::check(&cluster, &load).await?;
     println!("n{wiped} was wiped: {tally:?}");

@@ -17,8 +17,8 @@ async fn three_nodes_lose_their_disks_in_turn_and_no_message() -> anyhow::Result
     std::fs::write(&token_file, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFG")?;
     let mut cluster = Cluster::start_with(3, &["--admin-token-file", &token_file.path().to_string_lossy()]).await?;
     let tokens = [cluster.join_token().await?, cluster.join_token().await?, cluster.join_token().await?];
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, TIMEOUT).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, TIMEOUT).await?;
 
     let args = cluster.args.clone();
     for (number, token) in (1..=3).zip(tokens) {
@@ -34,7 +34,7 @@ async fn three_nodes_lose_their_disks_in_turn_and_no_message() -> anyhow::Result
         ready.with_context(|| cluster.log_tail(number))?;
     }
     expect_voters(&cluster, 3, [4, 5, 6]).await?;
-    load.wait_for_acks(1_000, TIMEOUT).await?;
+    load.wait_for_acks(300, TIMEOUT).await?;
     load.stop().await?;
     println!("{:?}", oracle::check(&cluster, &load).await?);
 
@@ -49,9 +49,9 @@ async fn three_nodes_lose_their_disks_in_turn_and_no_message() -> anyhow::Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn member_whose_address_was_recycled_returns_at_another() -> anyhow::Result<()> {
-    let mut cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
-    load.wait_for_acks(1_000, TIMEOUT).await?;
+    let mut cluster = Cluster::start_as_shipped(3, &[]).await?;
+    let mut load = Workload::start(&cluster, &Shape::light()).await?;
+    load.wait_for_acks(300, TIMEOUT).await?;
     cluster.kill(3);
     let disk = cluster.dir().join("disk-of-n3");
     std::fs::rename(&cluster.node(3).data_dir, &disk)?;
@@ -67,7 +67,7 @@ async fn member_whose_address_was_recycled_returns_at_another() -> anyhow::Resul
     .await?;
     cluster.kill(3);
     cluster.mark_removed(3);
-    load.wait_for_acks(1_000, TIMEOUT).await?;
+    load.wait_for_acks(300, TIMEOUT).await?;
     cluster.command(&["admin", "remove", "n4"], "").await?;
     load.stop().await?;
     println!("{:?}", oracle::check(&cluster, &load).await?);

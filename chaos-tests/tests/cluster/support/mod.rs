@@ -20,6 +20,11 @@ pub async fn admin_call(cluster: &Cluster, method: &str, path: &str, body: &Valu
     if response.body.is_empty() { Ok(Value::Null) } else { json_of(&response) }
 }
 
+/// Reads from the admin API. Unlike `everdesk admin`, it is cheap enough to poll.
+pub async fn admin_get(cluster: &Cluster, path: &str) -> anyhow::Result<Value> {
+    admin_call(cluster, "GET", path, &json!({})).await
+}
+
 /// Sends a request to each node in turn, until one returns a status other than 503.
 pub async fn call_any(
     cluster: &Cluster,

@@ -79,7 +79,8 @@ impl Recorder {
         let mut counters = Vec::new();
         self.registry.visit_counters(|key, value| counters.push((key.clone(), value.load(Ordering::Acquire))));
         let mut gauges = Vec::new();
-        self.registry.visit_gauges(|key, bits| gauges.push((key.clone(), f64::from_bits(bits.load(Ordering::Acquire)))));
+        self.registry
+            .visit_gauges(|key, bits| gauges.push((key.clone(), f64::from_bits(bits.load(Ordering::Acquire)))));
         let mut text = String::new();
         self.render_series(&mut text, "counter", counters);
         self.render_series(&mut text, "gauge", gauges);
