@@ -1,5 +1,6 @@
 // Configures the pages that nodes serve. scripts/build.mjs builds each separately, and the loader has its own config.
 import { defineConfig } from 'vitest/config'
+import { timesReporter } from './scripts/test-times.ts'
 
 export default defineConfig({
   root: import.meta.dirname,
@@ -38,5 +39,8 @@ export default defineConfig({
   test: {
     include: ['{api,protocol,loader,scripts,ui,widget,console,admin,cluster,manual}/**/*.test.{ts,tsx}'],
     environment: 'node',
+    // By default, one core stays idle.
+    maxWorkers: '100%',
+    reporters: ['default', timesReporter('pages')],
   },
 })
