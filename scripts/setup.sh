@@ -47,7 +47,7 @@ iptables routes packets through a delay queue in chaos tests
 xfsprogs creates the file systems for power-loss tests
 libfaketime simulates clock skew in chaos tests
 shellcheck lints the shell scripts
-chromium runs the browser tests
+chromium-headless-shell runs the browser tests
 openssl creates a certificate for the browser tests
 fonts-noto-cjk provides Chinese fonts for the browser tests
 LIST

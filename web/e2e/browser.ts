@@ -1,26 +1,27 @@
-// Launches the system's Chromium for browser tests.
+// Launches the system's headless shell of Chromium, whose windows cost less because they have no browser UI.
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'
 
 const DISABLED_FEATURES = [
-  // These parts of Chromium's UI are web pages, and cost more than a second of CPU time per context.
-  'InitialWebUI,PreloadTopChromeWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup',
+  // A navigation reuses its frame, instead of creating a new one with a new compositor.
+  'RenderDocument',
   // Playwright's defaults are repeated here, because a second `--disable-features` flag replaces them.
   'AimEnabled,AvoidCorsURLLoaderRestartOnRedirect,AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose',
   'HttpsFirstBalancedModeAutoEnable,HttpsUpgrades,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints',
   'PaintHolding,PreconnectToSearch,SuppressFullscreenFromUnfocusedView,ThirdPartyStoragePartitioning',
 ]
 
+/** A test's page closes before optimized code repays its compilation. Measurements keep V8's defaults. */
+const V8_FLAGS = '--js-flags=--no-turbofan --no-maglev --min-semi-space-size=32'
+
 const FLAGS = [
   `--disable-features=${DISABLED_FEATURES.join(',')}`,
+  ...(process.env.MEASURE || process.env.DAY ? [] : [V8_FLAGS]),
   '--disable-gpu',
   '--disable-quic',
-  '--no-first-run',
   '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-sync',
   // A generated tone as the microphone, without a permission prompt.
   '--use-fake-device-for-media-stream',
   '--use-fake-ui-for-media-stream',
@@ -31,7 +32,7 @@ const contexts = new Set<BrowserContext>()
 export async function launch(): Promise<Browser> {
   const isRoot = process.getuid?.() === 0
   const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+    executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium-headless-shell',
     args: isRoot ? [...FLAGS, '--no-sandbox'] : FLAGS,
   })
   const newContext = browser.newContext.bind(browser)

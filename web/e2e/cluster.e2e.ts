@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
-import { Cluster, type Node, until } from './cluster.ts'
+import { Cluster, type Node, SHARDED, until } from './cluster.ts'
 import { type Leaders, nodeCard, openCluster, shownLeaders } from './cluster-page.ts'
 
 /** Speed depends on the machine, so only `MEASURE=1` asserts it. */
@@ -23,7 +23,7 @@ function credential({ data }: Node): string {
 }
 
 beforeAll(async () => {
-  cluster = await Cluster.start()
+  cluster = await Cluster.start(3, SHARDED)
   browser = await launch()
   const home = nodeAt(0)
   ;({ page } = await openPage(await browser.newContext({ locale: 'en-GB' })))

@@ -60,11 +60,11 @@ export class Cluster {
   #root = mkdtempSync(join(tmpdir(), 'everdesk-e2e-'))
   #flags: readonly string[] = []
 
-  /** `flags` are passed to every node. A single node has one shard, unless they include `SHARDED`. */
+  /** `flags` are passed to every node. There is one shard per node, unless they include `SHARDED`. */
   static async start(count = 3, flags: readonly string[] = []): Promise<Cluster> {
     if (!BINARY) throw new Error('EVERDESK_BIN is not set: run this with `make test-web`')
     const cluster = new Cluster()
-    cluster.#flags = count === 1 && !flags.includes('--shards') ? [...flags, '--shards', '1'] : flags
+    cluster.#flags = flags.includes('--shards') ? flags : [...flags, '--shards', String(count)]
     try {
       for (let i = 0; i < count; i++) await cluster.#add(i)
     } catch (error) {

@@ -9,8 +9,6 @@ export const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core
 
 const READY_TIMEOUT_MS = 10_000
 const TRIES_MAX = 3
-/** Pages are mostly idle, so several are checked in parallel. */
-const PARALLEL_WINDOWS = 2
 /** Console errors that are caused by the test host. */
 const HOST_ERRORS = /favicon|ERR_NETWORK_CHANGED/
 
@@ -24,7 +22,7 @@ export interface PreviewParams {
 }
 
 /**
- * The themes and languages that axe checks in a wide window. Each takes minutes, and the narrow window already covers
+ * The themes and languages that axe checks in a wide window. Each is slow, and the narrow window already covers
  * English in the light theme, so only `make test-long` repeats that one in the wide window.
  */
 export const WIDE_VARIANTS: readonly (readonly ['light' | 'dark', string])[] = [
@@ -81,44 +79,41 @@ export class Screens {
     check: (page: Page) => Promise<string[]>,
   ): Promise<Record<string, string[]>> {
     const found: Record<string, string[]> = {}
-    const remaining = [...states]
-    const worker = async () => {
-      const { page, faults } = await this.window(options)
-      for (let state = remaining.shift(); state !== undefined; state = remaining.shift()) {
-        await this.show(page, { state, ...shown })
-        const all = [...(await check(page)), ...faults.splice(0)]
-        if (all.length > 0) found[state] = all
-      }
-      await page.context().close()
+    const { page, faults } = await this.window(options)
+    for (const state of states) {
+      await this.show(page, { state, ...shown })
+      const all = [...(await check(page)), ...faults.splice(0)]
+      if (all.length > 0) found[state] = all
     }
-    await Promise.all(Array.from({ length: PARALLEL_WINDOWS }, worker))
     return found
   }
 
   async show(page: Page, shown: PreviewParams): Promise<void> {
     // Retry, because Chromium aborts page loads when the host's network changes.
-    for (let tries = 1; ; tries++) {
+    for (let tries = 0; tries < TRIES_MAX; tries++) {
       await page.goto(`${this.address}?${new URLSearchParams({ ...shown })}`)
-      const loaded = page.waitForFunction(isReady, undefined, { timeout: READY_TIMEOUT_MS })
-      if (tries === TRIES_MAX) {
-        return void (await loaded.catch(cause => Promise.reject(new Error(`${page.url()} is not ready`, { cause }))))
-      }
-      if (
-        await loaded.then(
-          () => true,
-          () => false,
-        )
-      )
-        return
+      // `waitForFunction` would compile Playwright's locator script in every screen.
+      if (await page.evaluate(becomesReady, READY_TIMEOUT_MS)) return
     }
+    throw new Error(`${page.url()} is not ready`)
   }
 }
 
 /** Screens load lazily. Until then, the previous screen or a placeholder is visible. */
-function isReady(): boolean {
-  if (/^\/(console|admin|cluster)\//.test(location.pathname)) return 'ready' in document.body.dataset
-  const seen = [...document.querySelectorAll('main')].some(screen => screen.offsetParent !== null)
-  return seen && document.querySelector('.skeleton-lines') === null
+async function becomesReady(within_ms: number): Promise<boolean> {
+  const isReady = () => {
+    if (/^\/(console|admin|cluster)\//.test(location.pathname)) return 'ready' in document.body.dataset
+    const seen = [...document.querySelectorAll('main')].some(screen => screen.offsetParent !== null)
+    return seen && document.querySelector('.skeleton-lines') === null
+  }
+  const deadline = performance.now() + within_ms
+  while (!isReady()) {
+    if (performance.now() > deadline) return false
+    await new Promise(resolve => setTimeout(resolve, 20))
+  }
+  // Effects, such as moving the focus, run after the next frame.
+  await new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)))
+  return true
 }
 
 /** Returns axe's accessibility violations, one line each. */

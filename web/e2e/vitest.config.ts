@@ -1,7 +1,9 @@
 // Configures the browser tests. Those in e2e/ run against real nodes (EVERDESK_BIN).
 import { resolve } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { timesReporter } from '../scripts/test-times.ts'
 import { failureList } from './failure-list.ts'
+import { SweepsFirst } from './sweeps-first.ts'
 
 export default defineConfig({
   root: resolve(import.meta.dirname, '..'),
@@ -9,8 +11,11 @@ export default defineConfig({
     include: ['{e2e,loader,widget,console,admin,cluster}/**/*.e2e.ts'],
     globalSetup: ['e2e/preview-server.ts'],
     setupFiles: ['e2e/on-failure.ts'],
-    // Two workers suit a machine with two cores. Measurements run alone.
-    maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 2,
+    // Tests often wait for a timer, so four workers suit a machine with two cores. Measurements run alone.
+    maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 4,
+    // A worker loads Playwright once. Each file still starts its own nodes and browser.
+    isolate: false,
+    sequence: { sequencer: SweepsFirst },
     // On a busy test machine, nodes must not shed load or replace a leader that is only waiting for the CPU.
     env: {
       EVERDESK_LOAD_SHEDDING: '0',
@@ -20,6 +25,6 @@ export default defineConfig({
     expect: { poll: { timeout: 15_000 } },
     testTimeout: 240_000,
     hookTimeout: 120_000,
-    reporters: ['default', failureList],
+    reporters: ['default', timesReporter('browser'), failureList],
   },
 })

@@ -10,7 +10,7 @@ import { sections } from '../sections.ts'
 import { settingsBySection } from '../settings-index.ts'
 import { states } from './states.ts'
 
-// Three of the tests open every screen, which takes minutes on a busy machine.
+// Two of the tests open every screen, which takes minutes on a busy machine.
 vi.setConfig({ testTimeout: 480_000 })
 
 let screens: Screens

@@ -1,5 +1,5 @@
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import {
   axeViolations,
   findInjections,
@@ -10,6 +10,9 @@ import {
 } from '../../e2e/screens.ts'
 import { malicious } from './malicious.ts'
 import { states } from './states.ts'
+
+// Two of the tests open every screen, which takes minutes on a busy machine.
+vi.setConfig({ testTimeout: 480_000 })
 
 let screens: Screens
 beforeAll(async () => {
