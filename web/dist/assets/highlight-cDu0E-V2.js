@@ -1,1 +1,0 @@
-import{fr as e,k as t,kr as n}from"./console-D39XD8nF.js";function r({text:r,query:i}){let[a,o,s]=t(r,i)??[r];return e(n,{children:[a,o&&e(`mark`,{children:o}),s]})}export{r as t};

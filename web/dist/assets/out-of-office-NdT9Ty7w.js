@@ -1,1 +1,0 @@
-import{Yt as e,fr as t,mn as n}from"./console-D39XD8nF.js";import{n as r}from"./form-dialog-PZbE65im.js";function i(){let i=n(),a=e();return t(r,{title:i(`seat.out_of_office`),action:i(`seat.out_of_office_start`),onSubmit:()=>a.desk.setOutOfOffice(!0),onClose:()=>a.open(null),children:t(`p`,{children:i(`seat.out_of_office_warning`)})})}export{i as OutOfOffice};

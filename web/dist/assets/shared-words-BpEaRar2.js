@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-D6PFQ7Uj.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-tkO5qz8g.js";var t=()=>e();export{t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["./console-JBTho23e.css","./template-dialog-D7K2SA0O.css"])))=>i.map(i=>d[i]);
-import{Yt as e,ar as t,br as n,dr as r,qt as i,yr as a}from"./console-D39XD8nF.js";var o=r(()=>t(()=>import(`./template-dialog-2DqOBCM8.js`).then(e=>e.TemplateDialog),__vite__mapDeps([0,1]),import.meta.url));function s(){let{api:t}=e().desk,r=i().me.role===`viewer`,[o,s]=a([]);return n(()=>{r||t.get(`whatsapp-numbers`).then(e=>s(e.numbers),()=>{})},[t,r]),o}export{s as n,o as t};
