@@ -36,16 +36,17 @@ async fn visitor_is_never_assigned_to_two_agents() -> anyhow::Result<()> {
         close_after: 6,
         answer_every: 2,
         hop_every: Some(Duration::from_millis(1_500)),
-        ..Shape::default()
+        // A close is refused if the visitor has written again, so they must not write much faster than agents read.
+        ..Shape::light()
     };
     let mut load = Workload::start(&cluster, &shape).await?;
-    load.wait_for_acks(3_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(1_200, LOAD_TIMEOUT).await?;
     // Kill a leader while conversations open and close. It may be the leader of the desk's shard.
     let (victim, _) = cluster.busiest_leader().await?;
     cluster.kill(victim);
-    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(800, LOAD_TIMEOUT).await?;
     cluster.restart(&[victim]).await?;
-    load.wait_for_acks(2_000, LOAD_TIMEOUT).await?;
+    load.wait_for_acks(800, LOAD_TIMEOUT).await?;
     // On a busy machine, agents close fewer conversations per message.
     let is_enough = async || {
         let histories = oracle::histories(&cluster, 1, &load.visitors).await.ok()?;

@@ -199,9 +199,10 @@ async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()>
     // The restart turns the write-ahead log into plain tables.
     desk.crash(&[2]).await?;
     desk.wait_for_state("off").await?;
-    // Tables are checked before the key exists, because any later compaction encrypts them.
-    let has_plain_table = async || format!("{:?}", desk.readable_files().ok()?).contains(".sst").then_some(());
-    wait::until("a table is readable", DEFAULT_TIMEOUT, has_plain_table).await?;
+    // These are checked before the key exists, because any later compaction or merge encrypts them.
+    let is_plain = |files: &String| files.contains(".sst") && files.contains("/search/");
+    let has_plain_files = async || Some(format!("{:?}", desk.readable_files().ok()?)).filter(is_plain);
+    wait::until("a table and the search index are readable", DEFAULT_TIMEOUT, has_plain_files).await?;
     let key_file = desk.path("key");
     desk.cluster.offline(&["encryption", "keygen", &key_file], "").await?;
     desk.cluster.args.extend([KEY_FILE.to_owned(), key_file]);
@@ -212,7 +213,7 @@ async fn unencrypted_cluster_can_be_encrypted_under_load() -> anyhow::Result<()>
         load.wait_for_acks(20, DEFAULT_TIMEOUT).await?;
     }
     let before = format!("{:?}", desk.readable_files()?);
-    ensure!(["/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
+    ensure!(["/archive/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
     desk.run("rewrite").await?;
     desk.wait_for_state("encrypted").await?;
     assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);

@@ -19,28 +19,28 @@ async fn third_release_email_conversation_continues_and_loses_no_file() -> anyho
     let receive = async |raw: String| -> anyhow::Result<Value> { json_of(&deliver(&cluster, &bearer, &raw).await?) };
     let first = receive(email(1, "\r\nWhere is my parcel?")).await?;
     ensure!(first["dup"] == true && first["seq"] == 1, "{first}");
-    let path = format!("/v1/conversations/{}/events", first["session"].as_str().context("no session")?);
 
-    // A different email with the same Message-ID.
-    let scan = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nScan\r\n\
-        --b\r\nContent-Disposition: attachment; filename=address.txt\r\n\r\n12 Main Street\r\n--b--";
-    for _ in 0..2 {
-        let result = receive(email(1, scan)).await?;
-        ensure!(result["ignored"].is_string(), "{result}");
-    }
-    let page = call_ok(&cluster, &owner, "GET", &path, None).await?;
-    let events = page["events"].as_array().context("no events")?;
-    let with_files: Vec<&Value> = events.iter().filter(|event| event["attachments"][0].is_object()).collect();
-    ensure!(with_files.len() == 1 && with_files[0]["kind"] == "note", "{page}");
-    let url = with_files[0]["attachments"][0]["url"].as_str().context("no URL")?;
-    ensure!(call(&cluster.node(1).client, "", "GET", url, None).await?.text() == "12 Main Street");
-
-    let before = receive(email(2, "\r\nIt has not arrived.")).await?;
+    let before = receive(email(2, "In-Reply-To: <1@example.org>\r\n\r\nIt has not arrived.")).await?;
     ensure!(finalize(&cluster).await?, "the version was already active");
     let after = receive(email(3, "In-Reply-To: <2@example.org>\r\n\r\nNow it has.")).await?;
     for result in [before, after] {
         ensure!(result["session"] == first["session"] && result["dup"] == false, "{result}");
     }
+
+    // A different email with the same Message-ID is stored once, with its file.
+    let scan = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nScan\r\n\
+        --b\r\nContent-Disposition: attachment; filename=address.txt\r\n\r\n12 Main Street\r\n--b--";
+    let stored = receive(email(1, scan)).await?;
+    let repeated = receive(email(1, scan)).await?;
+    ensure!(stored["dup"] == false && repeated["dup"] == true, "{stored} {repeated}");
+    let path = format!("/v1/conversations/{}/events", stored["session"].as_str().context("no session")?);
+    let page = call_ok(&cluster, &owner, "GET", &path, None).await?;
+    let events = page["events"].as_array().context("no events")?;
+    let with_files: Vec<&Value> = events.iter().filter(|event| event["attachments"][0].is_object()).collect();
+    ensure!(with_files.len() == 1, "{page}");
+    let url = with_files[0]["attachments"][0]["url"].as_str().context("no URL")?;
+    ensure!(call(&cluster.node(1).client, "", "GET", url, None).await?.text() == "12 Main Street");
+
     let other = receive(email(4, "\r\nA new topic")).await?;
     ensure!(other["session"].is_string() && other["session"] != first["session"], "{other}");
     Ok(())

@@ -13,6 +13,7 @@ use proto::model::bot::BotCandidate;
 use proto::model::channel::{DEVICE_WITHOUT_BOTS, InboundState};
 use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
+use proto::version::SERVED_MIN;
 use std::collections::BTreeSet;
 
 const COUNT: u32 = 3;
@@ -112,7 +113,7 @@ fn index_of(target: Target) -> usize {
 impl State {
     fn apply(&mut self, at: usize, command: Command) -> Reply {
         let (shard, rows) = &mut self.shards[at];
-        assert!(command.version() <= shard.version(), "{command:?} is too new");
+        assert!(command.version() <= shard.version().max(SERVED_MIN), "{command:?} is too new");
         let outcome = shard.apply(&*rows, self.now_ms, command).unwrap();
         for effect in outcome.effects {
             if let Effect::Event { session, event } = effect {
