@@ -694,8 +694,8 @@ export interface components {
             agent: string;
             offered: number;
             open: number;
-            out_of_office?: boolean | null;
-            reachable?: boolean;
+            out_of_office?: boolean;
+            reachable: boolean;
             state: components["schemas"]["SeatState"];
             tickets?: number;
         };

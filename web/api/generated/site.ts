@@ -2215,8 +2215,8 @@ export interface components {
             readonly agent: string;
             readonly offered: number;
             readonly open: number;
-            readonly out_of_office?: boolean | null;
-            readonly reachable?: boolean;
+            readonly out_of_office?: boolean;
+            readonly reachable: boolean;
             readonly state: components["schemas"]["SeatState"];
             readonly tickets?: number;
         };
@@ -2321,11 +2321,11 @@ export interface components {
         readonly SettingsView: {
             readonly archive_after_days: number;
             readonly archive_files_after_hours?: number | null;
-            readonly expire_conversation_attributes?: boolean | null;
-            readonly expire_empty_sessions?: boolean | null;
-            readonly expire_form_answers?: boolean | null;
-            readonly expire_inactive_customers?: boolean | null;
-            readonly file_mib_max?: number | null;
+            readonly expire_conversation_attributes: boolean;
+            readonly expire_empty_sessions: boolean;
+            readonly expire_form_answers: boolean;
+            readonly expire_inactive_customers: boolean;
+            readonly file_mib_max: number;
             readonly identity: components["schemas"]["Identity"];
             readonly identity_keys: readonly string[];
             readonly keep_logins_of_removed_keys: boolean;
