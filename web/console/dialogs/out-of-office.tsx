@@ -1,10 +1,10 @@
-import { useWords } from '../../ui/console-words.ts'
 import { useScreen } from '../use-screen.ts'
 import { FormDialog } from '../visitor/form-dialog.tsx'
+import { useDialogWords } from './words.ts'
 
 /** Asks first, because ending the absence does not bring the requeued tickets back. */
 export function OutOfOffice() {
-  const t = useWords()
+  const t = useDialogWords()
   const screen = useScreen()
   return (
     <FormDialog

@@ -1,9 +1,9 @@
-import { useWords } from '../../ui/console-words.ts'
 import type { QuickSearchStatus } from '../desk/quick-search.ts'
+import { useDialogWords } from '../dialogs/words.ts'
 
 /** Reports a search that is slow, incomplete or failed, below the palette's options. */
 export function SearchNotice({ status, onRetry }: { status: QuickSearchStatus; onRetry: () => void }) {
-  const t = useWords()
+  const t = useDialogWords()
   const retry = ({ currentTarget }: Event) => {
     // The button is about to disappear, so the focus returns to the search field.
     ;(currentTarget as Element).closest('dialog')?.querySelector('input')?.focus()

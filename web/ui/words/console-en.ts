@@ -33,9 +33,6 @@ export const consoleEn = {
   'seat.busy_hint': 'Keep your conversations, but pause new ones',
   'seat.away_hint': 'Not available for conversations',
   'seat.out_of_office': 'Out of office',
-  'seat.out_of_office_start': 'Turn on',
-  'seat.out_of_office_warning':
-    'Your open tickets return to the queue now. You get no new conversations until you turn this off.',
   'seat.out_of_office_on': "You're out of office, and get no new conversations.",
   'seat.back': "I'm back",
   'seat.mute': 'Turn off sounds',
@@ -188,11 +185,9 @@ export const consoleEn = {
   'connection.reconnecting': 'Reconnecting… You can keep typing.',
 
   'outage.conversations': 'Some conversations are temporarily unavailable. Retrying…',
-  'outage.visitors': 'Some visitors may be missing from this list. Retrying…',
   'outage.results': 'Some results are temporarily missing.',
+  'outage.visitors': 'Some visitors may be missing from this list. Retrying…',
   'outage.stale': "Couldn't update this list. Retrying…",
-  'outage.search_slow': 'Still searching…',
-  'outage.search_failed': "Couldn't search messages, so results may be incomplete.",
   'outage.count_partial': 'At least {n}. Some data is temporarily unavailable.',
   'outage.count_stale': "Last known count: {n}. Couldn't update it.",
 

@@ -31,8 +31,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'seat.busy_hint': '继续处理当前对话，不再分配新对话',
   'seat.away_hint': '暂停接待',
   'seat.out_of_office': '休假中',
-  'seat.out_of_office_start': '开始休假',
-  'seat.out_of_office_warning': '你处理中的工单会立即退回队列。结束休假前，不会再给你分配新对话。',
   'seat.out_of_office_on': '你正在休假，不会收到新对话。',
   'seat.back': '结束休假',
   'seat.mute': '关闭提示音',
@@ -182,11 +180,9 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'connection.reconnecting': '正在重新连接，可以继续输入',
 
   'outage.conversations': '部分对话暂时无法显示，正在重试…',
-  'outage.visitors': '部分访客可能未显示，正在重试…',
   'outage.results': '部分结果暂时无法显示',
+  'outage.visitors': '部分访客可能未显示，正在重试…',
   'outage.stale': '列表未能更新，正在重试…',
-  'outage.search_slow': '仍在搜索…',
-  'outage.search_failed': '暂时无法搜索消息，结果可能不完整',
   'outage.count_partial': '至少 {n} 个，部分数据暂时无法获取',
   'outage.count_stale': '上次统计为 {n} 个，暂时无法更新',
 

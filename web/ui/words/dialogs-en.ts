@@ -120,4 +120,9 @@ export const dialogsEn = {
   'profile_email.password': 'Confirm with your password',
   'profile_email.save': 'Save email address',
   'profile_email.invalid': 'Enter a valid email address.',
+  'seat.out_of_office_start': 'Turn on',
+  'seat.out_of_office_warning':
+    'Your open tickets return to the queue now. You get no new conversations until you turn this off.',
+  'outage.search_slow': 'Still searching…',
+  'outage.search_failed': "Couldn't search messages, so results may be incomplete.",
 } satisfies Record<string, Word>

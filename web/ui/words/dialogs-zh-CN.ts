@@ -115,4 +115,8 @@ export const dialogsZhCN: Record<keyof typeof dialogsEn, Word> = {
   'profile_email.password': '输入密码以确认',
   'profile_email.save': '保存邮箱',
   'profile_email.invalid': '请输入有效的邮箱地址',
+  'seat.out_of_office_start': '开始休假',
+  'seat.out_of_office_warning': '你处理中的工单会立即退回队列。结束休假前，不会再给你分配新对话。',
+  'outage.search_slow': '仍在搜索…',
+  'outage.search_failed': '暂时无法搜索消息，结果可能不完整',
 }

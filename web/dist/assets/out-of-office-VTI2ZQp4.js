@@ -1,1 +1,0 @@
-import{Xt as e,hn as t,pr as n}from"./console-BDKLHWD_.js";import{n as r}from"./form-dialog-Db0TAlM0.js";function i(){let i=t(),a=e();return n(r,{title:i(`seat.out_of_office`),action:i(`seat.out_of_office_start`),onSubmit:()=>a.desk.setOutOfOffice(!0),onClose:()=>a.open(null),children:n(`p`,{children:i(`seat.out_of_office_warning`)})})}export{i as OutOfOffice};

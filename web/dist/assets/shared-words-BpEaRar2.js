@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-D6PFQ7Uj.js";var t=()=>e();export{t};
