@@ -51,11 +51,15 @@ export class ConsoleHarness {
     return opened
   }
 
+  /** Repeats a read that gets 503, as the API asks clients to do while a shard changes its leader. */
   async api<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const response = await fetch(`${this.#base}v1/${path}`, {
-      method,
-      headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.#token}` },
-      ...(body !== undefined && { body: JSON.stringify(body) }),
+    const response = await until(`${method} ${path} is available`, SYNC_TIMEOUT_MS, async () => {
+      const answer = await fetch(`${this.#base}v1/${path}`, {
+        method,
+        headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.#token}` },
+        ...(body !== undefined && { body: JSON.stringify(body) }),
+      })
+      return method === 'GET' && answer.status === 503 ? null : answer
     })
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
     return response.json() as Promise<T>
