@@ -64,10 +64,7 @@ impl DataSeeder<'_> {
             ("PUT", "/v1/rules".to_owned(), json!({ "sticky_s": 120, "routes": [{ "team": "t2", "skills": ["zh"] }] })),
             ("PUT", "/admin/v1/settings/drain_over_s".to_owned(), json!({ "value": "7" })),
         ] {
-            let result = self.set(method, &path, body).await;
-            if let Err(error) = result {
-                eprintln!("SKIPPED {error}");
-            }
+            self.set(method, &path, body).await?;
         }
         Ok(())
     }
@@ -130,9 +127,6 @@ pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
     let get = async |path: &str| call_ok(cluster, &owner, "GET", path, None).await;
     let has_left = async || {
         let is_offline = get("/v1/desk").await.ok()?["seats"][0]["state"] == "offline";
-        if std::env::var("OLD_VERSION").is_ok_and(|version| version.as_str() < "4") {
-            return is_offline.then_some(());
-        }
         let line = get(&format!("/v1/inbox/lines?sessions={}", waiting.session)).await.ok()?;
         (is_offline && line["lines"][0]["left_ms"].is_u64()).then_some(())
     };
