@@ -1,1 +1,0 @@
-import{t as e}from"./code-Dv3bxtTC.js";import{t}from"./sheet-DXaFIMMN.js";import{W as n,tt as r}from"./admin-CRGVo064.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

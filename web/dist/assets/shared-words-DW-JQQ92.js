@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-D5OZNfFt.js";var t=()=>e();export{t};
