@@ -10,10 +10,24 @@ use crate::state::keys;
 use crate::state::kinds::Kind;
 use crate::state::rows::{self, Rows};
 use proto::ids::{SessionId, SiteId};
+use proto::model::audit::AuditAction;
 use proto::model::directory::DirectoryChange;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Shard {
+    /// Adds an audit entry that asks for a review, unless one with this `id` was added in the same millisecond.
+    pub(crate) fn log_review(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        id: u128,
+        target: String,
+    ) -> Result<(), ApplyError> {
+        let now_ms = self.work.clock_ms;
+        let act = AuditAction::erasure_review(id ^ u128::from(now_ms), String::new(), target);
+        self.audit_act(rows, site, act, now_ms).map(drop)
+    }
+
     /// Adds the entries if the change begins an erasure. Call it before the change is applied.
     pub(super) fn review_kept_customers(
         &mut self,

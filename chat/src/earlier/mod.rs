@@ -2,6 +2,7 @@
 //! Invariant: a released log replays with the outcomes that its release acknowledged.
 
 mod features;
+pub(crate) mod merges;
 
 pub(crate) use features::OldFeature;
 

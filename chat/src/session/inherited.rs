@@ -19,6 +19,7 @@ use bincode::{Decode, Encode};
 use proto::ids::SessionId;
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
+use proto::model::desk::About;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -139,6 +140,14 @@ pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, Session
 }
 
 impl Session {
+    /// Whether this session, which was merged before version 5, is known not to have been erased and merged again.
+    /// Erased events cannot tell, because retention leaves the same, and the erasure list lacks the oldest erasures.
+    /// But only an erasure removed page data. An anonymous visitor could not return to an erased session, so only a
+    /// merge into it could bring new page data.
+    pub(crate) fn was_never_erased(&self) -> bool {
+        self.about != About::default() && self.row.merged.is_empty()
+    }
+
     /// Records the details that a merge has copied. Call it before `from` is added to `merged`.
     pub(super) fn inherit(&mut self, from: SessionId, names: Vec<DetailName>) {
         let new = || Box::new(InheritedRow { unrecorded: self.row.merged.clone(), details: Vec::new() });
@@ -202,7 +211,7 @@ impl Session {
     }
 
     /// The details that only a merge from before version 5 can have supplied, with the sessions of those merges.
-    pub(super) fn unrecorded_copies(&self, rows: &dyn Rows, id: SessionId) -> Result<CopiedDetails, ApplyError> {
+    pub(crate) fn unrecorded_copies(&self, rows: &dyn Rows, id: SessionId) -> Result<CopiedDetails, ApplyError> {
         let (sources, mut names, mut unknown) = (self.unrecorded().to_vec(), Vec::new(), Vec::new());
         if !sources.is_empty() && !self.attributes.is_empty() {
             let own = self.attributes_set_here(rows, id)?;
@@ -281,7 +290,7 @@ impl Session {
         }
     }
 
-    pub(super) fn hash_of(&self, name: &DetailName) -> Option<u64> {
+    pub(crate) fn hash_of(&self, name: &DetailName) -> Option<u64> {
         self.value_of(name).map(|value| xxh3_64(value.as_bytes()))
     }
 

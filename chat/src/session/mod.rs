@@ -14,7 +14,6 @@ mod continuation;
 pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod disclosure;
-pub(crate) mod earlier_erasures;
 mod echo;
 pub(crate) mod encrypted;
 pub(crate) mod erase;

@@ -3,7 +3,7 @@
 use super::customers::{merge, set};
 use super::world::*;
 use crate::Reply;
-use crate::session::earlier_erasures::SESSIONS_PER_SCAN;
+use crate::earlier::merges::SESSIONS_PER_SCAN;
 use crate::session::inherited::{InheritedDetail, InheritedRow};
 use crate::state::keys;
 use crate::state::kinds::Kind;

@@ -6,7 +6,7 @@ use super::identity::REMOVED_TEXT;
 use crate::raft::Group;
 use crate::raft::inbound::{AppendQueue, election, refuse, take_replica, wait_link_down};
 use crate::raft::snapshot_receiver::SnapshotQueue;
-use crate::transport::{Caller, Inbound, Incarnation, Lane, Message, MessageKind, Peer};
+use crate::transport::{Caller, Inbound, Incarnation, Lane, Message, MessageKind, NOT_MEMBER_TEXT, Peer};
 use futures_util::future::BoxFuture;
 use proto::codec;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId, ShardId};
@@ -198,7 +198,7 @@ impl Inbound for NodeInbound {
             Some(NodeState::Removed) => Some(REMOVED_TEXT),
             Some(_) => None,
             None if node.identity.lock().peers.iter().any(|(peer, _)| *peer == id) => None,
-            None => Some("not a member of this cluster"),
+            None => Some(NOT_MEMBER_TEXT),
         }
     }
 }

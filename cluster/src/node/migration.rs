@@ -11,7 +11,7 @@ use super::{ClusterNode, Identity, NodeConfig, StartError, duplicates, on_disk};
 use crate::atomic_file::{self, FileError};
 use crate::meta::MetaState;
 use crate::tls::{Credentials, TlsIdentities};
-use crate::transport::{Caller, Inbound, Listener, Message, Peer, Transport, TransportConfig};
+use crate::transport::{Caller, Inbound, Listener, Message, NOT_MEMBER_TEXT, Peer, Transport, TransportConfig};
 use futures_util::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use proto::ids::{ClusterId, NodeId};
@@ -68,25 +68,25 @@ pub(super) async fn await_majority(
     let credentials = Credentials::load(&config.data_dir)?.ok_or(StartError::NoCredentials)?;
     let tls = Arc::new(TlsIdentities::new(cluster, &credentials)?);
     let incarnation = duplicates::load_incarnations(&config.data_dir, identity.node, process)?[&identity.node].0;
-    let census = Arc::new(Census::new(version, identity.peers.iter().map(|(node, _)| *node).collect()));
+    let versions = Arc::new(PeerVersions::new(version, identity.peers.iter().map(|(node, _)| *node).collect()));
     let stop = CancellationToken::new();
     let _stop_links = stop.clone().drop_guard();
     let links = TransportConfig { cluster, node: identity.node, incarnation, keepalive: config.timings.heartbeat, tls };
-    let transport = Transport::new(links, census.clone(), stop);
+    let transport = Transport::new(links, versions.clone(), stop);
     transport.serve(listener);
     let mut logged_at: Option<Instant> = None;
     loop {
         // Peers with a lower ID are dialled too, because they may know only an old address of this node.
-        let missing = census.missing();
+        let missing = versions.missing();
         let unanswered = identity.peers.iter().filter(|(node, _)| missing.contains(node));
         let dials = unanswered.map(|(node, to)| transport.dial_back(transport.add_peer(*node, &to.peer), &to.peer));
         let _ = tokio::time::timeout(DIAL_TIMEOUT, join_all(dials)).await;
-        if census.has_majority()? {
+        if versions.has_majority()? {
             return Ok(());
         }
         if logged_at.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
             logged_at = Some(Instant::now());
-            let nodes: Vec<String> = census.missing().iter().map(ToString::to_string).collect();
+            let nodes: Vec<String> = versions.missing().iter().map(ToString::to_string).collect();
             tracing::warn!(version, ?nodes, "the migration waits until a majority of the nodes runs this build");
         }
         tokio::time::sleep(RETRY_INTERVAL).await;
@@ -94,16 +94,16 @@ pub(super) async fn await_majority(
 }
 
 /// Collects what the handshakes show about the peers' builds.
-struct Census {
+struct PeerVersions {
     version: u16,
     peers: BTreeSet<NodeId>,
     upgraded: Mutex<BTreeSet<NodeId>>,
     failure: Mutex<Option<StartError>>,
 }
 
-impl Census {
-    fn new(version: u16, peers: BTreeSet<NodeId>) -> Census {
-        Census { version, peers, upgraded: Mutex::default(), failure: Mutex::default() }
+impl PeerVersions {
+    fn new(version: u16, peers: BTreeSet<NodeId>) -> PeerVersions {
+        PeerVersions { version, peers, upgraded: Mutex::default(), failure: Mutex::default() }
     }
 
     fn missing(&self) -> BTreeSet<NodeId> {
@@ -123,7 +123,7 @@ impl Census {
     }
 }
 
-impl Inbound for Census {
+impl Inbound for PeerVersions {
     fn negotiated(&self, peer: NodeId, version: u16) {
         if version < SERVED_MIN {
             self.fail(StartError::OlderPeer { peer, version: self.version });
@@ -143,7 +143,7 @@ impl Inbound for Census {
     }
 
     fn refusal(&self, node: NodeId) -> Option<&'static str> {
-        (!self.peers.contains(&node)).then_some("not a member of this cluster")
+        (!self.peers.contains(&node)).then_some(NOT_MEMBER_TEXT)
     }
 
     fn version(&self) -> u16 {
@@ -209,29 +209,29 @@ mod tests {
     use crate::node::test_cluster::TestCluster;
     use crate::node::test_node::config;
 
-    fn census(members: u32) -> Census {
-        Census::new(SERVED_MIN - 1, (2..=members).map(NodeId).collect())
+    fn of_members(members: u32) -> PeerVersions {
+        PeerVersions::new(SERVED_MIN - 1, (2..=members).map(NodeId).collect())
     }
 
     #[test]
     fn migration_begins_with_more_than_half_of_the_members() {
         for (members, peers_needed) in [(2, 1), (3, 1), (4, 2), (5, 2)] {
-            let census = census(members);
+            let versions = of_members(members);
             for peer in 2..2 + peers_needed {
-                assert!(!census.has_majority().unwrap(), "{members} members, before n{peer}");
-                census.negotiated(NodeId(peer), SERVED_MIN);
-                census.negotiated(NodeId(peer), SERVED_MIN);
+                assert!(!versions.has_majority().unwrap(), "{members} members, before n{peer}");
+                versions.negotiated(NodeId(peer), SERVED_MIN);
+                versions.negotiated(NodeId(peer), SERVED_MIN);
             }
-            assert!(census.has_majority().unwrap(), "{members} members");
+            assert!(versions.has_majority().unwrap(), "{members} members");
         }
     }
 
     #[test]
     fn older_peer_stops_the_migration_with_both_ways_forward() {
-        let census = census(3);
-        census.negotiated(NodeId(2), SERVED_MIN);
-        census.negotiated(NodeId(3), SERVED_MIN - 1);
-        let text = census.has_majority().unwrap_err().to_string();
+        let versions = of_members(3);
+        versions.negotiated(NodeId(2), SERVED_MIN);
+        versions.negotiated(NodeId(3), SERVED_MIN - 1);
+        let text = versions.has_majority().unwrap_err().to_string();
         assert!(text.contains("n3") && text.contains("stop all nodes") && text.contains("release 0.5.0"), "{text}");
     }
 

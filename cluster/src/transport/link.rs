@@ -38,6 +38,7 @@ const READ_BYTES: usize = 64 << 10;
 
 /// The refusal for a second process with a node's identity. Nodes match on this text, so it must never change.
 pub const DUPLICATE_TEXT: &str = "the node runs from a copy of its data directory";
+pub const NOT_MEMBER_TEXT: &str = "not a member of this cluster";
 const CONNECTED_TEXT: &str = "this node is still connected over another link";
 
 type Stream = TlsStream<BufReader<Socket>>;
@@ -326,7 +327,7 @@ impl Transport {
                     return refuse("this address belongs to another node");
                 }
                 if *node == self.config.node {
-                    return refuse("not a member of this cluster");
+                    return refuse(NOT_MEMBER_TEXT);
                 }
                 if let Some(reason) = self.inbound.refusal(*node) {
                     return refuse(reason);

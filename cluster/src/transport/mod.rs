@@ -12,6 +12,6 @@ mod socket;
 pub use frame::{Lane, Message, MessageKind};
 pub use hello::{HandshakeError, read_message, write_message};
 pub(crate) use incarnation::Incarnation;
-pub use link::{DUPLICATE_TEXT, Inbound, Transport, TransportConfig, dial_join};
+pub use link::{DUPLICATE_TEXT, Inbound, NOT_MEMBER_TEXT, Transport, TransportConfig, dial_join};
 pub use peer::{CallError, Caller, Peer, PendingCall};
 pub use socket::{Listener, Socket, listen, set_send_timeout};

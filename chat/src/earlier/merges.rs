@@ -1,5 +1,5 @@
 //! Cleans up after merges from before format version 5, which copied a visitor's details without recording them. It
-//! removes the copies that `inherited` cannot find by comparing values. It runs when the upgrade is finalized, for
+//! removes the copies that `inherited` cannot find by comparing values. It runs in the migration, for
 //! visitors who were already erased, and again after each later erasure.
 //! Invariant: only a value that a merge has copied is removed, and only if no other merged session has it. A session
 //! that keeps values of unknown origin is reported in the audit log.
@@ -12,15 +12,13 @@ use crate::session::Session;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, Mail};
-use proto::model::audit::AuditAction;
-use proto::model::desk::About;
 
 /// The number of sessions that one command reads.
 pub(crate) const SESSIONS_PER_SCAN: usize = 128;
 
 impl Shard {
     /// Starts the scan if the shard is about to reach version 5.
-    pub(crate) fn begin_merge_scan(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
+    pub(super) fn begin_merge_scan(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
         if !self.work.has(OldFeature::InheritedDetails) && OldFeature::InheritedDetails.is_in(version) {
             self.scan_merges(rows, None)?;
         }
@@ -48,7 +46,7 @@ impl Shard {
 
     /// Checks what the comparison with the erased session `from` has left, because its values may have changed or expired
     /// since the merge.
-    pub(super) fn check_remaining_copies(
+    pub(crate) fn check_remaining_copies(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -121,19 +119,6 @@ impl Shard {
         self.log_review(rows, site, id.0, format!("review customer {id}, who may have details of an erased visitor"))
     }
 
-    /// Adds an audit entry that asks for a review, unless one with this `id` was added in the same millisecond.
-    pub(crate) fn log_review(
-        &mut self,
-        rows: &dyn Rows,
-        site: SiteId,
-        id: u128,
-        target: String,
-    ) -> Result<(), ApplyError> {
-        let now_ms = self.work.clock_ms;
-        let act = AuditAction::erasure_review(id ^ u128::from(now_ms), String::new(), target);
-        self.audit_act(rows, site, act, now_ms).map(drop)
-    }
-
     /// Fills the slice from several pages, because the end of a page depends on the deleted sessions in the cache.
     fn next_sessions(&self, rows: &dyn Rows, mut after: Option<SessionId>) -> Result<Vec<SessionId>, ApplyError> {
         let mut ids = Vec::new();
@@ -145,15 +130,5 @@ impl Shard {
                 return Ok(ids);
             }
         }
-    }
-}
-
-impl Session {
-    /// Whether this session, which was merged before version 5, is known not to have been erased and merged again.
-    /// Erased events cannot tell, because retention leaves the same, and the erasure list lacks the oldest erasures.
-    /// But only an erasure removed page data. An anonymous visitor could not return to an erased session, so only a
-    /// merge into it could bring new page data.
-    fn was_never_erased(&self) -> bool {
-        self.about != About::default() && self.row.merged.is_empty()
     }
 }
