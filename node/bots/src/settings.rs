@@ -201,7 +201,9 @@ impl Bot {
     }
 
     pub fn parse(name: &str, json: &str) -> Option<Bot> {
-        let bot = Bot::new(name, serde_json::from_str(json).ok()?).ok()?;
+        let mut stored: StoredBot = serde_json::from_str(json).ok()?;
+        super::demo::update_condition(name, &mut stored.settings);
+        let bot = Bot::new(name, stored).ok()?;
         Some(Bot { json: json.to_owned(), ..bot })
     }
 
