@@ -15,6 +15,10 @@ test('turning retention on preselects every switch that the user has not set', (
   expect(withRetention(off, 0, new Set())).toEqual(off)
 })
 
+test('turning retention off clears the switches', () => {
+  expect(withRetention({ ...off, retention_days: 90, expire_empty_sessions: true }, 0, new Set())).toEqual(off)
+})
+
 test('changing an existing retention period turns nothing on', () => {
   expect(withRetention({ ...off, retention_days: 365 }, 90, new Set())).toEqual({ ...off, retention_days: 90 })
 })

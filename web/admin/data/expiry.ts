@@ -12,13 +12,15 @@ export type ExpirySwitch = (typeof EXPIRY_SWITCHES)[number]
 export type Expiry = SiteResponse<'SettingsView', 'retention_days' | ExpirySwitch>
 
 /**
- * The edits for a new retention period. Turning retention on previews what the node does: it turns on every switch
- * that the user has not set in this form. Turning it off again before saving clears them.
+ * The edits for a new retention period. They preview what the node does: every switch that the user has not set in
+ * this form is turned on and off with the period.
  */
 export function withRetention(saved: Expiry, days: number, chosen: ReadonlySet<ExpirySwitch>): Partial<Expiry> {
-  const isTurnedOn = saved.retention_days === 0 && days > 0
+  const isOn = days > 0
+  const wasOn = saved.retention_days > 0
   const others = EXPIRY_SWITCHES.filter(name => !chosen.has(name))
-  return { retention_days: days, ...Object.fromEntries(others.map(name => [name, isTurnedOn || saved[name]])) }
+  const switches = others.map(name => [name, isOn === wasOn ? saved[name] : isOn])
+  return { retention_days: days, ...Object.fromEntries(switches) }
 }
 
 /** The switches that take effect with these settings. */

@@ -120,6 +120,7 @@ impl Site {
         ensure!(contains(&shown, &first) && contains(&shown, &implied), "{shown}");
         let shown = self.call("PUT /v1/settings", Some(&json!({ "retention_days": null }))).await?;
         ensure!(shown["retention_days"] == 0, "null must remove the period: {shown}");
+        ensure!(shown["expire_empty_sessions"] == false, "nothing may expire once the period is removed: {shown}");
         Ok(())
     }
 

@@ -270,9 +270,7 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
     let file_size = file_mib_max.map(|mib| SiteChange::FileSize { mib });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
-    // Whoever sets a retention period expects personal data to expire too. An existing period never erases more by itself.
-    let turns_retention_on = current_days == 0 && retention_days.is_some_and(|days| days > 0);
-    let default = turns_retention_on.then_some(true);
+    let default = expiry_default(current_days, retention_days);
     let expiry = [
         (ExpiryKind::ConversationAttributes, expire_conversation_attributes),
         (ExpiryKind::FormAnswers, expire_form_answers),
@@ -285,6 +283,12 @@ pub fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<Sit
         .flatten()
         .chain(expiry)
         .collect())
+}
+
+/// The value of the `expire_` settings that a request omits. They are turned on and off with the retention period, so
+/// that personal data expires with the messages, and nothing expires once the period is removed.
+fn expiry_default(current_days: u32, new_days: Option<u32>) -> Option<bool> {
+    new_days.map(|days| days > 0).filter(|is_on| *is_on != (current_days > 0))
 }
 
 fn expiry_changes(
@@ -344,4 +348,18 @@ async fn remove_key(
     let change = SiteChange::IdentityKey { name: path.name.clone(), secret: None };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::expiry_default;
+
+    #[test]
+    fn expiry_is_turned_on_and_off_with_the_retention_period() {
+        assert_eq!(expiry_default(0, Some(30)), Some(true));
+        assert_eq!(expiry_default(30, Some(0)), Some(false));
+        for (current_days, new_days) in [(30, Some(7)), (30, None), (0, Some(0)), (0, None)] {
+            assert_eq!(expiry_default(current_days, new_days), None, "{current_days} to {new_days:?}");
+        }
+    }
 }
