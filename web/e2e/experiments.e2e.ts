@@ -98,6 +98,8 @@ test('the variant is not shown outside its conditions or after the experiment is
 test('a viewer gets the report without the controls', async () => {
   await site.cluster.agent('vera', 'viewer')
   const main = (await site.logIn('/desk/admin/#experiments', 'vera')).getByRole('main')
-  await main.getByRole('region', { name: 'Converted' }).waitFor()
+  await main.getByRole('region', { name: 'Started a conversation' }).waitFor()
+  // Some visitors have seen the greeting without writing.
+  expect(await main.getByRole('region', { name: 'Converted' }).count()).toBe(0)
   expect(await main.locator('button:not(.figure)').count()).toBe(0)
 })

@@ -25,7 +25,7 @@ export const adminExperimentsEn = {
   'experiment.difference': 'There is a clear difference',
   'experiment.difference_hint': 'Results that clearly differ from the control are marked below.',
   'experiment.greeting_hint':
-    'Conversions on later pages count only for visitors who wrote or signed in. If most visitors are anonymous, compare greetings by how many start a conversation.',
+    'Greetings are compared by how many visitors start a conversation. Conversions are shown only if every visitor wrote, because the others are not tracked across pages.',
   'experiment.legend':
     'The dot is the measured value. The bar is its 95% confidence interval: the range in which the true value probably lies. The control’s interval is shaded.',
   'experiment.visitors': { one: '{n} visitor', other: '{n} visitors' },

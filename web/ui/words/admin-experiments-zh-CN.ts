@@ -26,7 +26,7 @@ export const adminExperimentsZhCN: Record<keyof typeof adminExperimentsEn, Word>
   'experiment.difference': '存在明显差异',
   'experiment.difference_hint': '与对照组有明显差异的结果已在下方标出',
   'experiment.greeting_hint':
-    '只有发过消息或已登录的访客，在其他页面的转化才会计入；如果访客大多匿名，请按发起对话的比例比较欢迎语',
+    '欢迎语按发起对话的比例比较；未发消息的访客不会被跨页面跟踪，因此只有所有访客都发过消息时才显示转化率',
   'experiment.legend': '圆点是实测值，横条是 95% 置信区间，即真实值很可能所在的范围；阴影是对照组的区间',
   'experiment.visitors': '{n} 位访客',
   'experiment.interval': '{low} 至 {high}',

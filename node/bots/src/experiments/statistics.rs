@@ -17,7 +17,7 @@ const SAMPLES_MIN: u64 = 30;
 /// Each metric is null until it has a sample.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct VariantMetrics {
-    /// The share of visitors who converted, from 0 to 1.
+    /// The share of visitors who converted, from 0 to 1. Null once a visitor has seen a greeting without writing.
     converted: Option<Estimate>,
     /// The share of visitors who started a conversation.
     chatted: Option<Estimate>,
@@ -66,6 +66,13 @@ type Metric = fn(&Metrics, f64) -> Option<Estimate>;
 
 /// The metrics of each variant. The first is the control. `ReportKind::Variant` explains the fields.
 pub fn compare(variants: &[Metrics]) -> Vec<VariantMetrics> {
+    // A visitor who never wrote is not recognized on the next page, so their conversion is missed. That would favor
+    // the greeting that starts more conversations.
+    let has_all_conversions = variants.iter().all(|of| of.assigned >= of.opened);
+    estimate_metrics(variants, has_all_conversions)
+}
+
+fn estimate_metrics(variants: &[Metrics], has_all_conversions: bool) -> Vec<VariantMetrics> {
     let z = Z_CORRECTED[variants.len().clamp(2, VARIANTS_MAX) - 2];
     let metrics = |variant_totals: &Metrics| {
         let mut has_difference = false;
@@ -77,7 +84,7 @@ pub fn compare(variants: &[Metrics]) -> Vec<VariantMetrics> {
             Some(Estimate { difference, ..metric(variant_totals, Z_95)? })
         };
         VariantMetrics {
-            converted: estimate(|of, z| share(of.labelled, of.opened, z)),
+            converted: if has_all_conversions { estimate(|of, z| share(of.labelled, of.opened, z)) } else { None },
             chatted: estimate(|of, z| share(of.assigned, of.opened, z)),
             resolved_by_bot: estimate(|of, z| share(of.from_system, of.closed, z)),
             handed_off: estimate(|of, z| share(of.requeued, of.closed, z)),
@@ -161,7 +168,7 @@ mod tests {
         let differs = |_: &u32| {
             let variant_totals: Vec<_> =
                 variants.iter().map(|(visitors, rate)| simulate(&mut random, *visitors, *rate)).collect();
-            compare(&variant_totals).iter().any(|metrics| metrics.has_difference)
+            estimate_metrics(&variant_totals, true).iter().any(|metrics| metrics.has_difference)
         };
         let percent = (0..1_000).filter(differs).count() as f64 / 10.0;
         println!("{variants:?}: {percent}%");
@@ -174,6 +181,15 @@ mod tests {
             let variants: Vec<_> = sizes.iter().map(|visitors| (*visitors, 0.03)).collect();
             assert!(percent_with_difference(&variants) <= 5.0, "{sizes:?}");
         }
+    }
+
+    #[test]
+    fn conversions_are_compared_only_if_every_visitor_wrote() {
+        let variant = |assigned, labelled| Metrics { opened: 1_000, assigned, labelled, ..Metrics::default() };
+        let all_wrote = compare(&[variant(1_000, 50), variant(1_000, 200)]);
+        assert!(all_wrote[1].converted.is_some() && all_wrote[1].has_difference);
+        let some_wrote = compare(&[variant(999, 50), variant(1_000, 200)]);
+        assert!(some_wrote.iter().all(|metrics| metrics.converted.is_none() && !metrics.has_difference));
     }
 
     #[test]
