@@ -213,6 +213,21 @@ fn first_matching_bot_takes_the_conversation_except_after_an_agent() {
 }
 
 #[test]
+fn bot_never_takes_a_conversation_that_is_already_open() {
+    for (is_online, expected) in [(false, Standing::Waiting), (true, Standing::Open)] {
+        let mut world = World::single_shard();
+        let version = Command::SetShardVersion { version: 6 };
+        for command in [version, open(1), login(1), presence(1, is_online), ask_with(1, "q1", Vec::new()), ask(1, "q2")]
+        {
+            world.apply(command);
+            world.deliver_all();
+        }
+        assert_eq!((view(&world).standing, view(&world).bot.is_some()), (expected, false));
+        assert!(matches!(world.reply(answer(1, 1)), Reply::Rejected(_)), "{expected:?}");
+    }
+}
+
+#[test]
 fn invited_visitor_gets_the_agent() {
     let mut world = with_question();
     world.apply(close(1, Party::Visitor));
