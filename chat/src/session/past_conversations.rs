@@ -17,6 +17,7 @@ use bincode::{Decode, Encode};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, EventBody};
 use proto::model::action::Act;
+use proto::model::ticket::SPAM;
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::version::Feature;
 use std::cmp::Reverse;
@@ -39,6 +40,7 @@ pub struct PastConversationRow {
     /// Its row in the inbox index, without the visitor's details.
     pub(crate) entry: InboxEntry,
     pub(crate) times: Option<ConversationTimes>,
+    pub(crate) is_spam: bool,
 }
 
 proto::frozen!(PastConversationRow = 219,);
@@ -91,6 +93,7 @@ impl Session {
             last_seq: 0,
             entry: self.entry_of(row),
             times: self.times(),
+            is_spam: self.has_status(SPAM),
         });
     }
 
@@ -197,6 +200,7 @@ impl Shard {
                 times: past.times,
                 score: (row.score > 0).then_some(row.score),
                 comment: if row.score > 0 { session.comment_of(rows, past)? } else { None },
+                is_spam: past.is_spam,
             })
         };
         self.with_session(rows, past.session, describe)?.transpose()

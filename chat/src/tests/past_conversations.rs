@@ -10,6 +10,7 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::desk::Channel;
+use proto::model::ticket::TicketChange;
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
 use std::cmp::Reverse;
@@ -45,6 +46,7 @@ pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
         last_seq: 6,
         entry: InboxEntry { row, mailbox: None, is_waiting_for_customer: false },
         times: Some(times),
+        is_spam: true,
     };
     vec![
         ("past conversation key", keys::past_conversation(session(300), 2)),
@@ -124,6 +126,22 @@ fn earlier_conversations_keep_their_period_rating_and_ticket_number() {
         let tickets = [1, 2, 3, 4, 5].map(|n| world.shard.number_of(&world.rows, SITE, session(1), n).unwrap());
         assert_eq!(tickets, [Some(1), Some(2), Some(3), Some(4), None]);
     }
+}
+
+#[test]
+fn earlier_conversation_stays_marked_as_spam() {
+    let mut world = site(7);
+    world.at(2_000, say(1, Party::Visitor, 1, "cheap watches"));
+    let change = TicketChange::Spam(true);
+    let spam = Command::Ticket { session: session(1), site: SITE, by: Party::System, open: Some(1), change };
+    assert_eq!(world.at(3_000, spam), Reply::Done);
+    world.at(4_000, say(1, Party::Visitor, 2, "hello"));
+    world.at(5_000, close(1, Party::Visitor));
+    world.at(6_000, say(1, Party::Visitor, 3, "hello again"));
+    world.checkpoint_and_evict();
+    let marks: Vec<_> =
+        list(&world, &InboxFilter::all(SITE)).iter().map(|one| (one.conversation, one.is_spam)).collect();
+    assert_eq!(marks, [(2, false), (1, true)]);
 }
 
 #[test]

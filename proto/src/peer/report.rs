@@ -233,6 +233,7 @@ pub struct ConversationSummary {
     pub times: Option<ConversationTimes>,
     pub score: Option<u8>,
     pub comment: Option<String>,
+    pub is_spam: bool,
 }
 
 /// Asks a shard for sums of figures.

@@ -8,6 +8,7 @@ use super::drilldown::erased_among;
 use super::query::ReportQuery;
 use super::sheet::{self, BYTE_ORDER_MARK, Sheet, SheetLanguage, Words, number_cell, seconds_cell, text_cell};
 use crate::conversations::inbox::{self, InboxQuery};
+use crate::conversations::tickets;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Query};
@@ -26,7 +27,7 @@ use node_sockets::reads::inbox::{InboxRequest, LINES_MAX, Place};
 use node_sockets::reads::reports::{ConversationNumbersRequest, ConversationTimesRequest, PastConversationsRequest};
 use node_sockets::site::desk::ChannelName;
 use proto::client::InboxLine;
-use proto::ids::{SessionId, ShardId};
+use proto::ids::{SessionId, ShardId, SiteId};
 use proto::log::command::{AgentRole, Target};
 use proto::peer::report::{ConversationSummary, ConversationTimes};
 use proto::peer::search::Standing;
@@ -309,12 +310,29 @@ async fn read_inbox(app: &App, request: &InboxRequest) -> Result<(Vec<Conversati
     // The inbox still lists an erased conversation, without a text.
     let blank = view.lines.iter().filter(|line| line.state == Standing::Closed && line.text.is_empty());
     let erased = erased_among(app, blank.map(|line| (line.session, line.at_ms)).collect()).await?;
+    let spam = spam_among(app, request.site, &view.lines).await?;
     let kept = view.lines.into_iter().filter(|line| !erased.contains(&(line.session, line.at_ms)));
-    let summary = |line: InboxLine| summary_of(times.get(&line.session).copied().flatten(), line);
+    let summary = |line: InboxLine| {
+        let is_spam = spam.contains(&(line.session, line.conversation));
+        summary_of(times.get(&line.session).copied().flatten(), line, is_spam)
+    };
     Ok((kept.map(summary).collect(), view.next))
 }
 
-fn summary_of(times: Option<ConversationTimes>, line: InboxLine) -> ConversationSummary {
+/// The session and the conversation of each line that is spam. The inbox lists them as closed.
+async fn spam_among(app: &App, site: SiteId, lines: &[InboxLine]) -> Result<HashSet<(SessionId, u64)>, Problem> {
+    let closed: Vec<_> = lines.iter().filter(|line| line.state == Standing::Closed).map(|line| line.session).collect();
+    if closed.is_empty() {
+        return Ok(HashSet::new());
+    }
+    let found = Box::pin(tickets::by_sessions(app, site, closed)).await?;
+    if found.partial {
+        return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
+    }
+    Ok(found.tickets.iter().filter(|ticket| ticket.spam).map(|ticket| (ticket.session, ticket.conversation)).collect())
+}
+
+fn summary_of(times: Option<ConversationTimes>, line: InboxLine, is_spam: bool) -> ConversationSummary {
     // The line has the visitor's last rating, which can be that of an earlier conversation.
     let score = times.map_or(line.score, |times| times.score);
     ConversationSummary {
@@ -331,6 +349,7 @@ fn summary_of(times: Option<ConversationTimes>, line: InboxLine) -> Conversation
         times,
         score,
         comment: score.and(line.comment),
+        is_spam,
     }
 }
 
@@ -339,19 +358,12 @@ fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<St
     let times = line.times;
     let text = |text: &Option<String>| text.as_deref().map(text_cell).unwrap_or_default();
     let time = |ms: Option<u64>| ms.map(|ms| sheet.time(ms)).unwrap_or_default();
-    let status = match line.state {
-        Standing::Open => ("Open", "进行中"),
-        Standing::Waiting => ("In queue", "排队中"),
-        Standing::Snoozed => ("Snoozed", "稍后处理"),
-        Standing::Closed => ("Resolved", "已结束"),
-        Standing::Bot => ("With bot", "机器人接待中"),
-    };
     vec![
         text_cell(&line.session.to_string()),
         text(&line.name),
         text(&line.email),
         line.conversation.to_string(),
-        sheet.localize(status),
+        sheet.localize(status(line.state, line.is_spam)),
         line.agent.map(|agent| sheet.agent(agent)).unwrap_or_default(),
         line.team.map(|team| sheet.team(team)).unwrap_or_default(),
         text_cell(&line.labels.join(", ")),
@@ -367,6 +379,17 @@ fn row(sheet: &Sheet, line: &ConversationSummary, number: Option<u64>) -> Vec<St
         text(&line.comment),
         number_cell(number),
     ]
+}
+
+fn status(state: Standing, is_spam: bool) -> Words {
+    match state {
+        Standing::Open => ("Open", "进行中"),
+        Standing::Waiting => ("In queue", "排队中"),
+        Standing::Snoozed => ("Snoozed", "稍后处理"),
+        Standing::Closed if is_spam => ("Spam", "垃圾信息"),
+        Standing::Closed => ("Resolved", "已结束"),
+        Standing::Bot => ("With bot", "机器人接待中"),
+    }
 }
 
 #[cfg(test)]
@@ -394,6 +417,7 @@ mod tests {
                 times: None,
                 score: None,
                 comment: None,
+                is_spam: false,
             };
             (summary, None)
         };
@@ -402,6 +426,11 @@ mod tests {
 
     fn keys(rows: &[Row]) -> Vec<(u128, u64)> {
         rows.iter().map(|(one, _)| (one.session.0, one.conversation)).collect()
+    }
+
+    #[test]
+    fn spam_is_not_listed_as_resolved() {
+        assert_eq!([false, true].map(|is_spam| status(Standing::Closed, is_spam).0), ["Resolved", "Spam"]);
     }
 
     #[test]
