@@ -84,6 +84,7 @@ impl<'a> Message<'a> {
             Command::OpenSession { .. } | Command::Cursor { .. } | Command::AgentLogin { .. } => None,
             Command::AgentPresence { .. } | Command::DeliverMail { .. } | Command::OutboxAcked { .. } => None,
             Command::SetShardVersion { .. } | Command::Reassign { .. } | Command::ReassignIfUnchanged { .. } => None,
+            Command::PutTeamIfUnchanged { .. } | Command::PutSeatIfUnchanged { .. } => None,
             Command::PutTeam { .. } | Command::PutSeat { .. } | Command::PutSite { .. } => None,
             Command::Accept { .. } | Command::Decline { .. } | Command::Take { .. } => None,
             Command::AgentState { .. } | Command::Tick | Command::Release { .. } | Command::Transfer { .. } => None,

@@ -403,6 +403,12 @@ impl Shard {
             Command::Erase { session, upto, forget } => self.erase(rows, session, upto, forget),
             Command::Archive { session, change } => self.archive(rows, session, *change),
             Command::Email { change } => self.email_change(rows, change),
+            Command::PutTeamIfUnchanged { site, team, rules, before } => {
+                self.desk_change_team(rows, site, team, *rules, before.as_deref())
+            }
+            Command::PutSeatIfUnchanged { site, agent, rules, before } => {
+                self.desk_change_seat(rows, site, agent, *rules, before.as_deref())
+            }
             Command::PutSiteIfUnchanged { site, rules, before } => self.desk_change_site(rows, site, *rules, before),
             Command::Agent { agent, change } => self.agent_change(rows, agent, *change),
             #[cfg(feature = "next")]

@@ -79,6 +79,8 @@ features! {
     UnreadEdits = 7,
     /// An email that awaits confirmation becomes due only after the confirmed address is stored.
     StoredConfirmation = 7,
+    /// Teams, seats, webhooks and connectors are written only if they are unchanged since they were read.
+    ConditionalUpdates = 7,
 }
 
 /// The versions that a build supports, both ends included.

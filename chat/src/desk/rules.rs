@@ -75,6 +75,38 @@ impl Shard {
         Ok(Reply::Done)
     }
 
+    /// Sets a team's rules if nobody has changed them since the caller read them, or if the command is a duplicate.
+    pub(crate) fn desk_change_team(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        team: TeamId,
+        rules: TeamRules,
+        before: Option<&TeamRules>,
+    ) -> Result<Reply, ApplyError> {
+        let stored = self.desk_context(rows, site)?.desk.teams.get(&team).cloned();
+        if stored.as_ref() != before && stored.as_ref() != Some(&rules) {
+            return Ok(Reply::Rejected(Rejection::Changed));
+        }
+        self.desk_put_team(rows, site, team, Some(rules))
+    }
+
+    /// Sets a seat's rules if nobody has changed them since the caller read them, or if the command is a duplicate.
+    pub(crate) fn desk_change_seat(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        agent: AgentId,
+        rules: SeatRules,
+        before: Option<&SeatRules>,
+    ) -> Result<Reply, ApplyError> {
+        let stored = self.desk_context(rows, site)?.desk.seats.get(&agent).map(|seat| seat.rules.clone());
+        if stored.as_ref() != before && stored.as_ref() != Some(&rules) {
+            return Ok(Reply::Rejected(Rejection::Changed));
+        }
+        self.desk_put_seat(rows, site, agent, rules)
+    }
+
     /// Sets the rules if nobody has changed them since the caller read them.
     pub(crate) fn desk_change_site(
         &mut self,

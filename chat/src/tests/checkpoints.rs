@@ -181,6 +181,11 @@ fn desk_command() -> impl Strategy<Value = Command> {
             let rules = SeatRules { capacity, teams, ..SEAT_DEFAULT };
             Command::PutSeat { site, agent: AgentId(agent), rules }
         }),
+        (0..AGENTS, 0..4_u32, prop::option::of(0..4_u32)).prop_map(move |(agent, capacity, before)| {
+            let rules = |capacity| Box::new(SeatRules { capacity, ..SEAT_DEFAULT });
+            let before = before.map(rules);
+            Command::PutSeatIfUnchanged { site, agent: AgentId(agent), rules: rules(capacity), before }
+        }),
         answer,
         (0..AGENTS, states).prop_map(|(agent, state)| Command::AgentState { agent: AgentId(agent), state }),
     ]

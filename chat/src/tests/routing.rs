@@ -446,3 +446,28 @@ fn conversations_that_arrive_during_a_long_drain_are_served() {
     assert_eq!(desk.queued(), 0);
     desk.world.shard.check_desk(SITE, &std::collections::BTreeSet::new());
 }
+
+#[test]
+fn stale_team_and_seat_updates_are_refused() {
+    let team = |value: u32, before: Option<u32>| {
+        let rules = |accept_ms| Box::new(TeamRules { name: "sales".into(), accept_ms, ..TeamRules::default() });
+        Command::PutTeamIfUnchanged { site: SITE, team: SALES, rules: rules(value), before: before.map(rules) }
+    };
+    let seat = |value: u32, before: Option<u32>| {
+        let rules = |capacity| Box::new(SeatRules { capacity, ..SEAT_DEFAULT });
+        Command::PutSeatIfUnchanged { site: SITE, agent: AgentId(1), rules: rules(value), before: before.map(rules) }
+    };
+    let mut desk = Desk::new();
+    for (value, before, is_stored) in [
+        (1_000, None, true),
+        (1_000, None, true),
+        (2_000, None, false),
+        (2_000, Some(1_000), true),
+        (3_000, Some(1_000), false),
+        (3_000, Some(2_000), true),
+    ] {
+        let expected = if is_stored { Reply::Done } else { Reply::Rejected(Rejection::Changed) };
+        assert_eq!(desk.world.reply(team(value, before)), expected);
+        assert_eq!(desk.world.reply(seat(value, before)), expected);
+    }
+}

@@ -2,6 +2,7 @@
 //! Invariant: a secret exists only while its connector does.
 
 use super::kinds::Kind;
+use super::revisions::STALE_REVISION;
 use super::rows::{ConnectorRow, ConnectorSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
@@ -74,6 +75,23 @@ impl MetaState {
         MetaReply::Done
     }
 
+    pub(super) fn put_connector_if_unchanged(
+        &mut self,
+        key: ConnectorKey,
+        settings: String,
+        secret: Option<SecretBytes>,
+        before: Option<&(String, Option<SecretBytes>)>,
+    ) -> MetaReply {
+        let stored_secret = self.connector_secrets.get(&key).map(|row| &row.secret);
+        let stored = self.connectors.get(&key).map(|row| (&row.settings, stored_secret));
+        let new_secret = secret.as_ref().or(stored_secret).filter(|secret| !secret.0.is_empty());
+        let is_repeated = stored == Some((&settings, new_secret));
+        if stored != before.map(|(settings, secret)| (settings, secret.as_ref())) && !is_repeated {
+            return refused(STALE_REVISION);
+        }
+        self.put_connector(key, settings, secret)
+    }
+
     pub(super) fn swap_connector(
         &mut self,
         key: ConnectorKey,
@@ -120,6 +138,27 @@ mod tests {
     fn put(state: &mut MetaState, name: &str, secret: Option<&str>) -> MetaReply {
         let secret = secret.map(|secret| SecretBytes(secret.into()));
         state.apply(1, MetaCommand::PutConnector { key: key(name), settings: "{}".into(), secret })
+    }
+
+    #[test]
+    fn stale_connector_updates_are_refused() {
+        let mut state = cluster();
+        let key = ConnectorKey { site: OPERATORS, kind: ConnectorKind::Alert, name: "pager".into() };
+        let row = |(settings, secret): (&str, u8)| (settings.to_owned(), Some(SecretBytes(vec![secret])));
+        for (new, before, is_stored) in [
+            (("a", 1), None, true),
+            (("a", 1), None, true),
+            (("b", 1), None, false),
+            (("a", 2), Some(("a", 1)), true),
+            (("b", 1), Some(("a", 1)), false),
+            (("b", 2), Some(("a", 2)), true),
+            (("c", 2), Some(("a", 2)), false),
+        ] {
+            let (settings, secret) = row(new);
+            let command =
+                MetaCommand::PutConnectorIfUnchanged { key: key.clone(), settings, secret, before: before.map(row) };
+            assert_eq!(state.apply(1, command), if is_stored { MetaReply::Done } else { refused(STALE_REVISION) });
+        }
     }
 
     #[test]

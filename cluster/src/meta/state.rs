@@ -187,6 +187,12 @@ impl MetaState {
             MetaCommand::QueueAudit { chain, act } => self.queue_audit(now_ms, chain, *act),
             MetaCommand::DequeueAudit { chain, act, phase } => self.dequeue_audit(chain, act, phase),
             MetaCommand::ChangeBackups { change } => self.change_backups(now_ms, change),
+            MetaCommand::PutConnectorIfUnchanged { key, settings, secret, before } => {
+                self.put_connector_if_unchanged(key, settings, secret, before.as_ref())
+            }
+            MetaCommand::PutWebhookIfUnchanged { site, name, rules, secret, before } => {
+                self.put_webhook_if_unchanged(site, name, rules, secret, before.as_deref())
+            }
         }
     }
 

@@ -2,6 +2,7 @@
 //! Invariant: a webhook's number is never reused.
 
 use super::kinds::Kind;
+use super::revisions::STALE_REVISION;
 use super::rows::{WebhookRow, WebhookSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::{SiteId, WebhookId};
@@ -76,6 +77,22 @@ impl MetaState {
         MetaReply::Webhook { webhook, is_new: true }
     }
 
+    pub(super) fn put_webhook_if_unchanged(
+        &mut self,
+        site: SiteId,
+        name: String,
+        rules: WebhookRules,
+        secret: SecretBytes,
+        before: Option<&WebhookRules>,
+    ) -> MetaReply {
+        let stored = self.webhook_by_name(site, &name).map(|(_, row)| &row.rules);
+        let is_repeated = stored == Some(&rules);
+        if stored != before && !is_repeated {
+            return refused(STALE_REVISION);
+        }
+        self.put_webhook(site, name, rules, secret)
+    }
+
     pub(super) fn set_webhook_secret(
         &mut self,
         webhook: WebhookId,
@@ -119,6 +136,30 @@ mod tests {
     fn put(state: &mut MetaState, name: &str, rules: WebhookRules, secret: u8) -> MetaReply {
         let secret = SecretBytes(vec![secret; 32]);
         state.apply(1, MetaCommand::PutWebhook { site: SITE, name: name.into(), rules, secret })
+    }
+
+    #[test]
+    fn stale_webhook_updates_are_refused() {
+        let mut state = cluster();
+        let stored = |is_new| MetaReply::Webhook { webhook: WebhookId(1), is_new };
+        for (url, before, secret, expected) in [
+            ("a", None, 1, stored(true)),
+            ("a", None, 1, stored(true)),
+            ("b", None, 2, refused(STALE_REVISION)),
+            ("b", Some("a"), 2, stored(false)),
+            ("c", Some("a"), 3, refused(STALE_REVISION)),
+        ] {
+            let secret = SecretBytes(vec![secret; 32]);
+            let before = before.map(|url| Box::new(rules(url)));
+            let command = MetaCommand::PutWebhookIfUnchanged {
+                site: SITE,
+                name: "crm".into(),
+                rules: rules(url),
+                secret,
+                before,
+            };
+            assert_eq!(state.apply(1, command), expected);
+        }
     }
 
     #[test]

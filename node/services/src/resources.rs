@@ -2,6 +2,7 @@
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
 use crate::app::App;
+use crate::http::updates::{conflict, retry_on_conflict};
 use node_base::http::problem::Problem;
 use node_sockets::calls::ask::{ask_within, leader_of};
 use node_sockets::calls::meta::read_meta;
@@ -21,9 +22,6 @@ const TITLE_BYTES_MAX: usize = 100;
 /// A command with many resources ends after this many bytes, or this many resources.
 const BATCH_BYTES: usize = 128 << 10;
 const BATCH_ITEMS_MAX: usize = 256;
-
-/// How many times an update is attempted when it conflicts with concurrent ones.
-const ATTEMPTS_MAX: usize = 5;
 
 /// All entries of a kind that agents cannot own, by name.
 /// # Errors
@@ -120,7 +118,7 @@ pub async fn update<T: Serialize + DeserializeOwned>(
     change: impl AsyncFn(Option<T>) -> Result<T, Problem>,
 ) -> Result<(String, T), Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
-    for _ in 0..ATTEMPTS_MAX {
+    retry_on_conflict(|| async {
         let stored = remove_orphans(app, site, kind, chat::resource_owner(kind, name)).await?;
         let name = chat::text::find_name(stored.iter().map(|item| item.name.as_str()), name).unwrap_or(name);
         let before = stored.iter().find(|item| item.name == name).map(|item| item.text.as_str());
@@ -130,11 +128,11 @@ pub async fn update<T: Serialize + DeserializeOwned>(
         let items = vec![(item.name, before.map(|text| xxh3_64(text.as_bytes())), item.text)];
         let command = Command::ReplaceResources { site, kind, items };
         match call_shard(app, shard, ShardCall::Propose(command)).await {
-            ShardReply::Refused(Refused::Changed) => {}
-            reply => return done(reply).map(|_| (name.to_owned(), value)),
+            ShardReply::Refused(Refused::Changed) => Err(conflict()),
+            reply => done(reply).map(|_| (name.to_owned(), value)),
         }
-    }
-    Err(Problem::conflict("another request is changing the same item: try again"))
+    })
+    .await
 }
 
 fn encode<T: Serialize>(value: &T) -> Result<String, Problem> {

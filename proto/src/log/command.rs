@@ -28,7 +28,7 @@ use crate::model::thread::{EmailSend, ThreadChange};
 use crate::model::ticket::TicketChange;
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
-use crate::version::SERVED_MIN;
+use crate::version::{Feature, SERVED_MIN};
 use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
@@ -300,6 +300,12 @@ pub enum Command {
     LeftChat { session: SessionId, has_left: bool },
     /// Like `CloseIfUnchanged`, but refused if someone outside has written after event `read`. Version 6.
     CloseIfRead { session: SessionId, by: Party, seen: u64, read: u64, reason: String },
+    /// Like `PutTeam`, but only if the team's rules are `before`, which is `None` for a new team.
+    /// Idempotent. Version 7.
+    PutTeamIfUnchanged { site: SiteId, team: TeamId, rules: Box<TeamRules>, before: Option<Box<TeamRules>> },
+    /// Like `PutSeat`, but only if the seat's rules are `before`, which is `None` for a new seat.
+    /// Idempotent. Version 7.
+    PutSeatIfUnchanged { site: SiteId, agent: AgentId, rules: Box<SeatRules>, before: Option<Box<SeatRules>> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -390,6 +396,9 @@ impl Command {
             | Command::LinkTicket { .. }
             | Command::LeftChat { .. }
             | Command::CloseIfRead { .. } => SERVED_MIN,
+            Command::PutTeamIfUnchanged { .. } | Command::PutSeatIfUnchanged { .. } => {
+                Feature::ConditionalUpdates.since()
+            }
         }
     }
 
@@ -448,6 +457,8 @@ impl Command {
             | Command::DismissMention { agent, .. } => Some(Target::Agent(*agent)),
             Command::PutTeam { site, .. }
             | Command::PutSeat { site, .. }
+            | Command::PutTeamIfUnchanged { site, .. }
+            | Command::PutSeatIfUnchanged { site, .. }
             | Command::Ownership { site, .. }
             | Command::PutSite { site, .. }
             | Command::PutSiteIfUnchanged { site, .. }

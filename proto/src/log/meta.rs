@@ -12,7 +12,7 @@ use crate::model::expiry::ExpiryKind;
 use crate::model::restore_record::RestoreRecord;
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
-use crate::version::{SERVED_MIN, Versions};
+use crate::version::{Feature, SERVED_MIN, Versions};
 use bincode::{Decode, Encode};
 
 /// One Raft entry of the meta group.
@@ -158,6 +158,23 @@ pub enum MetaCommand {
     SwapConnector { key: ConnectorKey, old: SecretBytes, new: SecretBytes, settings: Option<String> },
     /// Changes the backup schedule, or records the progress of a backup. Idempotent.
     ChangeBackups { change: BackupChange },
+    /// Like `PutConnector`, but only if the stored settings and secret are `before`, which is `None` for a new
+    /// connector. Idempotent. Version 7.
+    PutConnectorIfUnchanged {
+        key: ConnectorKey,
+        settings: String,
+        secret: Option<SecretBytes>,
+        before: Option<(String, Option<SecretBytes>)>,
+    },
+    /// Like `PutWebhook`, but only if the stored rules are `before`, which is `None` for a new webhook.
+    /// Idempotent. Version 7.
+    PutWebhookIfUnchanged {
+        site: SiteId,
+        name: String,
+        rules: WebhookRules,
+        secret: SecretBytes,
+        before: Option<Box<WebhookRules>>,
+    },
 }
 
 /// Several changes of the cluster's settings, or of one site's.
@@ -249,6 +266,9 @@ impl MetaCommand {
             | MetaCommand::RecordForRestore { .. }
             | MetaCommand::SwapConnector { .. }
             | MetaCommand::ChangeBackups { .. } => SERVED_MIN,
+            MetaCommand::PutConnectorIfUnchanged { .. } | MetaCommand::PutWebhookIfUnchanged { .. } => {
+                Feature::ConditionalUpdates.since()
+            }
         }
     }
 }

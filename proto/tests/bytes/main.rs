@@ -36,5 +36,6 @@ mod round_trips;
 mod search;
 mod threads;
 mod tickets;
+mod updates;
 mod visitors;
 mod webhooks;

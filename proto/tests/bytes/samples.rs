@@ -109,6 +109,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::automatic::command_samples());
     commands.extend(super::customers::change_samples().skip(super::customers::CHANGES_BEFORE_VERSION_6));
     commands.push(emails::bounced_sample());
+    commands.extend(super::updates::command_samples());
     commands
 }
 
@@ -310,6 +311,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         super::extensions::swap_samples(),
         meta::backup_samples(),
         meta::wechat_samples(),
+        super::updates::meta_commands(),
     ]
     .concat()
 }

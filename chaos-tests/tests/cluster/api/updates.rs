@@ -32,6 +32,8 @@ struct Case {
     stored: Value,
     /// Another value for one field.
     change: Value,
+    /// Other values for several fields, each of which is sent in its own request at the same time.
+    concurrent: Option<Value>,
     /// What every request must have, such as the name of the thing.
     #[serde(default)]
     always: Value,
@@ -84,6 +86,10 @@ impl Site {
             body = json!({ list: [body] });
         }
         self.call(route, Some(&body)).await?;
+        self.read(case).await
+    }
+
+    async fn read(&self, case: &Case) -> anyhow::Result<Value> {
         let (path, pointer) = case.read.split_once('#').unwrap_or((&case.read, ""));
         let response = self.call(&format!("GET {path}"), None).await?;
         let mut shown = response.pointer(pointer).with_context(|| format!("no {pointer} in {response}"))?.clone();
@@ -106,6 +112,17 @@ impl Site {
         leaves(&case.change).into_iter().for_each(|(path, value)| set(&mut expected, &path, value));
         let after = self.update(case, route, &case.change).await?;
         ensure!(after == expected && after != before, "after {}:\n{expected}\n{after}", case.change);
+        if let Some(fields) = &case.concurrent {
+            let mut bodies = Vec::new();
+            for (path, value) in leaves(fields) {
+                let mut alone = Value::Null;
+                set(&mut alone, &path, value);
+                bodies.push(alone);
+            }
+            try_join_all(bodies.iter().map(|body| self.update(case, route, body))).await?;
+            let after = self.read(case).await?;
+            ensure!(contains(&after, fields), "a concurrent update of {fields} was lost: {after}");
+        }
         Ok(())
     }
 

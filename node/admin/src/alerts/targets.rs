@@ -12,6 +12,7 @@ use node_services::app::App;
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_sockets::calls::meta::{catch_up, propose, read_meta};
 use proto::log::command::Role::{Admin, Monitor, Operator};
 use proto::log::command::{MetaCommand, SecretBytes};
@@ -117,9 +118,12 @@ async fn list(app: Data<App>) -> Answer<AlertTargets> {
 }
 
 async fn set(app: Data<App>, name: Path<String>, patch: Json<Patch<AlertTargetBody>>) -> Answer<AlertTarget> {
-    let name = name.into_inner();
-    catch_up(&app).await;
-    let stored = read_meta(&app, usable)?.into_iter().find(|target| target.name == name);
+    retry_on_conflict(|| try_set(&app, name.to_string(), &patch)).await
+}
+
+async fn try_set(app: &App, name: String, patch: &Patch<AlertTargetBody>) -> Answer<AlertTarget> {
+    let snapshot = ConnectorSnapshot::read(app, OPERATORS, ConnectorKind::Alert).await?;
+    let stored = read_meta(app, usable)?.into_iter().find(|target| target.name == name);
     let stored = stored.map(|Target { format, url, secret, .. }| AlertTargetBody { format, url, secret });
     let AlertTargetBody { format, url, secret } = patch.apply(stored.as_ref())?;
     let secret = secret.filter(|secret| !secret.is_empty());
@@ -131,8 +135,7 @@ async fn set(app: Data<App>, name: Path<String>, patch: Json<Patch<AlertTargetBo
     let settings = json!(Summary { format, host: host.clone() }).to_string();
     let target = Target { name: name.clone(), format, url: url.into(), secret };
     let secret = Some(SecretBytes(json!(target).to_string().into_bytes()));
-    propose(&app, MetaCommand::PutConnector { key: key(&name), settings, secret }).await?;
-    catch_up(&app).await;
+    snapshot.put(app, key(&name), settings, secret).await?;
     Ok(Json(AlertTarget { name, format, host, has_url: true }))
 }
 

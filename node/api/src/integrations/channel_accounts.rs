@@ -23,6 +23,7 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::{checked_name, remove_where};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use node_sockets::calls::sessions::{SessionPath, read_site_session};
@@ -31,8 +32,10 @@ use node_sockets::site::desk::ChannelName;
 use proto::ids::SiteId;
 use proto::log::command::{AgentRole, Command, MetaCommand};
 use proto::model::channel::ChannelChange;
+use proto::model::connector::ConnectorKind;
 use proto::model::resources::ItemKind;
 use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -73,7 +76,7 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
 }
 
 /// Omitted fields stay unchanged.
-#[derive(Deserialize, ToSchema)]
+#[derive(Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChannelAccountBody {
     /// Required for a new account, and cannot be changed.
@@ -261,11 +264,22 @@ async fn set(
     path: Path<NamePath>,
     Json(body): Json<ChannelAccountBody>,
 ) -> Answer<ChannelAccount> {
+    retry_on_conflict(|| try_set(&app, &caller, site, &path, body.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    caller: &Caller,
+    site: SiteId,
+    path: &NamePath,
+    body: ChannelAccountBody,
+) -> Answer<ChannelAccount> {
     if body.fields.contains_key("threading") {
         return Err(Problem::bad_request(THREADING_TEXT));
     }
-    let old = find(&app, site, checked_name(&path.name)?).await;
-    let old = old.and_then(|live| accounts::stored(&app, site, &live.name));
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Channel).await?;
+    let old = find(app, site, checked_name(&path.name)?).await;
+    let old = old.and_then(|live| accounts::stored(app, site, &live.name));
     let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
     account.settings.allows_timed_keys |= old.is_none();
     let backlog_since_ms = body.backlog_since_ms;
@@ -274,28 +288,29 @@ async fn set(
     if account.get("link_users") == "on" && !caller.can_read_conversations() {
         return Err(Problem::new(StatusCode::FORBIDDEN, "link_users also requires the scope conversations:read"));
     }
-    validate(&app, &account)?;
+    validate(app, &account)?;
     if let Some(since_ms) = backlog_since_ms {
         account.settings.backlog = Some(backlog::request(&account, since_ms)?);
     } else if old.as_ref().is_some_and(|old| old.get("address") != account.get("address")) {
         account.settings.backlog = None;
     }
     if let Some(old) = &old {
-        email::limit_first_poll(&app, old, &mut account).await?;
+        email::limit_first_poll(app, old, &mut account).await?;
     }
     // The provider may replace the refresh token at any time.
-    if let Some(old) = old.as_ref().filter(|_| account.secrets.contains_key(REFRESH_TOKEN)) {
-        accounts::swap(&app, old, &account, true).await?;
+    let needs_swap = account.secrets.contains_key(REFRESH_TOKEN) && !app.cluster.has(Feature::ConditionalUpdates);
+    if let Some(old) = old.as_ref().filter(|_| needs_swap) {
+        accounts::swap(app, old, &account, true).await?;
     } else {
         let settings = account.settings.encode();
         let (key, secret) = (key_of(site, &account.name), Some(super::encode_secrets(&account.secrets)));
-        change_connector(&app, MetaCommand::PutConnector { key, settings, secret }).await?;
+        snapshot.put(app, key, settings, secret).await?;
     }
     let is_same_app = old.is_some_and(|old| old.platform.app_id(&old) == account.platform.app_id(&account));
     let (all, error) = (format!("{}/", account.name), format!("{}/error", account.name));
     let is_outdated = |item: &str| item == error || !is_same_app && item.starts_with(&all);
-    remove_where(&app, site, ItemKind::ChannelState, is_outdated).await?;
-    Ok(Json(view(&app, &account, &Statuses::read(&app, site).await?)?))
+    remove_where(app, site, ItemKind::ChannelState, is_outdated).await?;
+    Ok(Json(view(app, &account, &Statuses::read(app, site).await?)?))
 }
 
 /// Succeeds even if there is no such account. Its conversations stay.

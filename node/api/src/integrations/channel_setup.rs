@@ -43,7 +43,7 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
     ]
 }
 
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChannelMenuItem {
     /// The button that opens the item's submenu. If it is empty, the item is a button itself.

@@ -19,13 +19,13 @@ use node_services::audit;
 use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
+use node_services::http::updates::{SiteRevision, retry_on_conflict};
 use node_services::smtp::Origin;
-use node_sockets::calls::meta::{catch_up, propose};
 use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
 use node_sockets::calls::shards::{call_session, call_shard};
 use proto::codec;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange};
+use proto::log::command::{AgentRole, Command, SiteChange};
 use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
 use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
 use proto::peer::{ShardCall, ShardReply};
@@ -93,7 +93,7 @@ pub enum Language {
 }
 
 /// The settings to update. Omitted fields are unchanged.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MailBody {
     #[serde(default)]
@@ -196,13 +196,23 @@ async fn set(
     request: HttpRequest,
     body: Json<MailBody>,
 ) -> Result<HttpResponse, Problem> {
-    let (site, body) = (caller.site, body.into_inner());
+    retry_on_conflict(|| try_set(&app, &caller, &request, body.0.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    caller: &Caller,
+    request: &HttpRequest,
+    body: MailBody,
+) -> Result<HttpResponse, Problem> {
+    let site = caller.site;
+    let revision = SiteRevision::read(app, site).await?;
     let sets_url = body.base_url.is_some();
-    let before = rules_of(&app, site)?;
-    let mailbox_before = mailbox_of(&app, site);
-    check_unchanged(&request, &etag_of(&before, &mailbox_before), "the settings")?;
+    let before = rules_of(app, site)?;
+    let mailbox_before = mailbox_of(app, site);
+    check_unchanged(request, &etag_of(&before, &mailbox_before), "the settings")?;
     let mailbox = match body.mailbox.filter(|name| *name != mailbox_before) {
-        Some(name) => Some(check_mailbox(&app, site, &name).await?),
+        Some(name) => Some(check_mailbox(app, site, &name).await?),
         None => None,
     };
     let mut rules = before.clone();
@@ -226,15 +236,14 @@ async fn set(
     {
         rules.since_ms = now_ms();
     }
-    propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Email { rules } }).await?;
-    catch_up(&app).await;
+    revision.put(app, vec![SiteChange::Email { rules }]).await?;
     if let Some(name) = mailbox {
-        Box::pin(mailer::set_site_mailbox(&app, site, &name)).await?;
+        Box::pin(mailer::set_site_mailbox(app, site, &name)).await?;
     }
     if sets_url {
-        approve_base_url(&app, &caller).await?;
+        approve_base_url(app, caller).await?;
     }
-    to_response(&app, site)
+    to_response(app, site)
 }
 
 /// Returns why the settings are invalid, or `None` if they are valid.

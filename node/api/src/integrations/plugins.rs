@@ -16,6 +16,7 @@ use node_services::http::extractors::Answer;
 use node_services::http::json_errors;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::plugins::{Activity, Plugin, PluginError};
 use node_services::resources::checked_name;
 use node_sockets::calls::ask::{ask_responsive, members};
@@ -23,6 +24,7 @@ use node_sockets::calls::meta::catch_up;
 use plugins::{MODULE_BYTES_MAX, Module, Settings};
 use proto::ids::{NodeId, SiteId};
 use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
+use proto::model::connector::ConnectorKind;
 use proto::model::webhook::WebhookChange;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -204,9 +206,20 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut patch): Json<Patch<PluginBody>>,
+    Json(patch): Json<Patch<PluginBody>>,
 ) -> Answer<PluginView> {
-    let old = find(&app, &bots, site, &path.name).await?;
+    retry_on_conflict(|| try_set(&app, &bots, site, &path, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    site: SiteId,
+    path: &NamePath,
+    mut patch: Patch<PluginBody>,
+) -> Answer<PluginView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Plugin).await?;
+    let old = find(app, bots, site, &path.name).await?;
     let changes: BTreeMap<String, Option<String>> = match patch.take("secrets") {
         // Responses list the secrets' names in an array. If a client sends that array back, ignore it.
         None | Some(Value::Null | Value::Array(_)) => BTreeMap::new(),
@@ -227,12 +240,12 @@ async fn set(
     }
     let secret = Some(super::encode_secrets(&secrets));
     let json = serde_json::to_string(&settings).expect("settings are plain data");
-    change_connector(&app, MetaCommand::PutConnector { key: old.key.clone(), settings: json, secret }).await?;
+    snapshot.put(app, old.key.clone(), json, secret).await?;
     if !settings.events.is_empty() {
         // A shard without a leader starts deliveries on its own once it has one.
-        webhooks::apply_to_all_shards(&app, old.row.id, &WebhookChange::Begin).await;
+        webhooks::apply_to_all_shards(app, old.row.id, &WebhookChange::Begin).await;
     }
-    published(&app, &bots, site, &path.name).await
+    published(app, bots, site, &path.name).await
 }
 
 /// Succeeds even if there is no such plug-in. Bots that use it skip it.

@@ -15,6 +15,7 @@ use node_services::http::openapi::words;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
 use node_services::http::signature::Input;
+use node_services::http::updates::{propose_if_unchanged, retry_on_conflict};
 use node_services::webhooks::{
     MISSED_KIND, OPENED_KIND, SECRET_BYTES, Subscription, is_subscribed, missed_cursor, secret_text, session_kinds,
 };
@@ -24,6 +25,7 @@ use proto::ids::{SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{AgentRole, Command, MetaCommand, Role, SecretBytes};
 use proto::model::webhook::{DeadLetter, SessionBacklog, WebhookChange, WebhookRules, WebhookState};
 use proto::peer::{MetaReply, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
@@ -360,25 +362,42 @@ async fn set(
     caller: Option<ReqData<Caller>>,
     patch: Json<Patch<Webhook>>,
 ) -> Answer<CreatedWebhook> {
-    catch_up(&app).await;
-    let stored = read_meta(&app, |state| {
-        state.webhook_by_name(site, &path.name).map(|(id, row)| WebhookView::of(state, id, row).rules)
+    retry_on_conflict(|| try_set(&app, site, &path, caller.as_deref(), &patch)).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    site: SiteId,
+    path: &WebhookPath,
+    caller: Option<&Caller>,
+    patch: &Patch<Webhook>,
+) -> Answer<CreatedWebhook> {
+    catch_up(app).await;
+    let (stored, before) = read_meta(app, |state| {
+        let found = state.webhook_by_name(site, &path.name);
+        found.map(|(id, row)| (WebhookView::of(state, id, row).rules, Box::new(row.rules.clone()))).unzip()
     })?;
     let Webhook { url, kinds, details, give_up_s, on } = patch.apply(stored.as_ref())?;
     let parsed =
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
-    let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
+    let name = read_meta(app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
     let subscription = Subscription::new(kinds, details == Some(true));
-    check_subscription(caller.as_deref(), &subscription)?;
+    check_subscription(caller, &subscription)?;
     let rules = WebhookRules { url, kinds: subscription.to_stored(), give_up_s, on };
     let secret = generate_secret()?;
     let text = secret_text(&secret.0);
-    let command = MetaCommand::PutWebhook { site, name: path.name.clone(), rules, secret };
-    let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
-    let mut begun = apply_to_all_shards(&app, webhook, &WebhookChange::Begin).await;
+    let command = if app.cluster.has(Feature::ConditionalUpdates) {
+        MetaCommand::PutWebhookIfUnchanged { site, name: path.name.clone(), rules, secret, before }
+    } else {
+        MetaCommand::PutWebhook { site, name: path.name.clone(), rules, secret }
+    };
+    let MetaReply::Webhook { webhook, is_new } = propose_if_unchanged(app, command).await? else {
+        return Err(unexpected());
+    };
+    let mut begun = apply_to_all_shards(app, webhook, &WebhookChange::Begin).await;
     if subscription.names(MISSED_KIND) {
-        begun &= apply_to_all_shards(&app, missed_cursor(webhook), &WebhookChange::Begin).await;
+        begun &= apply_to_all_shards(app, missed_cursor(webhook), &WebhookChange::Begin).await;
     }
     Ok(Json(CreatedWebhook { webhook, secret: is_new.then_some(text), begun }))
 }

@@ -11,6 +11,7 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
+use node_services::http::updates::{SiteRevision, retry_on_conflict};
 use node_sockets::calls::meta::{catch_up, propose, read_meta, unexpected};
 use node_sockets::identity::tokens;
 use proto::ids::SiteId;
@@ -85,7 +86,7 @@ impl From<Identity> for IdentityMode {
 }
 
 /// The settings to update. Omitted fields are unchanged.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingsBody {
     /// Days before the events of closed conversations are erased. 0 or null keeps them forever. Turning
@@ -230,10 +231,11 @@ pub async fn set(
     caller: ReqData<Caller>,
     body: Json<SettingsBody>,
 ) -> Answer<SettingsView> {
-    for change in changes(&app, &caller, body.into_inner())? {
-        propose(&app, MetaCommand::ConfigureSite { site: tenant.0, change }).await?;
-    }
-    catch_up(&app).await;
+    retry_on_conflict(|| async {
+        let revision = SiteRevision::read(&app, tenant.0).await?;
+        revision.put(&app, changes(&app, &caller, body.0.clone())?).await
+    })
+    .await?;
     show(app, tenant).await
 }
 

@@ -17,8 +17,10 @@ use node_services::auth::access::{Access, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::catch_up;
+use proto::ids::SiteId;
 use proto::log::command::{AgentRole, MetaCommand, SecretBytes};
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use serde::{Deserialize, Serialize};
@@ -141,9 +143,19 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut patch): Json<Patch<BotActionBody>>,
+    Json(patch): Json<Patch<BotActionBody>>,
 ) -> Answer<BotActionView> {
-    catch_up(&app).await;
+    retry_on_conflict(|| try_set(&app, &bots, site, &path, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    site: SiteId,
+    path: &NamePath,
+    mut patch: Patch<BotActionBody>,
+) -> Answer<BotActionView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Action).await?;
     let existing = bots.action(site, checked_name(&path.name)?);
     let old = existing.unwrap_or_else(|| StoredAction { name: path.name.clone(), ..StoredAction::default() });
     let changes: Option<BTreeMap<String, Option<String>>> =
@@ -174,7 +186,7 @@ async fn set(
     // The headers are always written with their URL, so that a concurrent change cannot pair them with another.
     let secret =
         if action.headers.is_empty() { Vec::new() } else { serde_json::to_vec(&action.headers).expect("plain data") };
-    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: Some(SecretBytes(secret)) }).await?;
+    snapshot.put(app, key, settings, Some(SecretBytes(secret))).await?;
     Ok(Json(view(action)))
 }
 

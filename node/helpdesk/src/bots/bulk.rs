@@ -1,8 +1,8 @@
 //! The route that changes or deletes many entries of the knowledge base.
 //! Invariant: nothing is written unless every changed entry is valid.
 
-use super::entries::{store, stored_name};
-use super::{current_base, run};
+use super::current_base;
+use super::entries::{replace, store, stored_name};
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json};
 use knowledge::Entry;
@@ -14,6 +14,8 @@ use node_services::app::App;
 use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
+use node_services::http::updates::retry_on_conflict;
+use proto::ids::SiteId;
 use proto::log::command::AgentRole;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,7 +29,7 @@ pub fn routes() -> Vec<Route<Access>> {
 }
 
 /// Omitted fields keep their values.
-#[derive(Debug, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EntryChanges {
     /// The entries to change.
@@ -57,7 +59,11 @@ async fn change(
     Tenant(site): Tenant,
     body: Json<EntryChanges>,
 ) -> Answer<ChangedEntries> {
-    let EntryChanges { names, on, public, agents_only, category, delete } = body.into_inner();
+    retry_on_conflict(|| try_change(&app, &bots, site, body.0.clone())).await
+}
+
+async fn try_change(app: &App, bots: &Data<Bots>, site: SiteId, body: EntryChanges) -> Answer<ChangedEntries> {
+    let EntryChanges { names, on, public, agents_only, category, delete } = body;
     if !(1..=NAMES_MAX).contains(&names.len()) {
         return Err(Problem::refused("names must have 1 to 200 items"));
     }
@@ -65,7 +71,7 @@ async fn change(
         return Err(Problem::refused("send either delete, or at least one of on, public, agents_only and category"));
     }
     knowledge::check_category(category.as_deref().unwrap_or_default()).map_err(Problem::refused)?;
-    let base = current_base(&app, &bots, site).await?;
+    let base = current_base(app, bots, site).await?;
     let prepare = move || {
         let (mut result, mut entries) = (ChangedEntries::default(), BTreeMap::<String, Entry>::new());
         for name in names {
@@ -95,12 +101,10 @@ async fn change(
     };
     let (base, items, result) = background::run(prepare).await.ok_or_else(|| Problem::fault("the change failed"))??;
     if delete {
-        store(&app, &bots, site, items).await?;
+        store(app, bots, site, items).await?;
     } else {
         // Writing an outdated copy could undo an edit, or publish an entry that was just made private.
-        run(&app, &bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &base, items).await) })
-            .await??;
-        current_base(&app, &bots, site).await?;
+        replace(app, bots, site, &base, items).await?;
     }
     Ok(Json(result))
 }

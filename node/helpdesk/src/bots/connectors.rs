@@ -16,6 +16,7 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::{checked_name, write_many};
 use node_sockets::calls::meta::catch_up;
 use proto::ids::SiteId;
@@ -124,9 +125,20 @@ async fn set(
     bots: Data<Bots>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
-    Json(mut patch): Json<Patch<ConnectorBody>>,
+    Json(patch): Json<Patch<ConnectorBody>>,
 ) -> Answer<ConnectorView> {
-    let existing = find(&app, &bots, site, checked_name(&path.name)?).await;
+    retry_on_conflict(|| try_set(&app, &bots, site, &path, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    site: SiteId,
+    path: &NamePath,
+    mut patch: Patch<ConnectorBody>,
+) -> Answer<ConnectorView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Llm).await?;
+    let existing = find(app, bots, site, checked_name(&path.name)?).await;
     let mut old = existing.unwrap_or_else(|| Llm {
         name: path.name.clone(),
         settings: LlmSettings::default(),
@@ -169,10 +181,10 @@ async fn set(
     let key = ConnectorKey { site, kind: ConnectorKind::Llm, name: llm.name.clone() };
     let settings = llm.settings.to_stored();
     let secret = new_key.map(|key| SecretBytes(key.into_bytes()));
-    change_connector(&app, MetaCommand::PutConnector { key, settings, secret }).await?;
+    snapshot.put(app, key, settings, secret).await?;
     // The settings are saved, so a desk without a leader only leaves an old error on display.
-    drop(clear_last_error(&app, site, &llm.name).await);
-    Ok(Json(view(&bots, site, llm, &[])))
+    drop(clear_last_error(app, site, &llm.name).await);
+    Ok(Json(view(bots, site, llm, &[])))
 }
 
 /// Succeeds even if there is no such connector. Bots that use it skip their LLM step.

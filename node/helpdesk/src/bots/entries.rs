@@ -1,7 +1,7 @@
 //! The routes that list, read and change the entries of the knowledge base.
 //! Invariant: names that differ only in letter case are the same entry.
 
-use super::{NamePath, actions, current_base, reports, sources};
+use super::{NamePath, actions, current_base, reports, run, sources};
 use crate::names::Named;
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
@@ -18,12 +18,15 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{conflict, retry_on_conflict};
 use node_services::resources::write_many;
 use proto::ids::SiteId;
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 
 const PAGE_DEFAULT: u32 = 50;
@@ -197,14 +200,26 @@ async fn set(
     path: Path<NamePath>,
     Named(patch): Named<Patch<Entry>>,
 ) -> Answer<SavedEntry> {
-    let base = current_base(&app, &bots, site).await?;
+    retry_on_conflict(|| try_set(&app, &bots, site, &caller, &path, &patch)).await
+}
+
+async fn try_set(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    caller: &Caller,
+    path: &NamePath,
+    patch: &Patch<Entry>,
+) -> Answer<SavedEntry> {
+    let base = current_base(app, bots, site).await?;
     let name = stored_name(&base, &path.name);
     let entry: Entry = patch.apply(name.as_ref().ok().and_then(|name| base.entries.get(name)))?;
     entry.validate().map_err(Problem::refused)?;
     let name = name?;
     actions::check_call(&caller.who, &base, &name, &entry)?;
     let items = to_items(&base, [(&name, &entry)].into_iter())?;
-    store(&app, &bots, site, items).await?;
+    let items = sources::record_deletions(app, bots, site, items).await?;
+    replace(app, bots, site, &base, items).await?;
     let (entry_name, questions) = (name.clone(), entry.questions.clone());
     let similar = background::run(move || base.near_duplicates(&entry_name, &questions)).await.ok_or_else(failed)?;
     let similar = similar.into_iter().map(|(entry, question)| SimilarPhrasing { entry, question }).collect();
@@ -221,6 +236,32 @@ async fn remove(
     let name = stored_name(&*current_base(&app, &bots, site).await?, &path.name)?;
     store(&app, &bots, site, vec![(name, None)]).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+/// Like [`store`] for new and changed entries, but returns [`conflict`] unless they are still as they are in `base`.
+pub(super) async fn replace(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    base: &Arc<KnowledgeBase>,
+    items: Vec<(String, Option<String>)>,
+) -> Result<(), Problem> {
+    let read = base.clone();
+    let changes = items.clone();
+    let result =
+        run(app, bots, site, |bots, site| async move { Some(bots.replace_entries(site.id, &read, changes).await) })
+            .await?;
+    if result.as_ref().is_err_and(|problem| problem.status == 409) {
+        let current = current_base(app, bots, site).await?;
+        if items.iter().any(|(name, _)| json!(current.entries.get(name)) != json!(base.entries.get(name))) {
+            return Err(conflict());
+        }
+        // The entries are unchanged, but their stored text differs from this build's encoding of them.
+        write_many(app, site, ItemKind::Knowledge, items).await?;
+    } else {
+        result?;
+    }
+    current_base(app, bots, site).await.map(drop)
 }
 
 /// Stores entries, and starts training on this node. Other nodes notice the change within a second.

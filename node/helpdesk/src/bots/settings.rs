@@ -15,6 +15,7 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::catch_up;
 use proto::ids::{BotId, SiteId};
@@ -115,11 +116,18 @@ async fn views(app: &App, bots: &Data<Bots>, site: SiteId, selected: Vec<Arc<Bot
     .await
 }
 
-async fn store(app: &App, bots: &Data<Bots>, site: SiteId, name: &str, stored: StoredBot) -> Answer<BotView> {
+async fn store(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    snapshot: ConnectorSnapshot,
+    name: &str,
+    stored: StoredBot,
+) -> Answer<BotView> {
     let bot = Bot::new(name, stored).map_err(Problem::refused)?;
     bots.check_patterns(&bots.site(site), bot.settings().patterns.clone()).await.map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Bot, name: name.to_owned() };
-    change_connector(app, MetaCommand::PutConnector { key, settings: bot.json.clone(), secret: None }).await?;
+    snapshot.put(app, key, bot.json.clone(), None).await?;
     Ok(Json(views(app, bots, site, vec![Arc::new(bot)]).await?.remove(0)))
 }
 
@@ -134,7 +142,18 @@ async fn set(
     path: Path<NamePath>,
     Named(patch): Named<Patch<BotSettings>>,
 ) -> Answer<BotView> {
-    let existing = find(&app, &bots, site, checked_name(&path.name)?).await.ok();
+    retry_on_conflict(|| try_set(&app, &bots, site, &path, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    site: SiteId,
+    path: &NamePath,
+    patch: Patch<BotSettings>,
+) -> Answer<BotView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Bot).await?;
+    let existing = find(app, bots, site, checked_name(&path.name)?).await.ok();
     let (name, stored) = existing
         .map_or_else(|| (path.name.clone(), StoredBot::default()), |bot| (bot.name.clone(), bot.stored.clone()));
     let settings: BotSettings = patch.ignoring(&["name", "id", "model"]).apply(Some(&stored.settings))?;
@@ -145,7 +164,7 @@ async fn set(
     if let Some(name) = added.find(|name| bots.plugins.named(&app.cluster, site, name).is_none()) {
         return Err(Problem::refused(format!("plugins: there is no plug-in {name:?}")));
     }
-    store(&app, &bots, site, &name, StoredBot { settings, ..stored }).await
+    store(app, bots, site, snapshot, &name, StoredBot { settings, ..stored }).await
 }
 
 /// The only setting of a bot that a supervisor can change.
@@ -162,9 +181,25 @@ async fn set_mode(
     path: Path<NamePath>,
     Json(BotModeBody { llm_decides }): Json<BotModeBody>,
 ) -> Answer<BotView> {
-    let bot = find(&app, &bots, site, &path.name).await?;
-    let settings = BotSettings { llm_decides, ..bot.settings().clone() };
-    store(&app, &bots, site, &bot.name, StoredBot { settings, ..bot.stored.clone() }).await
+    update(&app, &bots, site, &path.name, |stored| stored.settings.llm_decides = llm_decides).await
+}
+
+/// Changes a part of an existing bot.
+async fn update(
+    app: &App,
+    bots: &Data<Bots>,
+    site: SiteId,
+    name: &str,
+    change: impl Fn(&mut StoredBot),
+) -> Answer<BotView> {
+    retry_on_conflict(|| async {
+        let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Bot).await?;
+        let bot = find(app, bots, site, name).await?;
+        let mut stored = bot.stored.clone();
+        change(&mut stored);
+        store(app, bots, site, snapshot, &bot.name, stored).await
+    })
+    .await
 }
 
 /// Succeeds even if there is no such bot. Its conversations are handed off.
@@ -198,9 +233,11 @@ async fn set_model(
     // An earlier upload may have failed halfway.
     remove_unused_models(&app, &bots, site).await?;
     write_many(&app, site, ItemKind::BotModel, chunks).await?;
-    let bot = find(&app, &bots, site, &path.name).await?;
-    let settings = BotSettings { threshold: (f64::from(threshold) * 1e4).round() / 1e4, ..bot.settings().clone() };
-    let view = store(&app, &bots, site, &bot.name, StoredBot { settings, model_file: Some(hash) }).await?;
+    let change = |stored: &mut StoredBot| {
+        stored.settings.threshold = (f64::from(threshold) * 1e4).round() / 1e4;
+        stored.model_file = Some(hash.clone());
+    };
+    let view = update(&app, &bots, site, &path.name, change).await?;
     remove_unused_models(&app, &bots, site).await.map(|()| view)
 }
 
@@ -211,7 +248,7 @@ async fn remove_model(
     path: Path<NamePath>,
 ) -> Result<HttpResponse, Problem> {
     let bot = find(&app, &bots, site, &path.name).await?;
-    store(&app, &bots, site, &bot.name, StoredBot { model_file: None, ..bot.stored.clone() }).await?;
+    update(&app, &bots, site, &bot.name, |stored| stored.model_file = None).await?;
     remove_unused_models(&app, &bots, site).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -17,6 +17,7 @@ use node_services::auth::access::{Access, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::{checked_name, remove_where, write_many};
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
@@ -146,7 +147,19 @@ async fn set(
     query: Query<SourceQuery>,
     Json(patch): Json<Patch<SourceSettings>>,
 ) -> Answer<SourceView> {
-    let (name, old, previous) = match find(&app, site, &path.name).await? {
+    retry_on_conflict(|| try_set(&app, &bots, site, &path, &query, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    bots: &Data<Bots>,
+    site: SiteId,
+    path: &NamePath,
+    query: &SourceQuery,
+    patch: Patch<SourceSettings>,
+) -> Answer<SourceView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Source).await?;
+    let (name, old, previous) = match find(app, site, &path.name).await? {
         Some((name, source)) => (name, source.settings, source.request),
         None => (path.name.clone(), SourceSettings::initial(), 0),
     };
@@ -167,13 +180,13 @@ async fn set(
     }
     // The entries change first, so that repeating a failed request completes it.
     if settings.visibility != old.visibility {
-        set_visibility(&app, &bots, site, name.clone(), old.visibility, settings.visibility).await?;
+        set_visibility(app, bots, site, name.clone(), old.visibility, settings.visibility).await?;
     }
     let request = cluster::shard::now_ms().max(previous + 1);
     let source = Source { settings, request, accepts_removals: query.accept_removals == Some(true) };
     let key = ConnectorKey { site, kind: ConnectorKind::Source, name: name.clone() };
     let settings = serde_json::to_string(&source).expect("settings are plain data");
-    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
+    snapshot.put(app, key, settings, None).await?;
     Ok(Json(view(name, source, None)))
 }
 

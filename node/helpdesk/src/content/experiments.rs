@@ -19,6 +19,7 @@ use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::query::QueryTime;
 use node_services::http::route::Route;
+use node_services::http::updates::{ConnectorSnapshot, retry_on_conflict};
 use node_services::resources::checked_name;
 use node_sockets::calls::meta::{catch_up, read_meta};
 use proto::ids::SiteId;
@@ -105,17 +106,27 @@ async fn set(
     path: Path<NamePath>,
     Named(patch): Named<Patch<ExperimentSettings>>,
 ) -> Answer<ExperimentView> {
-    let found = find(&app, site, checked_name(&path.name)?).await;
+    retry_on_conflict(|| try_set(&app, site, &path, patch.clone())).await
+}
+
+async fn try_set(
+    app: &Data<App>,
+    site: SiteId,
+    path: &NamePath,
+    patch: Patch<ExperimentSettings>,
+) -> Answer<ExperimentView> {
+    let snapshot = ConnectorSnapshot::read(app, site, ConnectorKind::Experiment).await?;
+    let found = find(app, site, checked_name(&path.name)?).await;
     let mut experiment = found.unwrap_or_else(|| Experiment::new(path.name.clone(), now_ms()));
     let mut settings = patch.ignoring(&["name", "started_ms"]).apply(Some(&experiment.settings))?;
     // Deleted bots and teams stay valid here, so that the experiment can still be turned off.
     let old = &experiment.settings.variants;
     let mut bots: Vec<String> = old.iter().filter_map(|variant| variant.bot.clone()).collect();
-    read_meta(&app, |state| {
+    read_meta(app, |state| {
         bots.extend(state.connectors_of(site, ConnectorKind::Bot).map(|(key, _)| key.name.clone()))
     })?;
     let mut teams: Vec<_> = old.iter().filter_map(|variant| variant.team).collect();
-    teams.extend(desk_of(&app, site).await?.teams.iter().map(|team| team.team));
+    teams.extend(desk_of(app, site).await?.teams.iter().map(|team| team.team));
     for variant in &mut settings.variants {
         variant.name = variant.name.trim().to_owned();
         Appearance { greeting: variant.greeting.clone(), ..Appearance::default() }.checked()?;
@@ -130,7 +141,7 @@ async fn set(
     experiment.update(settings).map_err(Problem::refused)?;
     let key = ConnectorKey { site, kind: ConnectorKind::Experiment, name: experiment.name.clone() };
     let settings = serde_json::to_string(&experiment).expect("settings are plain data");
-    change_connector(&app, MetaCommand::PutConnector { key, settings, secret: None }).await?;
+    snapshot.put(app, key, settings, None).await?;
     app.public_sites.forget(site);
     Ok(Json(view(experiment)))
 }

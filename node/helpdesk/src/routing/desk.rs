@@ -15,6 +15,7 @@ use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::http::extractors::Answer;
 use node_services::http::patch::Patch;
 use node_services::http::route::Route;
+use node_services::http::updates::{conflict, retry_on_conflict};
 use node_sockets::calls::ask::{ask, leader_of};
 use node_sockets::calls::meta::read_meta;
 use node_sockets::calls::shards::call_shard;
@@ -23,6 +24,7 @@ use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{AgentRole, Command, Role, Target};
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -214,6 +216,7 @@ pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'stat
         ShardReply::Refused(Refused::LimitReached) => {
             Err(Problem::refused("the site has reached the limit: remove one first"))
         }
+        ShardReply::Refused(Refused::Changed) => Err(conflict()),
         ShardReply::Refused(_) => Err(Problem::refused("this change is not allowed")),
         _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
@@ -242,14 +245,24 @@ async fn set_team(
     path: Path<TeamPath>,
     patch: Json<Patch<Team>>,
 ) -> Answer<TeamView> {
-    let team = resolve_team(&app, site, &path).await?;
-    let stored = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
+    retry_on_conflict(|| try_set_team(&app, site, &path, &patch)).await
+}
+
+async fn try_set_team(app: &App, site: SiteId, path: &TeamPath, patch: &Patch<Team>) -> Answer<TeamView> {
+    let team = resolve_team(app, site, path).await?;
+    let stored = desk_of(app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
     if stored.is_none() && patch.get("name").is_none() {
         return Err(Problem::refused("name is required for a new team"));
     }
     let rules = patch.apply(stored.as_ref())?.rules();
     let fault = invalid_team_field(team, Some(&rules));
-    set(&app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
+    let command = if app.cluster.has(Feature::ConditionalUpdates) {
+        let before = stored.map(|stored| Box::new(stored.rules()));
+        Command::PutTeamIfUnchanged { site, team, rules: Box::new(rules.clone()), before }
+    } else {
+        Command::PutTeam { site, team, rules: Some(rules.clone()) }
+    };
+    set(app, site, command, fault).await?;
     Ok(Json(TeamView { team, rules: Team::of(rules) }))
 }
 
@@ -271,7 +284,9 @@ pub struct AgentPath {
 /// The site has no such agent.
 fn resolve_agent(app: &App, site: SiteId, path: &AgentPath) -> Result<AgentId, Problem> {
     let agent = agent_of(app, Some(site), &path.agent)?;
-    if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
+    if read_meta(app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.site))?
+        != Some(site)
+    {
         return Err(Problem::not_found("no such agent"));
     }
     Ok(agent)
@@ -283,11 +298,21 @@ async fn set_seat(
     path: Path<AgentPath>,
     Named(patch): Named<Patch<Seat>>,
 ) -> Answer<Seat> {
-    let agent = resolve_agent(&app, site, &path)?;
+    retry_on_conflict(|| try_set_seat(&app, site, &path, &patch)).await
+}
+
+async fn try_set_seat(app: &App, site: SiteId, path: &AgentPath, patch: &Patch<Seat>) -> Answer<Seat> {
+    let agent = resolve_agent(app, site, path)?;
     let unset = || Seat { capacity: CAPACITY_DEFAULT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
-    let stored = seat_of(&app, site, agent).await?.unwrap_or_else(unset);
-    let rules = patch.apply(Some(&stored))?.rules();
+    let stored = seat_of(app, site, agent).await?;
+    let before = stored.clone().map(|stored| Box::new(stored.rules()));
+    let rules = patch.apply(Some(&stored.unwrap_or_else(unset)))?.rules();
     let fault = invalid_seat_field(&rules);
-    set(&app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
+    let command = if app.cluster.has(Feature::ConditionalUpdates) {
+        Command::PutSeatIfUnchanged { site, agent, rules: Box::new(rules.clone()), before }
+    } else {
+        Command::PutSeat { site, agent, rules: rules.clone() }
+    };
+    set(app, site, command, fault).await?;
     Ok(Json(Seat::of(rules)))
 }

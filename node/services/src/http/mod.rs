@@ -20,3 +20,4 @@ pub mod request_budget;
 pub mod route;
 pub mod signature;
 pub mod stream_limits;
+pub mod updates;

@@ -64,6 +64,12 @@ fn merge(stored: &mut Value, changes: &Map<String, Value>) {
     *stored = Value::Object(fields);
 }
 
+impl<T> Clone for Patch<T> {
+    fn clone(&self) -> Patch<T> {
+        Patch { fields: self.fields.clone(), described_by: PhantomData }
+    }
+}
+
 impl<'de, T> Deserialize<'de> for Patch<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Patch<T>, D::Error> {
         Ok(Patch { fields: Map::deserialize(deserializer)?, described_by: PhantomData })
