@@ -1,1 +1,0 @@
-import{t as e}from"./code-DcXadxin.js";import{t}from"./sheet--CqYqe56.js";import{W as n,tt as r}from"./admin-D5OZNfFt.js";function i({title:i,description:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`common.shown_once`)})]})}export{i as t};

@@ -1,1 +1,0 @@
-import{ot as e}from"./admin-D5OZNfFt.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{ot as e}from"./admin-Cw9WA9VA.js";var t=()=>e();export{t};
