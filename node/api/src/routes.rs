@@ -152,4 +152,17 @@ mod tests {
             assert_ne!(named.unwrap_or(part)["additionalProperties"], false, "{part}");
         }
     }
+
+    #[test]
+    fn responses_that_are_stored_for_retries_hold_no_visitor_data() {
+        let about_visitors = ["/v1/conversations", "/v1/customers", "/v1/visitors", "/v1/mailboxes"];
+        // These have only IDs, numbers and the names of fields.
+        let harmless = ["CursorBody", "MacroDone", "Erased", "ImportedCustomers", "NewEmail"];
+        for route in
+            super::table().iter().filter(|route| about_visitors.iter().any(|path| route.path.starts_with(path)))
+        {
+            let stored = node_services::http::idempotency::stored_response(route);
+            assert!(stored.is_none_or(|name| harmless.contains(&name)), "{}: add {stored:?} to `View`", route.path);
+        }
+    }
 }

@@ -212,6 +212,11 @@ pub fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|argument| argument == document_parser::CHILD_ARGUMENT) {
         return document_parser::run_child().map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
     }
+    #[cfg(feature = "sim")]
+    if std::env::args_os().nth(1).is_some_and(|argument| argument == crate::testing::route_tables::ARGUMENT) {
+        crate::testing::route_tables::print();
+        return ExitCode::SUCCESS;
+    }
     output::install_broken_pipe_hook();
     let code = match std::panic::catch_unwind(parse_and_run) {
         Ok(Ok(())) => 0,

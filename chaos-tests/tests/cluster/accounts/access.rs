@@ -3,12 +3,11 @@
 use crate::bots::plugins;
 use crate::channels;
 use crate::data::end_to_end;
+use crate::support::routes::{Route, site_routes};
 use crate::support::*;
 use harness::http as plain;
 use harness::receiver::Receiver;
-use node_api::table;
 use node_services::auth::access::{Access, SCOPES, Scope, Who};
-use node_services::http::route::Route;
 use proto::log::command::AgentRole;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -348,7 +347,7 @@ impl Callers {
         let (path, body) = (self.resources.path(route), self.resources.body(route));
         let mut failures = Vec::new();
         for (caller, token, expected) in self.denied(route)? {
-            let response = call(self.addr(), &token, route.method.name(), &path, body.as_ref()).await?;
+            let response = call(self.addr(), &token, route.method, &path, body.as_ref()).await?;
             let kind = plain::header(&response.head, "content-type");
             if response.status != expected || kind != Some("application/problem+json") {
                 failures.push(format!("{} as {caller}: {} {kind:?}", route.words, response.status));
@@ -373,7 +372,7 @@ impl Callers {
         }
         for (caller, token) in [("a foreign owner", &self.foreign_owner), ("a foreign key", &self.foreign_key)] {
             let body = self.resources.body(route);
-            let response = call(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
+            let response = call(self.addr(), token, route.method, &path, body.as_ref()).await?;
             let is_allowed = match caller {
                 "a foreign owner" => route.access.role.is_some(),
                 _ => route.access.scope != Scope::Nothing,
@@ -439,9 +438,8 @@ impl Callers {
                     None => path.push_str("?mine=true"),
                 }
             }
-            let response = call(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
-            let is_documented_status =
-                response.status == route.success.0 || route.refusals().contains(&response.status);
+            let response = call(self.addr(), token, route.method, &path, body.as_ref()).await?;
+            let is_documented_status = response.status == route.success || route.refusals.contains(&response.status);
             // The conversation is assigned to another agent or to none, which is unrelated to roles.
             let is_not_assigned = OWN_CONVERSATION_ONLY.contains(&route.words)
                 && ["is not yours", "not assigned to you"].iter().any(|part| response.text().contains(part));
@@ -458,9 +456,9 @@ async fn every_route_enforces_roles_scopes_and_tenant_isolation() -> anyhow::Res
     let callers = Callers::start().await?;
     let before = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
     let (mut failures, mut denied) = (Vec::new(), 0);
-    for route in table() {
+    for route in site_routes()? {
         let body = callers.resources.body(&route);
-        ensure!(route.body.is_some() == body.is_some(), "{}: add a sample body to `Resources::body`", route.words);
+        ensure!(route.has_body == body.is_some(), "{}: add a sample body to `Resources::body`", route.words);
         denied += callers.denied(&route)?.len() + 2;
         failures.extend(callers.check_denied(&route).await?);
         failures.extend(callers.check_foreign(&route).await?);
@@ -468,7 +466,7 @@ async fn every_route_enforces_roles_scopes_and_tenant_isolation() -> anyhow::Res
     println!("{denied} pairs of route and credential were denied or confined to their own site");
     let after = site_snapshot(callers.addr(), callers.owner(), &callers.resources).await?;
     ensure!(after == before, "a denied caller changed the site:\n{before}\n{after}");
-    for route in table() {
+    for route in site_routes()? {
         failures.extend(callers.check_allowed(&route).await?);
     }
     ensure!(failures.is_empty(), "{failures:#?}");

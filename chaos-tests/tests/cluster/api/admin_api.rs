@@ -1,6 +1,7 @@
 //! Tests of the admin API: every route with every role, idempotency keys, and changes that must apply on every node.
 
 use crate::requests::{call, call_with_key, json_of};
+use crate::support::routes::{Route, admin_routes};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -8,8 +9,7 @@ use anyhow::{Context, ensure};
 use everdesk_client::{ChatClient, Config, http};
 use harness::cluster::{Cluster, SITE};
 use harness::{http as plain, wait};
-use node_admin::api::table;
-use node_services::http::route::{Method, Route, role_name};
+use node_services::http::route::role_name;
 use proto::client::Party;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -52,8 +52,8 @@ async fn status_of(addr: &str, token: &str, route: &Route) -> anyhow::Result<u16
         return status_of_stream(addr, token, route.path).await;
     }
     // A body without the required fields passes authorization and is then rejected by the handler.
-    let body = route.body.as_ref().map(|_| json!({}));
-    let response = call(addr, token, route.method.name(), &path_of(route), body.as_ref()).await?;
+    let body = route.has_body.then(|| json!({}));
+    let response = call(addr, token, route.method, &path_of(route), body.as_ref()).await?;
     if response.status >= 400 {
         let problem = json_of(&response)?;
         let kind = plain::header(&response.head, "content-type");
@@ -77,7 +77,7 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
     }
     let mut failures = Vec::new();
     let mut checked = 0;
-    for route in table() {
+    for route in admin_routes()? {
         let rank = |name: &str| roles.iter().position(|role| *role == name);
         let allowed = |role: &str| rank(role) >= rank(role_name(route.access));
         for caller in ["nobody", "a wrong token", "monitor", "viewer", "operator", "admin"] {
@@ -90,9 +90,7 @@ async fn every_route_allows_its_roles_and_denies_the_others() -> anyhow::Result<
             let is_expected = match caller {
                 "nobody" | "a wrong token" => status == 401,
                 role if !allowed(role) => status == 403,
-                _ => {
-                    status != 401 && status != 403 && (status == route.success.0 || route.refusals().contains(&status))
-                }
+                _ => status != 401 && status != 403 && (status == route.success || route.refusals.contains(&status)),
             };
             checked += 1;
             if !is_expected {
@@ -315,10 +313,10 @@ async fn profiles_run_one_at_a_time_and_docs_need_no_token() -> anyhow::Result<(
     let heap = call(addr, &token, "GET", "/admin/v1/profiles/heap?seconds=1", None).await?;
     ensure!(heap.status == 200 && heap.body.starts_with(&[0x1f, 0x8b]), "{} {}", heap.status, heap.text());
     let document = json_of(&call(addr, "", "GET", "/openapi.json", None).await?)?;
-    for route in table() {
-        ensure!(document["paths"][route.path][route.method.name().to_lowercase()].is_object(), "{}", route.path);
+    for route in admin_routes()? {
+        ensure!(document["paths"][route.path][route.method.to_lowercase()].is_object(), "{}", route.path);
     }
-    ensure!(table().iter().any(|route| route.method == Method::Delete), "no DELETE route");
+    ensure!(admin_routes()?.iter().any(|route| route.method == "DELETE"), "no DELETE route");
     let guide = document["info"]["description"].as_str().and_then(|text| text.rsplit(' ').next()).unwrap_or_default();
     ensure!(call(addr, "", "GET", guide.trim_end_matches('.'), None).await?.status == 200, "{guide} is not served");
     let page = call(addr, "", "GET", "/docs/", None).await?;

@@ -2,6 +2,7 @@
 //! Invariant: however a path is spelled, the request is refused or is treated as the route itself.
 
 use crate::requests::{call, json_of};
+use crate::support::routes::{Route, admin_routes, site_routes};
 use crate::support::{add_account, create_key};
 use anyhow::{Context, ensure};
 use harness::cluster::{Cluster, SITE};
@@ -9,7 +10,6 @@ use harness::http::Connection;
 use harness::person::DEFAULT_TIMEOUT;
 use harness::wait;
 use node_services::auth::access::Who;
-use node_services::http::route::Route;
 use proto::log::command::Role;
 use serde_json::json;
 
@@ -37,11 +37,11 @@ async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u
     let mut connection = Connection::open(addr).await?;
     for route in routes {
         for (path, must_match) in spellings(route.path) {
-            let response = connection.request(route.method.name(), &path, &[("Authorization", &bearer)], b"").await?;
+            let response = connection.request(route.method, &path, &[("Authorization", &bearer)], b"").await?;
             let is_unknown =
                 response.status == 405 || response.status == 404 && response.text().contains("no such path");
             if response.status != refusal && (must_match || !is_unknown) {
-                failures.push(format!("{} {path}: {}", route.method.name(), response.status));
+                failures.push(format!("{} {path}: {}", route.method, response.status));
             }
         }
     }
@@ -63,7 +63,7 @@ async fn admin_path_variants_cannot_bypass_roles_or_the_audit_log() -> anyhow::R
         (log.contains("%61pi-tokens") && log.contains("api-%74okens")).then_some(())
     });
     logged.await?;
-    let mut routes = node_admin::api::table();
+    let mut routes = admin_routes()?;
     let mut failures = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| route.access > Role::Monitor);
     failures.extend(not_refused(addr, monitor, &routes, 403).await?);
@@ -78,7 +78,7 @@ async fn site_path_variants_cannot_bypass_scopes() -> anyhow::Result<()> {
     let (_, owner) = add_account(&cluster, SITE, "olga", "owner").await?;
     let narrow = create_key(addr, &owner, "mail", &["mail:receive"]).await?;
     let who = Who::Key { name: "mail".into(), scopes: vec!["mail:receive".into()] };
-    let mut routes = node_api::table();
+    let mut routes = site_routes()?;
     let mut failures = not_refused(addr, "", &routes, 401).await?;
     routes.retain(|route| !route.access.allows(&who));
     failures.extend(not_refused(addr, &narrow, &routes, 403).await?);

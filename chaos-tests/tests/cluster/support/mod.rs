@@ -1,6 +1,7 @@
 //! The helpers and imports that tests of a site's API share.
 
 pub mod desk;
+pub mod routes;
 
 pub use crate::requests::{call, call_with_key, json_of};
 pub use anyhow::{Context, ensure};
