@@ -259,6 +259,14 @@ FIRST_WEEK ?= 0
 week: setup ## simulate WEEKS working weeks of a team, starting with the seed FIRST_WEEK
 	@EVERDESK_WEEKS='$(WEEKS)' EVERDESK_FIRST_WEEK='$(FIRST_WEEK)' $(CARGO) test $(TEST_FLAGS) --test week seeded_weeks
 
+# The default of SEEDS is that of `make sim`.
+PEOPLE_SEEDS = $(if $(filter file,$(origin SEEDS)),10000,$(SEEDS))
+FIRST_SEED ?= 0
+
+.PHONY: people
+people: setup ## compare SEEDS random scenarios of customers and their emails with a model, from FIRST_SEED on; default: 10000
+	@EVERDESK_PEOPLE_SEEDS='$(PEOPLE_SEEDS)' EVERDESK_FIRST_SEED='$(FIRST_SEED)' $(CARGO) test $(TEST_FLAGS) --test people seeded_
+
 .PHONY: memory-test
 memory-test: build-tests ## chat on a node with 2 GiB while one site fills the limits of bots and knowledge (needs root)
 	@$(NEXTEST) --run-ignored only --no-capture -E 'test(/^bots::memory::/)' $(ARGS)

@@ -16,7 +16,9 @@ mkdir -p "$dir"/{etc,queue/pid}
 install -d -o postfix -m 700 "$dir/data" "$dir"/queue/{active,bounce,corrupt,defer,deferred,flush,hold,incoming,private,public,trace}
 install -d -o nobody "$home/people"
 mailboxes="support@shop.example=mail/"
-for name in dee depot fitter gus ivy kim mia noa pat customer{1..60}; do mailboxes+=", $name@example.org=people/$name/"; done
+for name in cleo dee depot fay fey fitter gus ivy kim mia noa pat una customer{1..60}; do
+  mailboxes+=", $name@example.org=people/$name/"
+done
 port="$(python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')"
 
 cat >"$dir/etc/main.cf" <<CONFIG

@@ -92,6 +92,7 @@ impl<'a> Message<'a> {
             Command::PutResource { .. } | Command::Block { .. } | Command::Erase { .. } => None,
             Command::Identify { .. } | Command::Logout { .. } | Command::Merge { .. } | Command::Audit { .. } => None,
             Command::Archive { .. } | Command::Email { .. } | Command::PutSiteIfUnchanged { .. } => None,
+            Command::Outbox { .. } | Command::SetOfflineSites { .. } | Command::SetSubscription { .. } => None,
             Command::EndVisitorLogins { .. } | Command::Agent { .. } | Command::Handoff { .. } => None,
             Command::PutResources { .. } | Command::CountTokens { .. } | Command::SetSla { .. } => None,
             Command::VisitorLeft { .. } | Command::QueuedAudit { .. } | Command::Close { .. } => None,

@@ -23,6 +23,7 @@ use crate::reports::sla::{self, Slas};
 use crate::session::Session;
 use crate::session::erase::Content;
 use crate::session::message::{SendContent, Sender};
+use crate::session::outgoing::store::EmailQueues;
 use crate::session::past_conversations::PastConversations;
 use crate::site::audit::Entries;
 use crate::site::resources::ItemKey;
@@ -137,13 +138,14 @@ pub(crate) struct Work {
     /// The report counts of the current command.
     pub tallies: Tallies,
     pub slas: Slas,
+    pub email_queues: EmailQueues,
     /// The hour after that of the previous command. No rollups exist yet from this hour on.
     pub first_new_hour: u32,
     effects: Vec<Effect>,
 }
 
 checkpointed!(Work {
-    tables: [erased, slas, outbox, feed],
+    tables: [erased, slas, email_queues, outbox, feed],
     other: [shards, clock_ms, version, tick, journal, tallies, first_new_hour, effects],
 });
 
@@ -237,6 +239,7 @@ impl Shard {
                 erased: Erased::default(),
                 tallies: Tallies::default(),
                 slas: sla::load(rows)?,
+                email_queues: EmailQueues::load(rows, version)?,
                 first_new_hour: 0,
                 effects: Vec::new(),
             },
@@ -403,6 +406,11 @@ impl Shard {
             Command::Erase { session, upto, forget } => self.erase(rows, session, upto, forget),
             Command::Archive { session, change } => self.archive(rows, session, *change),
             Command::Email { change } => self.email_change(rows, change),
+            Command::Outbox { session, site, change } => self.change_outbox(rows, session, site, *change),
+            Command::SetOfflineSites { sites } => Ok(self.set_offline_sites(sites)),
+            Command::SetSubscription { site, address, is_unsubscribed } => {
+                Ok(self.set_subscription(site, address, is_unsubscribed))
+            }
             Command::PutTeamIfUnchanged { site, team, rules, before } => {
                 self.desk_change_team(rows, site, team, *rules, before.as_deref())
             }
@@ -428,6 +436,8 @@ impl Shard {
     fn set_version(&mut self, rows: &dyn Rows, version: u16) -> Result<Reply, ApplyError> {
         check_version(version)?;
         self.migrate_earlier(rows, version)?;
+        self.convert_emails(rows, version)?;
+        self.begin_claims_scan(rows, version)?;
         let had_desk_defaults = self.work.has(Feature::DeskDefaults);
         self.work.version = self.work.version.max(version);
         if !had_desk_defaults && self.work.has(Feature::DeskDefaults) {

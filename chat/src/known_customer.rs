@@ -66,6 +66,11 @@ impl KnownCustomer {
         }
     }
 
+    /// Limits bots and automatic texts to what the session itself knows.
+    pub fn undisclosed(self, own: &SessionDetails) -> KnownCustomer {
+        KnownCustomer { disclosed: KnownCustomer::alone(own).disclosed, ..self }
+    }
+
     /// The customer's name and the attributes that these facts of conditions name, unless the session has the same
     /// value itself.
     pub fn copy_for(&self, own: &SessionDetails, facts: &[String]) -> CopiedAttributes {
@@ -74,7 +79,8 @@ impl KnownCustomer {
         attributes.retain(|name, value| is_named(name) && own.attributes.get(name) != Some(&*value));
         let attributes = self.other_name(own).into_iter().chain(attributes);
         let attributes: BTreeMap<_, _> = attributes.take(crate::limits::ATTRIBUTES_MAX).collect();
-        CopiedAttributes { is_disclosed: self.trust == Trust::Verified && !attributes.is_empty(), attributes }
+        let is_disclosed = |(name, value): (&String, &String)| self.disclosed.0.attributes.get(name) == Some(value);
+        CopiedAttributes { is_disclosed: !attributes.is_empty() && attributes.iter().all(is_disclosed), attributes }
     }
 
     /// The session's copy, with only the name brought up to date.
@@ -140,7 +146,7 @@ impl Values {
         let mut facts = own.facts.clone();
         facts.retain(|name, _| !names_attribute(name));
         let mut values = Values { attributes: BTreeMap::new(), contact: BTreeMap::new(), facts };
-        // A merged session has passed on its details.
+        // A merged session's details come with those of its target.
         for member in members.iter().filter(|member| !member.is_merged) {
             for name in CONTACT_NAMES {
                 let value = member.attributes.get(name).or_else(|| member.facts.get(name));

@@ -25,6 +25,7 @@ pub mod limits;
 mod next_version;
 mod outcome;
 pub mod percent;
+mod recipient;
 mod reports;
 pub mod retention;
 mod session;
@@ -48,12 +49,15 @@ pub use desk::numbers::{NumberKey, NumberRow, SKIPPED_NUMBERS_DEFAULT};
 pub use desk::{
     DryRun, TeamDryRun, invalid_seat_field, invalid_site_field, invalid_team_field, matches_all, rules_hash,
 };
-pub use directory::{REST_DEVICE, further_identifier, identifier_hash};
+pub use directory::coverage::{Coverage, CoverageSearch, trusted_addresses};
+pub use directory::{IDENTITY_DEVICE, REST_DEVICE, further_identifier, identifier_hash};
+pub use earlier::inherited::inherited_sources;
 pub use inbox::index::IndexBackfill;
 pub use inbox::line::{EarlierMessages, ListDetails};
 pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPosition, InboxReader};
 pub use known_customer::{DisclosedView, InternalView, KnownCustomer, names_attribute};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
+pub use recipient::recipient;
 pub use reports::departures::WaitingVisitors;
 pub use reports::drilldown::{DrilldownPage, DrilldownReader};
 pub use reports::query::ReportReader;
@@ -69,12 +73,13 @@ pub use session::customer::Customer;
 pub use session::disclosure::{Disclosure, Privacy};
 pub use session::expiry::ExpiryCheck;
 pub use session::history::{HistoryPage, HistoryRange};
-pub use session::inherited::inherited_sources;
 pub use session::latest::LatestConversation;
 pub use session::marks::RESERVED_ATTRIBUTES;
+pub use session::moved_email::MOVED_DEVICE;
 pub use session::notes::{
     DEVICE_REFUSED_REPLY, omission_note_cid, quoted_email, refused_note_cid, trimmed_note_cid, trimmed_note_target,
 };
+pub use session::outgoing::schedule::{OutgoingStep, OutgoingWork};
 pub use session::past_conversations::{PastConversationReader, PastConversationRow, PastPosition};
 pub use session::replies::{EmailWork, ReplyHeaders};
 pub use session::rule_context::{RuleContext, possible_triggers};

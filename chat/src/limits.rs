@@ -122,6 +122,10 @@ pub const TOKENS_MAX: usize = 16;
 pub const PROOFS_MAX: usize = 32;
 /// Merged sessions that a session links to. The oldest is dropped first.
 pub const MERGED_MAX: usize = 256;
+/// How many of a session's newest merged chats are read for their addresses.
+pub const MERGED_READ_MAX: usize = 32;
+/// How many attributes and facts a session's merged chats lend to it.
+pub(crate) const LENT_DETAILS_MAX: usize = ATTRIBUTES_MAX + FACTS_MAX;
 /// How long an identity proof can be reused after its first use, in milliseconds. This allows a retry when the first
 /// reply was lost.
 pub const PROOF_RETRY_MS: u64 = 60_000;
@@ -274,7 +278,12 @@ pub const SWEEPS_PER_COMMAND_MAX: usize = 2;
 pub const ROLLUP_SWEEP_AFTER_MS: u64 = 60_000;
 /// The longest span of an agent's time that is counted at once, in milliseconds. This keeps each command short.
 pub const AGENT_TIME_MS_MAX: u64 = 7 * 86_400_000;
-/// Pending and dead emails per shard. Beyond this limit, new emails are not sent and are counted as missed.
+/// Emails in one session's queue. Beyond this, transcripts are refused, and the oldest failed emails are deleted.
+pub const OUTGOING_EMAILS_MAX: usize = 64;
+/// A site's pending and failed chat emails in one shard. Beyond this, transcripts are refused, offline messages are not
+/// emailed, and missed replies return to agents. As many failed replies of tickets are listed.
+pub const OUTGOING_EMAILS_PER_SITE_MAX: usize = 10_000;
+/// Pending and dead emails per shard in format 6. Beyond this limit, new emails are not sent and are counted as missed.
 pub const EMAILS_MAX: usize = 10_000;
 /// Pending and dead emails per site in one shard.
 pub const EMAILS_PER_SITE_MAX: usize = 8_000;

@@ -395,7 +395,7 @@ impl ChatClient {
     }
 
     /// Updates what is known about our visitor, for the next conversation. Omitted facts stay, and an empty value
-    /// deletes its fact.
+    /// deletes its fact. Set `form` for what the visitor has typed, so that page data does not replace it.
     /// # Errors
     /// `Refused` if the node rejects the request permanently, or `Stopped`.
     pub async fn about(&self, about: About<'static>) -> Result<(), ClientError> {

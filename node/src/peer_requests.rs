@@ -31,6 +31,7 @@ use node_base::peer_request::{self, PeerRequest};
 use node_base::telemetry::warnings;
 use node_bots::article_images::{self, ArticleImageRequest};
 use node_bots::desk_changes::{self, ChangedSitesRequest};
+use node_channels::mailer::peers::{self, SendingRequest};
 use node_channels::mailer::presence::PresenceRequest;
 use node_channels::welcome::ClaimWelcomeRequest;
 use node_helpdesk::customers::online::{BlockedRequest, OnlineRequest};
@@ -72,18 +73,23 @@ use proto::ids::{SessionId, ShardId};
 use std::sync::Arc;
 
 /// Answers an encoded request. `allow_drills` is true if operators may inject faults on this node.
-pub async fn answer(local: &LocalNode, allow_drills: bool, request: &[u8]) -> Vec<u8> {
-    handle(local, allow_drills, request).await.unwrap_or_else(encode_problem)
+pub async fn answer(local: &LocalNode, allow_drills: bool, has_mailer: bool, request: &[u8]) -> Vec<u8> {
+    handle(local, allow_drills, has_mailer, request).await.unwrap_or_else(encode_problem)
 }
 
 /// Defines `handle`, which selects a handler by the request's name. The first line names the handlers' variables.
 /// The compiler checks each response type, and warns about a name that is used twice.
 macro_rules! handlers {
     (
-        $local:ident, $node:ident, $hub:ident, $activity:ident, $allow_drills:ident;
+        $local:ident, $node:ident, $hub:ident, $activity:ident, $allow_drills:ident, $has_mailer:ident;
         $($request:ident => |$argument:pat_param| $response:expr,)*
     ) => {
-        async fn handle($local: &LocalNode, $allow_drills: bool, request: &[u8]) -> Result<Vec<u8>, Problem> {
+        async fn handle(
+            $local: &LocalNode,
+            $allow_drills: bool,
+            $has_mailer: bool,
+            request: &[u8],
+        ) -> Result<Vec<u8>, Problem> {
             let (name, fields) = peer_request::split(request).ok_or_else(unsupported)?;
             let ($node, $hub, $activity) = (&$local.node.upgrade().ok_or_else(stopping)?, &$local.hub, &$local.activity);
             match name {
@@ -106,7 +112,7 @@ macro_rules! handlers {
 }
 
 handlers! {
-    local, node, hub, activity, allow_drills;
+    local, node, hub, activity, allow_drills, has_mailer;
     ReplicasRequest => |_| Ok(ReplicaState::all(node)),
     ReplicaReportRequest => |request| read(node, move |node| Ok(replica_report(node, request.shard))).await,
     ClockRequest => |_| Ok(cluster::shard::now_ms()),
@@ -191,6 +197,7 @@ handlers! {
     DeliveriesRequest => |request| Ok(activity.deliveries.of(request.webhook)),
     PluginActivityRequest => |request| Ok(local.plugins.activity(node, request.site, &request.name).await),
     PresenceRequest => |request| Ok(node_channels::mailer::on_this_node(hub, request.session)),
+    SendingRequest => |_| read(node, move |node| Ok(peers::local(node, has_mailer))).await,
     PresentSessionsRequest => |request| Ok(departures::present(hub, request.sessions)),
     ConversationTimesRequest => |request| read(node, move |node| reports::local_times(node, request.site, &request.sessions)).await,
     PastConversationsRequest => |request| read(node, move |node| reports::past_conversations(node, &request)).await,

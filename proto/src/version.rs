@@ -69,18 +69,24 @@ features! {
     ExactDurations = 7,
     /// A conversation's summary and ticket number are kept when the session's next one begins.
     PastConversations = 7,
-    /// A phone number links no customers while several have it.
-    SharedPhones = 7,
+    /// Identifiers record their basis, which alone decides whether they link, and merges copy nothing.
+    Claims = 7,
     /// Every leader keeps the facts that an `about` omits, so the widget sends only what has changed.
     PartialFacts = 7,
     /// A site's appearance can turn on the preview of what visitors are typing.
     TypingPreview = 7,
     /// A visitor's unread edit keeps a conversation open, like an unread message.
     UnreadEdits = 7,
-    /// An email that awaits confirmation becomes due only after the confirmed address is stored.
-    StoredConfirmation = 7,
+    /// A chat's emails wait in its session, unsubscribing belongs to the address, and any mailbox sends them.
+    Outbox = 7,
     /// Teams, seats, webhooks and connectors are written only if they are unchanged since they were read.
     ConditionalUpdates = 7,
+    /// A bounce marks only the recipients that it names.
+    EmailDetails = 7,
+    /// An email joins the thread that it cites, whoever wrote it, and can be moved to a new ticket.
+    OpenThreads = 7,
+    /// The directory knows the threads in which an address wrote, and those that arose from a session.
+    GuestEmails = 7,
 }
 
 /// The versions that a build supports, both ends included.

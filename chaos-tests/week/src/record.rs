@@ -24,7 +24,7 @@ pub enum TicketEvent {
         customer: String,
         medium: Medium,
     },
-    /// The customer wrote, or someone whom they put in Cc.
+    /// The customer wrote, someone whom they put in Cc, or a stranger.
     Asked {
         by: String,
     },

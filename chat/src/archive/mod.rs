@@ -381,7 +381,7 @@ impl Shard {
                 return Ok(None);
             }
             let last = history::read(rows, id, &session.log, HistoryRange::Latest, 1, usize::MAX)?;
-            if last.events.iter().any(|event| event.ts_ms >= before_ms) {
+            if last.events.iter().any(|event| event.ts_ms >= before_ms) || self.has_guests(rows, session)? {
                 return Ok(None);
             }
             Ok(Some(ArchivableRange { after: archived, upto: head }))

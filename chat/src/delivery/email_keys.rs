@@ -15,6 +15,7 @@ use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
 use proto::model::email::EmailChange;
+use proto::version::Feature;
 use sha2::{Digest, Sha256};
 
 /// The length of a signature in bytes. A reply address has room for 14 bytes in addition to its expiry date.
@@ -25,6 +26,8 @@ const LEGACY_VALID_MS: u64 = 30 * 86_400_000;
 const FORMER_KEYS_MAX: usize = 8;
 /// The text that an unsubscribe link signs.
 const UNSUBSCRIBE: &str = "unsubscribe";
+/// The start of the text that a confirmation link signs. A former key does not validate such a link.
+const CONFIRMATION_PREFIX: &str = "confirm ";
 
 /// A visitor's email settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -172,6 +175,11 @@ impl Shard {
     /// Called when the visitor's address is replaced or removed. The previous recipient may be a stranger, so their
     /// unsubscription ends and they cannot repeat it. An answer from them is still recognized, so that it reaches agents.
     pub(crate) fn rotate_email_key(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        // `on_address_changed` does this, after it has reported the unsubscription.
+        if self.work.has(Feature::Outbox) { Ok(()) } else { self.retire_email_key(rows, id) }
+    }
+
+    pub(crate) fn retire_email_key(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         if !self.work.has(OldFeature::FormerEmailKey) {
             return self.revoke_email_keys(rows, id);
         }
@@ -217,7 +225,12 @@ impl Shard {
         let row = self.emails.settings(rows, id)?;
         // Nodes compare the signed address with the current one. Without that, they would take it for the visitor's.
         let has_address = self.with_session(rows, id, |session| session.detail(EMAIL).is_some())? == Some(true);
-        let former = row.former_keys.iter().filter(|_| has_address).cloned().map(EmailKey::Signing);
+        // A confirmation link is valid exactly while its address is the visitor's.
+        let own = self.with_session(rows, id, |session| session.detail(EMAIL))?.flatten().unwrap_or_default();
+        let is_own = |signed: &str| signed.split(' ').any(|word| word.eq_ignore_ascii_case(own.trim_ascii()));
+        let is_revoked =
+            self.work.has(Feature::Outbox) && text.strip_prefix(CONFIRMATION_PREFIX).is_some_and(|rest| !is_own(rest));
+        let former = row.former_keys.iter().filter(|_| has_address && !is_revoked).cloned().map(EmailKey::Signing);
         let mut keys = row.signing_key().into_iter().chain(former).chain(row.legacy_key().filter(|_| accepts_legacy));
         Ok(keys.any(|key| is_same(&key.sign(text), signature)))
     }

@@ -145,6 +145,17 @@ impl Feed {
         }
     }
 
+    /// The first new seq of each session in the entries above `after`, without imported events.
+    pub(crate) fn first_seqs(&self, rows: &dyn Rows, after: u64) -> Result<BTreeMap<SessionId, u64>, ApplyError> {
+        let mut seqs = BTreeMap::new();
+        for (_, entry) in self.read(rows, after.min(self.head), usize::MAX)? {
+            if entry.imported_seqs().is_none() {
+                seqs.entry(entry.session).or_insert(entry.seq);
+            }
+        }
+        Ok(seqs)
+    }
+
     /// The lowest number in memory; `head + 1` if there is none.
     fn memory_first(&self) -> u64 {
         self.head + 1 - self.entries.len() as u64

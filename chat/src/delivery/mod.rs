@@ -1,7 +1,6 @@
 //! Outgoing data of a shard: mail to other shards, the event feed, emails and webhooks.
 
 pub(crate) mod email;
-mod email_failures;
 pub(crate) mod email_keys;
 pub(crate) mod feed;
 pub(crate) mod outbox;

@@ -73,7 +73,11 @@ impl Shard {
                 self.desk_repin(rows, site, (session, parent), (pins.as_slice(), is_filtered))?;
             }
             Mail::Block { session, until_ms } => _ = self.block(rows, session, until_ms)?,
-            Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased)?,
+            Mail::MergeErased { session, from, erased } => self.erase_inherited(rows, session, from, &erased, false)?,
+            Mail::Claims { site, session, report } => self.desk_claims(rows, site, session, *report)?,
+            Mail::Recheck { session } => self.recheck(rows, session)?,
+            Mail::Unmerged { session, from } => self.unmerged(rows, session, from)?,
+            Mail::DropCopies { session, from, hashes } => self.drop_copies(rows, session, from, hashes)?,
             Mail::ScanMerges { after } => self.scan_merges(rows, Some(after))?,
             Mail::CheckMerge { session, into, copied } => self.check_earlier_merge(rows, (session, into), *copied)?,
             Mail::ReviewMerge { site, session } => self.log_merge_review(rows, site, session)?,
@@ -92,6 +96,8 @@ impl Shard {
             Mail::Readdress { site, session, change, next } => {
                 self.desk_readdress(rows, site, session, change, next)?
             }
+            Mail::Related { site, session, keys, is_related } => self.desk_related(site, session, &keys, is_related),
+            Mail::Unsubscribed { site, address } => self.desk_unsubscribed(rows, site, address)?,
             Mail::OfflineTimeout { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

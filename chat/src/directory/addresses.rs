@@ -1,34 +1,16 @@
 //! Passes a user's new email address to their threads, such as the tickets that an integration created for them.
 //! Invariant: replies never move to an address that a visitor has only typed.
 
-use super::identifier_hash;
 use super::store::{Key, Section};
 use crate::apply::Shard;
-use crate::earlier::OldFeature;
 use crate::limits::DIRECTORY_PAGE_MAX;
 use crate::outcome::ApplyError;
 use crate::state::rows::Rows;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Mail;
-use proto::model::directory::{IdentifierKind, Identifiers, Source};
 use proto::model::ticket_move::{AddressChange, TicketMessage};
 
 impl Shard {
-    /// Notifies the directory if the session is a user's. `identifiers` are those after the change.
-    pub(super) fn report_address(
-        &mut self,
-        site: SiteId,
-        session: SessionId,
-        identifiers: &Identifiers,
-        change: AddressChange,
-    ) {
-        let hash = identifier_hash(site, IdentifierKind::Email, &change.after);
-        let is_trusted = identifiers.list.iter().any(|one| Some(one.hash) == hash && one.is_trusted);
-        if self.work.has(OldFeature::UserAddresses) && identifiers.source == Source::User && is_trusted {
-            self.work.mail(Mail::Readdress { site, session, change: Box::new(change), next: SessionId(0) });
-        }
-    }
-
     /// Applies `Mail::Readdress` to one page of threads.
     pub(crate) fn desk_readdress(
         &mut self,

@@ -4,11 +4,14 @@
 
 use super::Refusal;
 use super::store::{DirectoryRow, Editor, Key, Node, Placed, Section};
+use crate::earlier::identifiers::combined;
 use crate::limits::{CUSTOMER_DEPTH_MAX, CUSTOMER_MEMBERS_MAX, IDENTIFIER_HOLDERS_MAX};
 use crate::outcome::{ApplyError, Rejection};
 use proto::ids::SessionId;
 use proto::log::command::Mail;
+use proto::model::claim::ClaimsReport;
 use proto::model::directory::{Identifier, IdentifierKind, Identifiers, LinkKind, Source};
+use proto::testing::mutants::Mutant;
 
 impl Node {
     pub(super) fn thread_of(&self) -> Option<SessionId> {
@@ -32,7 +35,7 @@ fn differ_in(a: &[Placed], b: &[Placed], kind: IdentifierKind) -> bool {
     !a.is_empty() && !b.is_empty() && !a.iter().any(|hash| b.contains(hash))
 }
 
-/// Whether a supervisor has unlinked a member of one customer from a member of the other.
+/// Whether an agent has unlinked a member of one customer from a member of the other.
 pub(super) fn are_apart(a: &[Placed], b: &[Placed]) -> bool {
     let avoids = |a: &[Placed], b: &[Placed]| {
         a.iter().any(|member| b.iter().any(|other| member.node.apart.contains(&other.session)))
@@ -40,21 +43,9 @@ pub(super) fn are_apart(a: &[Placed], b: &[Placed]) -> bool {
     avoids(a, b) || avoids(b, a)
 }
 
-/// Combines a session's report with what the directory knows. A session cannot always tell how it began, or who entered
-/// a value that it already had.
-fn combined(known: &Identifiers, mut new: Identifiers) -> Identifiers {
-    let is_guess = |source| matches!(source, Source::Added | Source::Anonymous);
-    if is_guess(known.source) && is_guess(new.source) && !known.list.is_empty() && !new.list.is_empty() {
-        new.source = known.source;
-    }
-    for one in &mut new.list {
-        let was_trusted = known.list.contains(&Identifier { is_trusted: true, ..*one });
-        one.is_trusted = (one.is_trusted || was_trusted) && new.source != Source::Anonymous;
-    }
-    if new.merged_into.is_some() {
-        new.list.retain(|one| one.is_trusted);
-    }
-    new
+/// Whether the session may be an added customer or an anonymous visitor. It cannot always tell how it began.
+fn is_guess(identifiers: &Identifiers) -> bool {
+    matches!(identifiers.source, Source::Added | Source::Anonymous) && !identifiers.list.is_empty()
 }
 
 impl Editor<'_> {
@@ -84,7 +75,23 @@ impl Editor<'_> {
         if let Some(until_ms) = lower[0].node.blocked_ms.max(upper[0].node.blocked_ms).filter(|ms| *ms > self.now_ms) {
             self.block(root, Some(until_ms))?;
         }
+        if self.has_claims {
+            self.recheck(&self.read().subtree(root)?, None);
+        }
         Ok(None)
+    }
+
+    /// Has the members choose their recipients again. Only a staff link lends an address.
+    fn recheck(&mut self, tree: &[Placed], except: Option<SessionId>) {
+        let has_staff_link = tree.iter().any(|member| matches!(member.node.parent, Some((_, LinkKind::Staff))));
+        if self.has_claims && has_staff_link && !Mutant::RecheckLost.is_on() {
+            for member in tree.iter().filter(|member| Some(member.session) != except) {
+                let mail = Mail::Recheck { session: member.session };
+                if !self.mails.contains(&mail) {
+                    self.mails.push(mail);
+                }
+            }
+        }
     }
 
     pub(super) fn unlink(&mut self, session: SessionId) -> Refusal {
@@ -96,14 +103,19 @@ impl Editor<'_> {
         if self.read().is_sealed(self.read().root(parent)?)? {
             return Ok(Some(Rejection::Changed));
         }
+        self.separate(session, parent).map(|()| None)
+    }
+
+    /// Makes the session a root, which never again matches the customer of `other`.
+    fn separate(&mut self, session: SessionId, other: SessionId) -> Result<(), ApplyError> {
+        self.recheck(&self.read().tree(session)?, None);
         self.detach(session)?;
-        let rest = self.read().tree(parent)?;
+        let rest = self.read().tree(other)?;
         self.change_node(session, |node| {
             node.apart.retain(|known| rest.iter().all(|member| member.session != *known));
             node.apart.extend(rest.iter().map(|member| member.session));
             node.apart.drain(..node.apart.len().saturating_sub(CUSTOMER_MEMBERS_MAX));
-        })?;
-        Ok(None)
+        })
     }
 
     fn detach(&mut self, session: SessionId) -> Result<(), ApplyError> {
@@ -116,13 +128,78 @@ impl Editor<'_> {
         self.change_node(tree[0].session, |node| node.blocked_ms = until_ms)
     }
 
-    /// Stores a session's identifiers, and adjusts its links.
+    /// Applies a report from before version 7.
     pub(crate) fn report(&mut self, session: SessionId, new: Identifiers) -> Result<(), ApplyError> {
         let known = self.read().node(session)?;
         if known.thread_of().is_some() {
             return Ok(());
         }
-        let (new, tree) = (combined(&known.identifiers, new), self.read().tree(session)?);
+        self.store(session, &known, combined(&known.identifiers, new))
+    }
+
+    pub(super) fn report_claims(&mut self, session: SessionId, report: ClaimsReport) -> Result<(), ApplyError> {
+        let ClaimsReport { identifiers: mut new, unrecorded, unmerged_from } = report;
+        let known = self.read().node(session)?;
+        if known.thread_of().is_some() {
+            return Ok(());
+        }
+        // A restore undoes a merge without the session's report.
+        let unmerged_from = unmerged_from.or(known.identifiers.merged_into.filter(|_| new.merged_into.is_none()));
+        if is_guess(&known.identifiers) && is_guess(&new) {
+            new.source = known.identifiers.source;
+        }
+        for one in new.list.iter_mut().filter(|one| unrecorded.contains(&one.hash)) {
+            one.is_trusted |= known.identifiers.list.contains(&Identifier { is_trusted: true, ..*one });
+        }
+        let tree = self.read().tree(session)?;
+        let is_sealed = self.read().is_sealed(tree[0].session)?;
+        // These are also the members who leave. `join` rechecks the customers that they enter.
+        self.recheck(&tree, None);
+        let new_user = new.merged_into.filter(|into| Some(*into) != known.identifiers.merged_into && !is_sealed);
+        let mut is_member = true;
+        if let Some(into) = new.merged_into {
+            new.list.retain(|one| one.is_trusted);
+            // A chat that adds nothing to its user is no member, so that repeated sign-ins leave room for others.
+            let user = self.read().node(into)?.identifiers.list;
+            let is_leaf = known.threads == 0 && self.read().list(Section::Child, session.0, 1)?.is_empty();
+            let is_chat = new.source == Source::Anonymous || new.list.is_empty();
+            is_member = !is_chat || !is_leaf || is_sealed || new.list.iter().any(|one| !user.contains(one));
+        }
+        if is_member {
+            if let Some(target) = unmerged_from.filter(|_| !is_sealed) {
+                self.separate(session, target)?;
+            }
+            // Format 6 also matched customers by a number that no platform had.
+            let has_phone = new.list.iter().any(|one| one.is_trusted && one.kind == IdentifierKind::Phone);
+            self.store(session, &self.read().node(session)?, new)?;
+            if (unmerged_from.is_some() || has_phone) && tree.len() > 1 && !is_sealed {
+                self.rematch(&tree)?;
+            }
+        } else {
+            self.change_node(session, |node| *node = Node::default())?;
+            self.rematch(&tree)?;
+        }
+        // The user takes over the chat's staff link, unless that customer has another user ID.
+        if let Some(((parent, LinkKind::Staff), user)) = known.parent.zip(new_user) {
+            self.pass_staff_link(parent, user)?;
+        }
+        Ok(())
+    }
+
+    /// Links a session to a user. Those who only match the session stay matches, even if one of them was its root.
+    fn pass_staff_link(&mut self, session: SessionId, user: SessionId) -> Result<(), ApplyError> {
+        let tree = self.read().tree(session)?;
+        if differ_in(&tree, &self.read().tree(user)?, IdentifierKind::User) {
+            return Ok(());
+        }
+        self.unmatch(&tree)?;
+        self.link(session, user)?;
+        self.rematch(&tree)
+    }
+
+    /// Stores a session's identifiers, and adjusts its links. `known` is its node.
+    fn store(&mut self, session: SessionId, known: &Node, new: Identifiers) -> Result<(), ApplyError> {
+        let tree = self.read().tree(session)?;
         let merged_into = new.merged_into;
         if merged_into.is_some() && new.list.is_empty() && tree.len() == 1 {
             // Most visitors who log in leave nothing to find.
@@ -138,10 +215,13 @@ impl Editor<'_> {
         }
         // The user becomes the root, and leaves a customer who has another user ID.
         let former_parent = known.parent.filter(|_| is_new_user);
-        if former_parent.is_some() || is_new_merge {
+        let is_detached = former_parent.is_some() || is_new_merge;
+        if is_detached {
             self.detach(session)?;
         }
-        if let Some((parent, kind)) = former_parent {
+        if let Some((parent, LinkKind::Staff)) = former_parent.filter(|_| self.has_claims) {
+            self.pass_staff_link(parent, session)?;
+        } else if let Some((parent, kind)) = former_parent {
             let (lower, upper) = (self.read().tree(parent)?, self.read().tree(session)?);
             self.join(&lower, &upper, kind)?;
         }
@@ -151,7 +231,7 @@ impl Editor<'_> {
             }
             self.link(session, into)?;
         }
-        match is_corrected {
+        match is_corrected || (is_detached && self.has_claims) {
             true => self.rematch(&tree)?,
             false => self.find_matches(session, &[])?,
         }
@@ -162,13 +242,18 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Removes the matches of these sessions, and makes those that their identifiers still support.
-    fn rematch(&mut self, members: &[Placed]) -> Result<(), ApplyError> {
+    fn unmatch(&mut self, members: &[Placed]) -> Result<(), ApplyError> {
         for member in members {
             self.change_node(member.session, |node| {
                 node.parent = node.parent.filter(|link| link.1 != LinkKind::Match)
             })?;
         }
+        Ok(())
+    }
+
+    /// Removes the matches of these sessions, and makes those that their identifiers still support.
+    fn rematch(&mut self, members: &[Placed]) -> Result<(), ApplyError> {
+        self.unmatch(members)?;
         // The root comes last, so that it stays the root among equals.
         members.iter().rev().try_for_each(|member| self.find_matches(member.session, members))
     }
@@ -192,13 +277,15 @@ impl Editor<'_> {
         Ok(holders)
     }
 
-    /// Whether these sessions belong to more than one user or added customer. A phone number that they share may be a
-    /// switchboard's, so it does not even show which of them writes from it on a messaging platform.
+    /// Whether these sessions belong to more than one customer, not counting a platform's users. A phone number that they
+    /// share may be a switchboard's, so it does not even show which of them writes from it on a messaging platform.
     fn has_several_owners(&self, session: SessionId, holders: &[SessionId]) -> Result<bool, ApplyError> {
         let mut owner = None;
         for &holder in holders.iter().chain([&session]) {
             let root = self.read().root(holder)?;
-            if self.read().node(root)?.identifiers.source <= Source::Added && *owner.get_or_insert(root) != root {
+            let is_owner = self.read().node(root)?.identifiers.source <= Source::Added
+                || self.read().node(holder)?.identifiers.source != Source::Channel;
+            if is_owner && *owner.get_or_insert(root) != root {
                 return Ok(true);
             }
         }
@@ -208,10 +295,7 @@ impl Editor<'_> {
     fn find_matches(&mut self, session: SessionId, former: &[Placed]) -> Result<(), ApplyError> {
         for one in self.read().node(session)?.identifiers.list.into_iter().filter(|one| one.is_trusted) {
             let holders = self.candidates(one, former)?;
-            if self.has_shared_phones
-                && one.kind == IdentifierKind::Phone
-                && self.has_several_owners(session, &holders)?
-            {
+            if self.has_claims && one.kind == IdentifierKind::Phone && self.has_several_owners(session, &holders)? {
                 continue;
             }
             for holder in holders.into_iter().filter(|holder| *holder != session) {
@@ -222,9 +306,9 @@ impl Editor<'_> {
                 let (own, other) = (self.read().subtree(own)?, self.read().subtree(other)?);
                 // A household or an office shares a phone.
                 let is_shared = one.kind == IdentifierKind::Phone && differ_in(&own, &other, IdentifierKind::Email);
-                // An anonymous root has trusted members only if they were merged into it.
-                let is_anonymous =
-                    [&own, &other].iter().any(|tree| tree[0].node.identifiers.source == Source::Anonymous);
+                // Before version 7, an anonymous root has trusted members only if they were merged into it.
+                let is_anonymous = !self.has_claims
+                    && [&own, &other].iter().any(|tree| tree[0].node.identifiers.source == Source::Anonymous);
                 if !is_shared && !is_anonymous && !are_apart(&own, &other) {
                     // A refused match remains a suggestion.
                     self.join(&own, &other, LinkKind::Match)?;
@@ -234,7 +318,7 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Removes an erased or missing session. The sessions that a supervisor linked through it stay together.
+    /// Removes an erased or missing session. The sessions that an agent linked through it stay together.
     pub(crate) fn forget(&mut self, session: SessionId) -> Result<(), ApplyError> {
         // A sender's counters show when they last wrote.
         if self.read().get(Section::Usage, session.0)?.is_some() {
@@ -248,6 +332,7 @@ impl Editor<'_> {
         if let Some(parent) = node.thread_of() {
             return self.uncount_thread(parent, session, node.is_counted);
         }
+        self.recheck(&tree, Some(session));
         let mut kept = node.parent.filter(|(_, kind)| *kind == LinkKind::Staff).map(|(parent, _)| parent);
         for child in tree.iter().filter(|member| member.node.parent.is_some_and(|(parent, _)| parent == session)) {
             self.detach(child.session)?;

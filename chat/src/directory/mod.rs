@@ -4,7 +4,9 @@
 //! its block, so it never widens what a visitor can read.
 
 mod addresses;
+mod claims;
 pub(crate) mod counts;
+pub(crate) mod coverage;
 mod identifiers;
 mod links;
 mod pins;
@@ -12,15 +14,17 @@ mod reads;
 pub(crate) mod restore;
 mod review;
 pub(crate) mod store;
+mod subscriptions;
 
-pub(crate) use identifiers::identifier_kind;
-pub use identifiers::{REST_DEVICE, further_identifier, identifier_hash};
+pub(crate) use identifiers::{IDENTIFIER_NAMES, identifier_kind};
+pub use identifiers::{IDENTITY_DEVICE, REST_DEVICE, further_identifier, identifier_hash};
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
+use proto::model::claim::ClaimsReport;
 use proto::model::directory::{DirectoryChange, Identifiers};
 use proto::version::Feature;
 use store::Editor;
@@ -83,6 +87,18 @@ impl Shard {
         })
     }
 
+    /// Applies `Mail::Claims`.
+    pub(crate) fn desk_claims(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        session: SessionId,
+        report: ClaimsReport,
+    ) -> Result<(), ApplyError> {
+        self.number_request(rows, site, session)?;
+        self.edit_directory(rows, site, |editor| editor.report_claims(session, report))
+    }
+
     /// Applies `Mail::Erased`. Expiry, which is not urgent, may have removed only some details.
     pub(crate) fn desk_erased(
         &mut self,
@@ -114,9 +130,8 @@ impl Shard {
         edit: impl FnOnce(&mut Editor<'_>) -> Result<T, ApplyError>,
     ) -> Result<T, ApplyError> {
         let now_ms = self.work.clock_ms;
-        let has_shared_phones = self.work.has(Feature::SharedPhones);
-        let mut editor =
-            Editor { directory: &mut self.directory, rows, site, now_ms, has_shared_phones, mails: Vec::new() };
+        let has_claims = self.work.has(Feature::Claims);
+        let mut editor = Editor { directory: &mut self.directory, rows, site, now_ms, has_claims, mails: Vec::new() };
         let result = edit(&mut editor)?;
         editor.mails.into_iter().for_each(|mail| self.work.mail(mail));
         Ok(result)

@@ -43,7 +43,11 @@ impl Shard {
                 }
                 DirectoryAnswer::Sessions(found)
             }
+            DirectoryQuery::Unsubscribed(hashes) => {
+                DirectoryAnswer::Unsubscribed(self.find_unsubscribed(rows, site, hashes)?)
+            }
             DirectoryQuery::Suggestions(session) => DirectoryAnswer::Sessions(reader.suggestions(*session)?),
+            DirectoryQuery::Related { keys, after } => DirectoryAnswer::Related(reader.related(keys, *after)?),
         })
     }
 

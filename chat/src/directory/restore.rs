@@ -129,6 +129,12 @@ impl LiveSessions {
         }
         let mut checkpoint = Checkpoint::default();
         directory.save(&mut checkpoint);
+        // The threads report their guests and originals again.
+        let related = [Kind::Directory as u8, Section::Related as u8];
+        rows::each(rows, "directory", &related, usize::MAX, |key, _: DirectoryRow| {
+            checkpoint.changes.push((key.to_vec(), None));
+            Ok(())
+        })?;
         Ok(checkpoint.changes)
     }
 }
@@ -136,5 +142,5 @@ impl LiveSessions {
 /// The editor's mails are discarded. When sessions report their identifiers again, the necessary ones are resent, and
 /// the matches that an older format allows are made again.
 fn offline_editor<'a>(directory: &'a mut Directory, rows: &'a dyn Rows, site: SiteId) -> Editor<'a> {
-    Editor { directory, rows, site, now_ms: 0, has_shared_phones: true, mails: Vec::new() }
+    Editor { directory, rows, site, now_ms: 0, has_claims: true, mails: Vec::new() }
 }

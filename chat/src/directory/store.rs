@@ -44,8 +44,14 @@ pub(crate) enum Section {
     Scan = 9,
     /// The key is 0 and a session, in the session's shard. Under `NO_SITE`, both parts are 0.
     LastSeal = 10,
+    /// The key is the hash of a guest's address or the session from which a thread arose, and that thread.
+    Related = 22,
+    /// The key is a thread and a key that it has reported for `Related`, in the thread's shard.
+    Reported = 24,
     /// The key is 0 and the hash of an address, under `NO_SITE`.
     Counts = 20,
+    /// The key is 0 and the hash of an address.
+    Address = 21,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -93,6 +99,10 @@ pub(crate) enum DirectoryRow {
     LastSeal(u64),
     /// The recent automatic emails to an address, oldest first. Added in version 6.
     Counts(Vec<CountedEmail>),
+    /// What the owner of an address chose on the unsubscribe page. Added in version 7.
+    Address {
+        is_unsubscribed: bool,
+    },
 }
 
 proto::frozen!(DirectoryRow = 163,);
@@ -266,8 +276,8 @@ pub(crate) struct Editor<'a> {
     pub rows: &'a dyn Rows,
     pub site: SiteId,
     pub now_ms: u64,
-    /// Whether the shard has `Feature::SharedPhones`.
-    pub has_shared_phones: bool,
+    /// Whether the shard has `Feature::Claims`.
+    pub has_claims: bool,
     /// The mails that the caller must send.
     pub mails: Vec<Mail>,
 }

@@ -120,7 +120,11 @@ impl Shard {
     }
 
     /// Fills the slice from several pages, because the end of a page depends on the deleted sessions in the cache.
-    fn next_sessions(&self, rows: &dyn Rows, mut after: Option<SessionId>) -> Result<Vec<SessionId>, ApplyError> {
+    pub(crate) fn next_sessions(
+        &self,
+        rows: &dyn Rows,
+        mut after: Option<SessionId>,
+    ) -> Result<Vec<SessionId>, ApplyError> {
         let mut ids = Vec::new();
         loop {
             let page = self.find_sessions(rows, after, SESSIONS_PER_SCAN - ids.len(), |_| true)?;

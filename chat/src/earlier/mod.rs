@@ -1,7 +1,15 @@
 //! The rules and migrations of the format versions that no node serves any more.
 //! Invariant: a released log replays with the outcomes that its release acknowledged.
 
+pub(crate) mod closed_threads;
+mod copying_merges;
+mod email_conversion;
+mod email_failures;
+pub(crate) mod email_queue;
 mod features;
+pub(crate) mod identifiers;
+pub(crate) mod inherited;
+mod merged_emails;
 pub(crate) mod merges;
 
 pub(crate) use features::OldFeature;

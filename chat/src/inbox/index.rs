@@ -11,12 +11,11 @@ use crate::state::checkpointed::{Checkpoint, Checkpointed, Size};
 use crate::state::keys::{self, Dated};
 use crate::state::rows::{Changes, InboxRow, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
-use proto::model::action::Whose;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
 
 /// Facts that the widget reports automatically. They do not identify a visitor.
-const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
+pub(crate) const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
 /// These details identify a visitor best, so they come first in the searchable text, whose length is limited.
 const CONTACT_DETAILS: [&str; 3] = ["name", "email", "phone"];
 
@@ -212,9 +211,8 @@ impl Session {
 
     /// Builds the text that inbox searches match: the customer's name, contact details, attributes and form fields.
     fn search_text(&self) -> String {
-        let attributes =
-            self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
-        let reported = self.about.facts.iter().map(|(name, value)| (name, value));
+        let attributes = self.known_attributes().into_iter();
+        let reported = self.known_facts().into_iter();
         let mut values: Vec<_> =
             attributes.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
         values.sort_by_key(|(name, _)| !CONTACT_DETAILS.contains(&name.as_str()));

@@ -12,10 +12,11 @@ use crate::session::notes::refused_reply_text;
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Party};
+use proto::log::command::{DetailName, Event, EventBody, Party};
 use proto::model::action::{Act, Whose};
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// Approximate limits on the event bytes that are read per batch and per conversation.
 const PAGE_BYTES: usize = 32 << 10;
@@ -27,6 +28,8 @@ pub struct ListDetails {
     pub mailbox: Option<String>,
     /// The agent who closed it. `None` if anyone else did, or if the close is not among the latest events.
     pub resolved_by: Option<AgentId>,
+    /// If the last message is an email that was stored late, when its mailbox received it, in milliseconds since 1970.
+    pub received_ms: Option<u64>,
 }
 
 /// The messages from before a sign-in that a summary lacks. They stay in the anonymous session, usually on another
@@ -70,8 +73,11 @@ impl Shard {
     /// `ApplyError` when rows cannot be read.
     pub fn list_details(&self, rows: &dyn Rows, id: SessionId) -> Result<ListDetails, ApplyError> {
         let details = |session: &Session| -> Result<ListDetails, ApplyError> {
-            let resolved_by = if session.open.is_none() { resolver(rows, id, session)? } else { None };
-            Ok(ListDetails { mailbox: session.mailbox().map(str::to_owned), resolved_by })
+            let mailbox = session.mailbox().map(str::to_owned);
+            let is_closed = session.open.is_none();
+            let events = if is_closed || mailbox.is_some() { latest_events(rows, id, session)? } else { Vec::new() };
+            let resolved_by = resolver(&events).filter(|_| is_closed);
+            Ok(ListDetails { mailbox, resolved_by, received_ms: late_email_ms(&events) })
         };
         Ok(self.with_session(rows, id, details)?.transpose()?.unwrap_or_default())
     }
@@ -176,22 +182,39 @@ fn needs_agent(standing: Standing) -> bool {
     !matches!(standing, Standing::Closed | Standing::Bot)
 }
 
-fn resolver(rows: &dyn Rows, id: SessionId, session: &Session) -> Result<Option<AgentId>, ApplyError> {
+fn latest_events(rows: &dyn Rows, id: SessionId, session: &Session) -> Result<Vec<Arc<Event>>, ApplyError> {
     let log = &session.log;
     let readable = log.head().saturating_sub(log.archived.last().max(session.erased));
     let limit = INBOX_LINE_EVENTS.min(usize::try_from(readable).unwrap_or(usize::MAX));
     if limit == 0 {
-        return Ok(None);
+        return Ok(Vec::new());
     }
-    let page = history::read(rows, id, log, HistoryRange::Before(log.head() + 1), limit, PAGE_BYTES)?;
-    let closed_by = page.events.iter().rev().find_map(|event| match &event.body {
+    Ok(history::read(rows, id, log, HistoryRange::Before(log.head() + 1), limit, PAGE_BYTES)?.events)
+}
+
+/// An email's headers follow its messages. Automatic texts do not count, as in a list's preview.
+fn late_email_ms(events: &[Arc<Event>]) -> Option<u64> {
+    for event in events.iter().rev() {
+        match &event.body {
+            EventBody::Headers(email) => {
+                return Some(email.headers.date_ms(event.ts_ms)).filter(|date_ms| *date_ms < event.ts_ms);
+            }
+            body @ EventBody::Message { .. } if AutomaticText::of(body).is_none() => return None,
+            _ => {}
+        }
+    }
+    None
+}
+
+fn resolver(events: &[Arc<Event>]) -> Option<AgentId> {
+    let closed_by = events.iter().rev().find_map(|event| match &event.body {
         EventBody::Closed { by, .. } => Some(*by),
         _ => None,
     });
-    Ok(match closed_by {
+    match closed_by {
         Some(Party::Agent(agent)) => Some(agent),
         _ => None,
-    })
+    }
 }
 
 impl Session {
@@ -203,7 +226,12 @@ impl Session {
     /// facts.
     pub(crate) fn detail(&self, name: &str) -> Option<String> {
         let reported = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
-        self.stored_detail(name).or_else(reported).filter(|value| !value.is_empty()).cloned()
+        let lent = |kind: fn(String) -> DetailName| match self.origins.lent() {
+            [] => None,
+            _ => self.lent(&kind(name.to_owned())),
+        };
+        let attribute = self.stored_detail(name).or_else(|| lent(DetailName::Attribute));
+        attribute.or_else(reported).or_else(|| lent(DetailName::Fact)).filter(|value| !value.is_empty()).cloned()
     }
 
     /// A detail that an agent or the site set, or that the visitor confirmed.

@@ -2,7 +2,7 @@
 //! Invariant: a reply to an email goes only to people who were on that email.
 
 use crate::apply::Work;
-use crate::earlier::OldFeature;
+use crate::earlier::{OldFeature, closed_threads};
 use crate::limits::CHANNEL_QUEUE_MAX;
 use crate::outcome::ApplyError;
 use crate::session::ticket_state::push_newest;
@@ -110,7 +110,12 @@ impl Session {
         let customer = self.link.get().map_or("", |link| &link.to.address);
         let mut others: Vec<String> = addresses.into_iter().map(|one| one.as_ref().to_ascii_lowercase()).collect();
         let count = others.len();
-        others.retain(|address| address != customer && !self.former_addresses().contains(address));
+        let is_own = |address: &String| {
+            address == customer
+                || self.former_addresses().contains(address)
+                || self.linked_addresses().contains(address)
+        };
+        others.retain(|address| !is_own(address));
         People { has_customer: others.len() < count, others }
     }
 
@@ -187,7 +192,7 @@ impl Session {
         self.link.ticket()?.audiences.iter().find(|(known, _)| *known == seq).map(|(_, audience)| audience)
     }
 
-    /// Lets this address answer in the thread.
+    /// Records that this address was on an email of the thread.
     pub(super) fn add_participant(&mut self, work: &Work, address: &String, is_third_party: bool) {
         let Some(thread) = &mut self.link.change_email().thread else { return };
         if !thread.participants.contains(address) && thread.participants.len() < EMAIL_ADDRESSES_MAX {
@@ -198,24 +203,25 @@ impl Session {
         }
     }
 
-    /// Updates the participants for an incoming email, and the Cc of later replies to the customer.
-    pub(super) fn follow_audience(&mut self, work: &Work, email: &EmailHeaders, recipients: &[String], is_first: bool) {
-        let customer = self.link.get().map(|link| link.to.address.clone()).unwrap_or_default();
+    /// Applies the rules of [`closed_threads`] to a received email.
+    pub(super) fn follow_closed_audience(
+        &mut self,
+        work: &Work,
+        email: &EmailHeaders,
+        recipients: &[String],
+        is_first: bool,
+    ) {
         let is_third_party = self.link.ticket().is_some_and(|ticket| ticket.third_parties.contains(&email.author));
-        let may_add = email.is_verified() || is_first;
-        let named = || [&email.author].into_iter().chain(recipients);
-        for address in named().filter(|_| may_add) {
+        let may_add = closed_threads::may_add(email, is_first);
+        for address in [&email.author].into_iter().chain(recipients).filter(|_| may_add) {
             self.add_participant(work, address, is_third_party);
         }
-        let is_merged = self.merge_sources().iter().any(|source| source.people.contains(&email.author));
-        if (is_third_party || is_merged) && !is_on(email, &customer) {
-            return;
-        }
-        let former = self.former_addresses().to_vec();
-        let Some(thread) = &mut self.link.change_email().thread else { return };
+        let Some((link, thread)) = self.link.get().zip(self.link.thread()) else { return };
         let allowed = if may_add || work.has(OldFeature::Audiences) { &thread.participants } else { &thread.cc };
-        let mut seen: BTreeSet<&String> = former.iter().chain([&customer]).collect();
-        thread.cc = named().filter(|address| allowed.contains(address) && seen.insert(address)).cloned().collect();
+        let cc = closed_threads::default_cc(self.link.ticket(), &link.to.address, email, recipients, allowed);
+        if let Some((thread, cc)) = self.link.change_email().thread.as_mut().zip(cc) {
+            thread.cc = cc;
+        }
     }
 }
 

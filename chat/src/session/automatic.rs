@@ -45,6 +45,7 @@ pub enum Withheld {
     Reopened,
     Unanswered,
     AlreadyRequested,
+    Forward,
 }
 
 /// What a rule may write.
@@ -94,6 +95,7 @@ impl Withheld {
             Self::Reopened => "the conversation is open again",
             Self::Unanswered => "the customer has received no answer",
             Self::AlreadyRequested => "a rating was already requested",
+            Self::Forward => "a teammate has forwarded this email, and its customer is not chosen yet",
         }
     }
 }
@@ -107,6 +109,7 @@ impl Session {
             () if self.has_status(SPAM) => Some(Withheld::Spam),
             () if self.check_visitor(Party::Visitor, work.clock_ms).is_some() => Some(Withheld::Blocked),
             () if self.is_side() => Some(Withheld::SideConversation),
+            () if self.is_forward() => Some(Withheld::Forward),
             () if self.merge_target().is_some() => Some(Withheld::Merged),
             () if ticket.is_some_and(|ticket| ticket.is_bouncing) => Some(Withheld::Bouncing),
             () if text != AutomaticText::RatingRequest => None,
@@ -145,7 +148,11 @@ impl Session {
             return Ok(RuleText::Acknowledgment);
         }
         let events = self.events_after(rows, self.id, 0)?;
-        let last = events.iter().rev().find(|event| is_from_person(event)).and_then(|event| event.body.sent_by());
+        let last = events.iter().rev().find(|event| is_from_person(event));
+        if last.zip(self.link.open_thread()).is_some_and(|(event, open)| event.seq == open.teammate_seq) {
+            return Ok(RuleText::Withheld(Withheld::LeftToAgents));
+        }
+        let last = last.and_then(|event| event.body.sent_by());
         let has_gate = work.has(OldFeature::AutomaticGate);
         let is_trusted = match last {
             // Intake uses `DEVICE` only for a verified customer who is within their hourly limit.

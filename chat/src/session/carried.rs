@@ -109,7 +109,7 @@ impl Shard {
 }
 
 impl Session {
-    pub(super) fn send_ticket_message(&self, work: &mut Work, to: SessionId, message: TicketMessage) {
+    pub(crate) fn send_ticket_message(&self, work: &mut Work, to: SessionId, message: TicketMessage) {
         work.mail(Mail::Ticket { session: to, site: self.site, from: self.id, message: Box::new(message) });
     }
 

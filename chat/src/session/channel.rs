@@ -9,6 +9,7 @@ use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
 use crate::session::automatic::Withheld;
 use crate::session::message::{SendContent, Sender};
+use crate::session::open_thread::{self, OpenThreadRow};
 use crate::session::replies::EmailWork;
 use crate::session::thread::{EmailLink, ThreadRow};
 use crate::session::ticket_state::{TicketRow, TicketState};
@@ -29,6 +30,7 @@ use proto::model::channel::{
     QueuedSend, RATING_CHOICES, ReplyAddress,
 };
 use proto::model::desk::{About, Channel};
+use proto::model::open_thread::OpenThread;
 use proto::model::thread::{EmailThread, Filtered};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,6 +58,8 @@ pub(crate) struct LinkState {
     /// Set only together with `row`.
     email: Option<Box<EmailLink>>,
     ticket: Option<Box<TicketState>>,
+    /// Set only together with `ticket`.
+    open: Option<Box<OpenThread>>,
     dirty_state: DirtyState,
 }
 
@@ -72,11 +76,15 @@ pub struct ChannelWork {
     pub withheld: Option<Withheld>,
 }
 
-/// The kinds of work that the leader does for a linked session.
+/// The kinds of work that the leader does for a session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ChannelTask {
     Send,
     Download,
+    /// One of the emails in the session's own queue, which needs no link.
+    Email {
+        number: u64,
+    },
 }
 
 impl LinkState {
@@ -85,7 +93,13 @@ impl LinkState {
             return Ok(LinkState::default());
         }
         let Some(bytes) = rows.get(&keys::channel(session))? else { return Ok(LinkState::default()) };
+        let mut open = None;
         let (link, email, ticket) = match bytes.first().copied() {
+            Some(OpenThreadRow::TAG) => {
+                let row: OpenThreadRow = rows::decode("channel", &bytes)?;
+                open = Some(Box::new(row.open));
+                (row.link, row.email, Some(row.ticket))
+            }
             Some(TicketRow::TAG) => {
                 rows::decode("channel", &bytes).map(|row: TicketRow| (row.link, row.email, Some(row.ticket)))?
             }
@@ -95,7 +109,13 @@ impl LinkState {
             _ => (rows::decode::<ChannelRow>("channel", &bytes)?.link, None, None),
         };
         let row = Some(Box::new(ChannelRow { link }));
-        Ok(LinkState { row, email: email.map(Box::new), ticket: ticket.map(Box::new), dirty_state: DirtyState::Clean })
+        Ok(LinkState {
+            row,
+            email: email.map(Box::new),
+            ticket: ticket.map(Box::new),
+            open,
+            dirty_state: DirtyState::Clean,
+        })
     }
 
     pub(crate) fn ticket(&self) -> Option<&TicketState> {
@@ -106,6 +126,16 @@ impl LinkState {
     pub(super) fn change_ticket(&mut self, new: impl FnOnce() -> TicketState) -> &mut TicketState {
         self.dirty_state.touch();
         self.ticket.get_or_insert_with(|| Box::new(new()))
+    }
+
+    pub(crate) fn open_thread(&self) -> Option<&OpenThread> {
+        self.open.as_deref()
+    }
+
+    /// The session must have a `TicketState`.
+    pub(super) fn change_open_thread(&mut self) -> &mut OpenThread {
+        self.dirty_state.touch();
+        self.open.get_or_insert_default()
     }
 
     pub(crate) fn email(&self) -> Option<&EmailLink> {
@@ -152,7 +182,10 @@ impl LinkState {
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.dirty_state.begin() {
             let encode = |row: &ChannelRow| match (self.email().cloned(), self.ticket().cloned()) {
-                (email, Some(ticket)) => proto::codec::encode(&TicketRow { link: row.link.clone(), email, ticket }),
+                (email, Some(ticket)) => match self.open_thread().cloned() {
+                    Some(open) => proto::codec::encode(&OpenThreadRow { link: row.link.clone(), email, ticket, open }),
+                    None => proto::codec::encode(&TicketRow { link: row.link.clone(), email, ticket }),
+                },
                 (Some(email), None) => proto::codec::encode(&ThreadRow { link: row.link.clone(), email }),
                 (None, None) => proto::codec::encode(row),
             };
@@ -169,7 +202,7 @@ impl LinkState {
         let downloads: usize = link.downloads.iter().map(|file| 144 + file.id.len() + file.name.len()).sum();
         let choices: usize = link.choices.iter().map(|choice| 24 + choice.len()).sum();
         let lists = size_of_val(&*link.queue) + size_of_val(&*link.failures) + self.email().map_or(0, EmailLink::bytes);
-        let ticket = self.ticket().map_or(0, TicketState::bytes);
+        let ticket = self.ticket().map_or(0, TicketState::bytes) + self.open_thread().map_or(0, open_thread::bytes);
         size_of::<ChannelRow>() + ticket + link.to.address.len() + link.to.thread.len() + downloads + choices + lists
     }
 }
@@ -196,6 +229,7 @@ impl Session {
     /// Publishes a newly appended event to subscribers and, if the session is linked, to the platform.
     pub(crate) fn publish(&mut self, id: SessionId, work: &mut Work, timers: &mut TimerQueue, event: Arc<Event>) {
         let site = self.site;
+        self.queue_emails(work, &event);
         let Some(link) = self.link.change() else { return work.event(site, id, event) };
         work.event(site, id, event.clone());
         let is_rating = matches!(event.body, EventBody::Act { from: Party::Visitor, act: Act::Rate { .. }, .. });
@@ -293,6 +327,7 @@ impl Session {
         if self.link.row.take().is_some() {
             self.link.email = None;
             self.link.ticket = None;
+            self.link.open = None;
             self.link.dirty_state.touch();
             self.track_pending_work(id, work, timers);
         }
@@ -308,12 +343,13 @@ impl Session {
         }
     }
 
-    fn append_delivery(&mut self, id: SessionId, work: &mut Work, delivery: Delivery) {
+    pub(super) fn append_delivery(&mut self, id: SessionId, work: &mut Work, delivery: Delivery) {
+        self.list_failed_reply(work, &delivery);
         let event = self.log.append(work.clock_ms, EventBody::Delivery(Box::new(delivery)));
         work.event(self.site, id, event);
     }
 
-    fn record_sent(
+    pub(super) fn record_sent(
         &mut self,
         id: SessionId,
         work: &mut Work,
@@ -386,7 +422,7 @@ impl Session {
     }
 }
 
-fn delivery(of: u64, state: DeliveryState) -> Delivery {
+pub(super) fn delivery(of: u64, state: DeliveryState) -> Delivery {
     Delivery { of, state, reason: None, detail: String::new(), platform_id: String::new() }
 }
 
@@ -508,7 +544,7 @@ impl Shard {
                 if link.queue.first() == Some(&queued_send) =>
             {
                 link.choices = choices;
-                session.record_sent(id, work, completes, Some(platform_id), &detail);
+                session.record_sent_to_some(rows, work, completes, platform_id, &recipients, &detail)?;
                 failed_for = Some(recipients);
             }
             ChannelChange::AllowAcknowledgment { cid } => session.allow_acknowledgment(work, cid),
@@ -517,8 +553,7 @@ impl Shard {
                 failed_for = session.fail_send(id, work, (seq, attempt), reason, detail).then(String::new);
             }
             ChannelChange::Bounced { seq, attempt, recipients, detail } => {
-                let is_new = session.fail_send(id, work, (seq, attempt), FailureReason::Unreachable, detail);
-                failed_for = is_new.then_some(recipients);
+                failed_for = session.record_bounce(rows, work, (seq, attempt), recipients, detail)?;
             }
             ChannelChange::Backdate { after, cids, inbound_ms } => {
                 let is_newest = !session.has_other_message(rows, id, after, &cids)?;

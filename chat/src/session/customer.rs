@@ -15,6 +15,7 @@ use proto::model::action::{Act, Whose};
 use proto::model::customer::CustomerChange;
 use proto::model::desk::Channel;
 use proto::peer::search::Standing;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the events that record a change.
@@ -71,11 +72,17 @@ impl Shard {
             CustomerChange::SetShared { by, values } => {
                 self.set_details(rows, id, site, DetailsEdit { by, create: None, values, is_shared: true })
             }
+            CustomerChange::Merge { .. } if self.work.has(Feature::Claims) => Ok(Reply::Rejected(Rejection::Changed)),
             CustomerChange::Merge { into } => self.merge_manually(rows, id, site, into),
             CustomerChange::Erase { sealed_ms, reason } => self.erase_under_seal(rows, (id, site), sealed_ms, reason),
             CustomerChange::Copy(copy) => self.copy_attributes(rows, id, site, copy),
             CustomerChange::VerifyEmail(email) => self.verify_email(rows, id, site, email),
             CustomerChange::ListLast => self.list_last(rows, id, site),
+            CustomerChange::Form(answers) => self.answer_form(rows, id, site, answers),
+            CustomerChange::Unmerge => self.unmerge(rows, id, site),
+            CustomerChange::EraseGuest { addresses, until_ms } => {
+                self.erase_guest(rows, (id, site), &addresses, until_ms)
+            }
             CustomerChange::Tombstone => {
                 if self.with_session(rows, id, |_| ())?.is_none() {
                     let owner = Some((site, VisitorId(0)));
@@ -98,6 +105,7 @@ impl Shard {
     ) -> Result<Reply, ApplyError> {
         let DetailsEdit { by, create, values, is_shared } = edit;
         let new = || create.map(|visitor| Session::new(id, site, visitor));
+        let has_claims = self.work.has(Feature::Claims);
         // Validate before creating the session, so that a rejection leaves nothing behind.
         let refusal = self.with_session(rows, id, |session| session.check_details(site, &values))?;
         match refusal.or_else(|| new().map(|session| session.check_details(site, &values))) {
@@ -110,7 +118,8 @@ impl Shard {
         let Some(mut guard) = session::hold_or_create(&mut self.sessions, rows, id, work.tick, owner)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
-        let address = guard.detail(EMAIL);
+        // From version 7 on, `Shard::on_address_changed` revokes the links.
+        let address = guard.detail(EMAIL).filter(|_| !has_claims);
         for (name, value) in values {
             let is_set = guard.attribute(&name) == value.as_deref();
             if is_set && (value.is_some() || guard.detail(&name).is_none()) {
@@ -143,40 +152,12 @@ impl Shard {
         }
         Ok(Reply::Done)
     }
-
-    fn merge_manually(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        site: SiteId,
-        into: SessionId,
-    ) -> Result<Reply, ApplyError> {
-        let reply = |session: &Session| match session.merged_into {
-            _ if session.site != site => Some(Reply::Rejected(Rejection::UnknownSession)),
-            Some(known) if known == into => Some(Reply::Done),
-            None if id != into && session.open.is_none() && !session.has_identity() => None,
-            _ => Some(Reply::Rejected(Rejection::Changed)),
-        };
-        match self.with_session(rows, id, reply)? {
-            None => Ok(Reply::Rejected(Rejection::UnknownSession)),
-            Some(Some(reply)) => Ok(reply),
-            Some(None) => {
-                self.revoke_keys_for_merge(rows, id)?;
-                self.move_into(rows, id, into, session::merge::MergeInitiator::Agent)
-            }
-        }
-    }
 }
 
 impl Session {
     pub(crate) fn attribute(&self, name: &str) -> Option<&str> {
         let row = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
         row.map(|row| row.value.as_str())
-    }
-
-    /// Whether the site has identified this visitor as one of its users.
-    fn has_identity(&self) -> bool {
-        !self.proofs.is_empty() || self.attribute("user").is_some() || self.link.get().is_some()
     }
 
     fn check_details(&self, site: SiteId, values: &[(String, Option<String>)]) -> Option<Rejection> {
@@ -191,14 +172,14 @@ impl Session {
     }
 
     fn customer(&self) -> Customer {
-        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        let attributes = self.known_attributes().into_iter();
         let has_facts = !self.about.facts.is_empty();
         Customer {
             visitor: self.visitor,
             name: self.detail("name"),
             email: self.detail(EMAIL),
             phone: self.detail("phone"),
-            attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
+            attributes: attributes.map(|(name, value)| (name.clone(), value.clone())).collect(),
             is_identified: self.is_identified(),
             channel: self.about.channel,
             standing: self.standing(),

@@ -1,4 +1,5 @@
-//! Records an email that staff sent from a mail program, which intake found in the mailbox's Sent folder.
+//! Records an answer that staff sent from a mail program. It is in the mailbox's Sent folder, or a teammate sent it from
+//! their own address with a copy to the mailbox.
 //! Invariant: it is never queued for delivery, and opens no conversation.
 
 use crate::apply::{Shard, Work};
@@ -59,14 +60,7 @@ impl Shard {
                 session.add_participant(work, address, true);
             }
             session.keep_pins(&pins);
-            let answered = session.people(&recipients);
-            if answered.has_customer {
-                session.stop_bot(rows, work, &mut self.timers)?;
-            }
-            if !recipients.is_empty() {
-                session.set_undelivered(id, work, None);
-            }
-            session.on_outside_answer(work, seq, &answered);
+            session.record_outside_answer(rows, work, &mut self.timers, seq, &recipients)?;
         }
         let event = HeadersEvent { from, of: seq, last, headers, files, preview: String::new() };
         self.append_headers_event(rows, id, event)?;
@@ -75,6 +69,40 @@ impl Shard {
 }
 
 impl Session {
+    /// Handles a teammate's answer, whose last message is at `seq`.
+    pub(super) fn on_teammates_answer(
+        &mut self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+        seq: u64,
+        recipients: &[String],
+    ) -> Result<(), ApplyError> {
+        if let Some(open) = self.change_open_thread(work) {
+            open.teammate_seq = seq;
+        }
+        self.record_outside_answer(rows, work, timers, seq, recipients)
+    }
+
+    fn record_outside_answer(
+        &mut self,
+        rows: &dyn Rows,
+        work: &mut Work,
+        timers: &mut TimerQueue,
+        seq: u64,
+        recipients: &[String],
+    ) -> Result<(), ApplyError> {
+        let answered = self.people(recipients);
+        if answered.has_customer {
+            self.stop_bot(rows, work, timers)?;
+        }
+        if !recipients.is_empty() {
+            self.set_undelivered(self.id, work, None);
+        }
+        self.on_outside_answer(work, seq, &answered);
+        Ok(())
+    }
+
     /// Whether the message at `seq` was sent from a mail program.
     pub(super) fn is_echo(&self, rows: &dyn Rows, work: &Work, seq: u64) -> Result<bool, ApplyError> {
         if !self.has_mailbox() || !work.has(OldFeature::MailFolders) {

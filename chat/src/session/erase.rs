@@ -54,6 +54,9 @@ impl Content {
             | Command::Erase { .. }
             | Command::Expire { .. } => Content::Absent,
             Command::Customer { change, .. } if **change == CustomerChange::ListLast => Content::Absent,
+            Command::Customer { change, .. } if matches!(**change, CustomerChange::EraseGuest { .. }) => {
+                Content::Absent
+            }
             Command::Channel { change, .. } if matches!(**change, ChannelChange::Receipt { .. }) => Content::Absent,
             Command::Channel { .. } | Command::BotAnswer { .. } | Command::BotTurn { .. } => Content::MayBeIgnored,
             _ => Content::Possible,
@@ -65,7 +68,10 @@ impl session::Session {
     /// Whether the session has no data that identifies its visitor, as after an erasure until the visitor returns.
     pub(crate) fn is_forgotten(&self) -> bool {
         let has_details = !self.attributes.is_empty() || !self.about.facts.is_empty() || self.link.get().is_some();
-        (self.erased > 0 || self.log.head() == 0) && self.tokens.is_empty() && !has_details
+        (self.erased > 0 || self.log.head() == 0)
+            && self.tokens.is_empty()
+            && !has_details
+            && self.origins.lent().is_empty()
     }
 }
 
@@ -156,7 +162,7 @@ impl Shard {
 
     /// Schedules a scrub, which removes old copies of the visitor's details from the files on disk. The desk's shard is
     /// scrubbed too, because routing requests contain those details.
-    pub(super) fn mark_details_erased(
+    pub(crate) fn mark_details_erased(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
@@ -237,6 +243,8 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         let session = guard.change();
+        let site = session.site;
+        let end = upto.min(session.log.head());
         let (objects, mut files, from) = session.erase_archived(upto, forget);
         // Events are erased oldest first. If archived events remain, or this command has just erased some, the newer
         // events are left for a later command.
@@ -266,6 +274,7 @@ impl Shard {
             session.rating = None;
             session.proofs.clear();
             session.identity.forget();
+            session.origins.forget();
             session.last_use.set(None);
             session.listed_last.set(false);
             session.merged.clear();
@@ -294,6 +303,10 @@ impl Shard {
             self.erase_delivery_reasons(rows, id)?;
         }
         self.erase_past_conversations(rows, id, last)?;
+        // An interrupted erasure must still find a linked ticket.
+        if last >= end {
+            self.withdraw_guests(rows, site, id)?;
+        }
         for object in objects {
             self.drop_object(id, object);
         }

@@ -187,7 +187,10 @@ impl Shard {
                     session.attributes.retain(|row| row.whose == Whose::Visitor);
                     session.link.forget_thread();
                 }
-                ExpiryKind::FormAnswers => session.about.facts = Vec::new(),
+                ExpiryKind::FormAnswers => {
+                    session.about.facts = Vec::new();
+                    session.forget_lent(|lent| matches!(lent.name, proto::log::command::DetailName::Fact(_)));
+                }
                 ExpiryKind::Customer => {}
                 ExpiryKind::EmptySession => session.delete(),
             }
@@ -271,8 +274,11 @@ impl Session {
     }
 
     fn has_data(&self, kind: ExpiryKind) -> bool {
-        let (link, has_facts) = (self.link.get(), !self.about.facts.is_empty());
-        let is_known = link.is_some() || !self.attributes.is_empty() || !self.proofs.is_empty();
+        let (link, has_facts) = (self.link.get(), !self.known_facts().is_empty());
+        let is_known = link.is_some()
+            || !self.attributes.is_empty()
+            || !self.proofs.is_empty()
+            || !self.known_attributes().is_empty();
         match kind {
             ExpiryKind::ConversationAttributes => {
                 self.attributes.iter().any(|row| row.whose == Whose::Conversation)

@@ -162,6 +162,7 @@ impl Session {
             merge_target: None,
             awaits_score: false,
             former_addresses: Vec::new(),
+            open: Default::default(),
             owner: None,
             site: self.site,
             visitor: self.visitor,

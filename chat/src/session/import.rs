@@ -4,7 +4,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::directory::{identifier_hash, identifier_kind};
-use crate::earlier::OldFeature;
+use crate::earlier::{OldFeature, closed_threads};
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CID_BYTES_MAX, COMMENT_BYTES_MAX,
     EMAIL_ADDRESS_BYTES_MAX, EMAIL_HEADERS_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, SCORE_MAX, THREAD_PINS_MAX,
@@ -28,6 +28,7 @@ use proto::model::import::{
 };
 use proto::model::thread::{EMAIL_ADDRESSES_MAX, EmailHeaders, EmailThread, HeadersEvent};
 use proto::model::ticket::PRIORITY;
+use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The device under which a session remembers the cids of imported messages, and how far imports have written it.
@@ -217,7 +218,8 @@ impl Shard {
             }
             checked.push((message, files));
         }
-        self.write_part(rows, id, site, part, checked).map(|()| None)
+        self.write_part(rows, id, site, part, checked)?;
+        self.report_guests(rows, id).map(|()| None)
     }
 
     /// Makes a thread of an email conversation that an earlier run imported without a mailbox.
@@ -368,8 +370,8 @@ impl Session {
         known.drain(..known.len().saturating_sub(THREAD_PINS_MAX));
     }
 
-    /// Adds the people of an email to the participants. As in a live thread, a customer's email adds its recipients only
-    /// if it is the first or verified, and a `To` without the mailbox is an alias or a group.
+    /// Adds the people of an email to the participants. As in a live thread, a `To` without the mailbox is an alias or
+    /// a group.
     fn follow_imported(&mut self, work: &Work, from: Party, headers: &EmailHeaders, is_first: bool) {
         if self.link.thread().is_none() {
             return;
@@ -377,7 +379,8 @@ impl Session {
         let Some(thread) = &mut self.link.change_email().thread else { return };
         let (EmailHeaders { author, to, cc, .. }, is_ours) = (headers, from != Party::Visitor);
         let is_participant = author.is_empty() || thread.participants.contains(author);
-        let may_add = is_ours || (is_participant && (is_first || headers.is_verified()));
+        let may_add =
+            is_ours || work.has(Feature::OpenThreads) || (is_participant && closed_threads::may_add(headers, is_first));
         let has_to = is_ours || to.iter().chain(cc).any(|one| one.address == thread.mailbox);
         let recipients = to.iter().filter(|_| has_to).chain(cc).filter(|_| may_add).map(|one| &one.address);
         add_participants(thread, (!is_ours).then_some(author).into_iter().chain(recipients));

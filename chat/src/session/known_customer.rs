@@ -14,8 +14,7 @@ use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::Mail;
-use proto::model::action::Whose;
+use proto::log::command::{DetailName, Mail};
 use proto::model::customer::{CopiedAttributes, SenderAddress, SessionDetails, Trust};
 use proto::model::desk::{Channel, Condition, RoutingRequest};
 use std::collections::BTreeMap;
@@ -104,21 +103,26 @@ impl Shard {
 
 impl Session {
     pub(super) fn details(&self) -> SessionDetails {
-        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        let withheld = own.clone().filter(|row| self.is_withheld(&row.name));
+        let attributes = self.known_attributes();
+        let withheld = attributes.iter().filter(|(name, _)| self.is_withheld(name));
+        let owned = |&(name, value): &(&String, &String)| (name.clone(), value.clone());
         SessionDetails {
             trust: self.trust(),
             address: self.sender_address(),
-            attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
-            withheld: withheld.map(|row| row.name.clone()).collect(),
-            facts: self.about.facts.iter().cloned().collect(),
+            attributes: attributes.iter().map(owned).collect(),
+            withheld: withheld.map(|&(name, _)| name.clone()).collect(),
+            facts: self.known_facts().iter().map(owned).collect(),
             is_merged: self.merged_into.is_some(),
             copy: self.identity.copy().cloned().unwrap_or_default(),
+            claims: self.claims(),
+            is_anonymous: self.is_anonymous(),
+            merged: self.merged.clone(),
+            merged_into: self.merged_into,
         }
     }
 
     /// Whether the attribute belongs to the customer of an address that the sender has not verified.
-    fn is_withheld(&self, name: &str) -> bool {
+    pub(super) fn is_withheld(&self, name: &str) -> bool {
         let shared_with = self.identity.shared_with(name);
         shared_with.is_some_and(|with| with == SharedWith::EarlierAddress || self.trust() != Trust::Verified)
     }
@@ -128,7 +132,7 @@ impl Session {
             Some(_) if self.about.channel == Channel::EMAIL => Trust::from(self.sender_verification()),
             Some(link) if link.to.is_verified => Trust::Verified,
             // An earlier token may have left another address, which still links the visitor to a customer.
-            None if self.identity.is_email_verified() && self.identity.signed_email() == self.attribute(EMAIL) => {
+            None if self.token_basis().discloses() && self.identity.signed_email() == self.attribute(EMAIL) => {
                 Trust::Verified
             }
             None if self.proofs.is_empty() => Trust::Anonymous,
@@ -150,7 +154,7 @@ impl Session {
 
     /// The visitor's attributes as facts, with those of `copy` taking precedence.
     pub(super) fn attribute_facts(&self, copy: Option<&CopiedAttributes>) -> BTreeMap<String, String> {
-        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
+        let own = self.known_attributes().into_iter();
         let copied = copy.into_iter().flat_map(|copy| &copy.attributes);
         let mut facts = BTreeMap::new();
         facts.extend(own.chain(copied).map(|(name, value)| attribute_fact(name, value)));
@@ -209,8 +213,11 @@ impl Session {
         }
     }
 
-    /// Drops the copy of an attribute that the session has just set, so that a bot's handoff uses the new answer.
+    /// Drops the copied and lent values of an attribute that was just set or removed, so that readers see the change.
     pub(super) fn forget_copied(&mut self, name: &str) {
+        self.forget_lent(
+            |lent| matches!(&lent.name, DetailName::Attribute(known) | DetailName::Fact(known) if known == name),
+        );
         if self.identity.copy().is_some_and(|copy| copy.attributes.contains_key(name)) {
             self.identity.change(|row| drop(row.copy.attributes.remove(name)));
         }

@@ -8,11 +8,14 @@ use crate::session::ticket_notes::TicketNote;
 use crate::session::ticket_state::{TicketState, push_newest};
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
+use crate::state::timers::TimerQueue;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Mail;
+use proto::model::action::Whose;
 use proto::model::thread::ThreadOrigin;
 use proto::model::ticket::{LINKED, SPAM};
 use proto::model::ticket_move::TicketMessage;
+use proto::version::Feature;
 
 /// How many linked threads a conversation lists.
 const LINKED_MAX: usize = 50;
@@ -27,6 +30,10 @@ impl Shard {
         id: SessionId,
         origin: ThreadOrigin,
     ) -> Result<Reply, ApplyError> {
+        if self.work.has(Feature::Outbox) && !origin.is_side && self.link_answer(rows, id, origin.original)? {
+            // The chat's erasure finds the ticket through the directory.
+            self.report_guests(rows, id)?;
+        }
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)?
             && session.conversations == 0
             && origin.original != id
@@ -37,6 +44,21 @@ impl Shard {
             ticket.expected_agent = origin.owner;
         }
         Ok(Reply::Done)
+    }
+
+    /// Links a ticket that already has its first email, which answers the chat `original`. Returns false if nothing
+    /// changed.
+    fn link_answer(&mut self, rows: &dyn Rows, id: SessionId, original: SessionId) -> Result<bool, ApplyError> {
+        let work = &mut self.work;
+        let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
+        let is_unlinked = |one: &Session| one.link.ticket().is_none_or(|ticket| ticket.original.is_none());
+        let can_link = |one: &Session| one.conversations > 0 && id != original && is_unlinked(one);
+        let Some(mut guard) = guard.filter(|one| can_link(one)) else { return Ok(false) };
+        let session = guard.change();
+        let Some(ticket) = session.change_ticket(work) else { return Ok(false) };
+        ticket.original = Some(original);
+        session.notify_original(work, true);
+        Ok(true)
     }
 
     /// Applies `Command::LinkTicket`.
@@ -66,16 +88,14 @@ impl Shard {
         let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
         let can_link = |one: &Session| one.site == site && one.conversations > 0 && !one.is_forgotten() && id != other;
         let Some(mut guard) = guard.filter(|one| can_link(one)) else { return Ok(false) };
-        let mut linked = guard.linked_sessions();
-        if linked.contains(&other) {
+        if guard.linked_sessions().contains(&other) {
             return Ok(true);
         }
         let session = guard.change();
         if let Some(ticket) = session.change_ticket(work) {
             ticket.link(other);
         } else {
-            push_newest(&mut linked, other, CHAT_LINKED_MAX);
-            session.set_mark(LINKED, Some(linked.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")));
+            session.list_in_chat(other);
         }
         if !session.is_encrypted {
             session.log_note(work, TicketNote::Linked);
@@ -94,9 +114,14 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
-        let Some(mut guard) = guard.filter(|session| session.site == site && session.conversations > 0) else {
+        let Some(mut guard) = guard.filter(|session| session.site == site) else { return Ok(()) };
+        if work.has(Feature::Outbox) && guard.link.get().is_none() && !guard.is_forgotten() {
+            guard.change().on_linked_thread(work, &mut self.timers, from, has_email);
             return Ok(());
-        };
+        }
+        if guard.conversations == 0 {
+            return Ok(());
+        }
         if let Some(target) = guard.merge_target() {
             work.mail(Mail::Linked { session: target, site, from, has_email });
             return Ok(());
@@ -134,6 +159,34 @@ impl Session {
             Some(ticket) => ticket.original.iter().chain(&ticket.linked).copied().collect(),
             None => self.mark_value(LINKED).unwrap_or_default().split(',').filter_map(|id| id.parse().ok()).collect(),
         }
+    }
+
+    fn list_in_chat(&mut self, other: SessionId) {
+        let mut linked = self.linked_sessions();
+        linked.retain(|known| *known != other);
+        push_newest(&mut linked, other, CHAT_LINKED_MAX);
+        self.set_mark(LINKED, Some(linked.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")));
+    }
+
+    /// Removes the attributes of the last conversation. A chat keeps its links, as a ticket does, so that its erasure
+    /// can find them.
+    pub(super) fn clear_conversation_attributes(&mut self, work: &Work) {
+        let linked = self.mark_value(LINKED).filter(|_| work.has(Feature::Outbox)).map(str::to_owned);
+        self.attributes.retain(|row| row.whose == Whose::Visitor);
+        if linked.is_some() {
+            self.set_mark(LINKED, linked);
+        }
+    }
+
+    /// Lists a thread that arose from this chat. An email in it brings the chat back to agents.
+    fn on_linked_thread(&mut self, work: &mut Work, timers: &mut TimerQueue, thread: SessionId, has_email: bool) {
+        if !self.is_encrypted {
+            self.log_note(work, if has_email { TicketNote::LinkedEmail } else { TicketNote::SideStarted });
+        }
+        if has_email {
+            self.review_chat(work, timers, self.log.head());
+        }
+        self.list_in_chat(thread);
     }
 
     pub(super) fn notify_original(&self, work: &mut Work, has_email: bool) {

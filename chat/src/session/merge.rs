@@ -1,21 +1,23 @@
-//! Merges a visitor's anonymous session into their verified one when they prove their identity, or when a supervisor
-//! merges customers.
+//! Merges a visitor's anonymous session into their verified one when they prove their identity. Before version 7, a
+//! supervisor's merge did the same, and both copied details.
 //! Invariant: both sessions keep all their events and link to each other. An open conversation continues in the
 //! verified session.
 
 use crate::apply::{Shard, Work};
 use crate::earlier::OldFeature;
-use crate::limits::{ATTRIBUTES_MAX, FACTS_MAX, MERGED_MAX};
+use crate::limits::MERGED_MAX;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::carried::{CarriedTicket, MERGED_REASON};
 use crate::session::{self, Session};
-use crate::state::rows::{AttributeRow, Rows};
+use crate::state::rows::Rows;
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{DetailName, EventBody, Mail, MergedData, Party, TokenHash};
-use proto::model::action::{Act, Whose};
+use proto::log::command::{EventBody, Mail, MergedData, Party, TokenHash};
+use proto::model::action::Act;
 use proto::model::desk::About;
 use proto::model::ticket_move::TicketMessage;
+use proto::testing::mutants::Mutant;
+use proto::version::Feature;
 
 /// The device name of the acts that record a merge.
 const DEVICE: &str = "merge";
@@ -103,15 +105,18 @@ impl Shard {
         session.merged_into = Some(into);
         work.journal.note_session(Note::Merge, id, &[]);
         work.journal.note_session(Note::Merge, into, &[]);
-        let own = session.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        let owned = |(name, value): (&String, &String)| (name.clone(), value.clone());
         let mut carried = MergedData {
-            attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
-            about: session.about.clone(),
+            attributes: session.known_attributes().into_iter().map(owned).collect(),
+            about: About { facts: session.known_facts().into_iter().map(owned).collect(), ..session.about.clone() },
             agent: session.last_agent,
             is_open,
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
+        if work.has(Feature::Claims) {
+            carried.attributes.retain(|(name, _)| !session.is_withheld(name));
+        }
         if work.has(OldFeature::EmailKeys) && by == MergeInitiator::Visitor {
             // On a shared computer, the address may belong to the previous user.
             carried.attributes.retain(|(name, _)| name != EMAIL);
@@ -185,6 +190,10 @@ impl Shard {
         let MergedData { unsubscribed, is_open, agent, .. } = carried;
         let target = session.change();
         target.take_over(id, work, (from, upto), carried);
+        // An address that arrived before this mail was not announced to the chat.
+        if work.has(Feature::Outbox) && !Mutant::RecheckLost.is_on() {
+            work.mail(Mail::Recheck { session: from });
+        }
         let timers = &mut self.timers;
         if is_open && target.open.is_some() {
             // If this session has a snoozed conversation, wake it to continue the one that was open in the old session.
@@ -205,7 +214,7 @@ impl Shard {
         }
         drop(session);
         let mut settings = self.emails.settings(rows, id)?;
-        if unsubscribed && !settings.preferences.unsubscribed {
+        if unsubscribed && !settings.preferences.unsubscribed && !self.work.has(proto::version::Feature::Outbox) {
             settings.preferences.unsubscribed = true;
             self.put_preferences(id, settings);
         }
@@ -214,27 +223,13 @@ impl Shard {
 }
 
 impl Session {
-    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), mut carried: MergedData) {
-        if work.has(OldFeature::MergedEmails) && self.detail(EMAIL).is_some() {
-            // An attribute would hide the address that the remaining customer has typed or written from.
-            carried.attributes.retain(|(name, value)| name != EMAIL || self.has_address(value));
-        }
+    fn take_over(&mut self, id: SessionId, work: &mut Work, (from, upto): (SessionId, u64), carried: MergedData) {
+        self.blocked_ms = self.blocked_ms.max(carried.blocked_ms);
         let mut copied = Vec::new();
-        for (name, value) in carried.attributes {
-            let known = |row: &AttributeRow| (row.whose, row.name.as_str()).cmp(&(Whose::Visitor, name.as_str()));
-            // Attributes of the verified identity take precedence over those of the anonymous visitor.
-            if let Err(at) = self.attributes.binary_search_by(known)
-                && self.attributes.iter().filter(|row| row.whose == Whose::Visitor).count() < ATTRIBUTES_MAX
-            {
-                copied.push(DetailName::Attribute(name.clone()));
-                self.attributes.insert(at, AttributeRow { whose: Whose::Visitor, name, value });
-            }
-        }
-        if self.about == About::default() {
-            self.about = carried.about;
-            copied.extend(self.fact_names());
-        } else if work.has(OldFeature::MergedEmails) && self.copy_typed_address(carried.about) {
-            copied.push(DetailName::Fact(EMAIL.to_owned()));
+        if work.has(Feature::Claims) && !Mutant::MergeCopies.is_on() {
+            self.link_chat(from, carried);
+        } else {
+            copied = self.copy_details(work, carried);
         }
         if work.has(OldFeature::InheritedDetails) {
             self.inherit(from, copied);
@@ -247,17 +242,5 @@ impl Session {
         let (device, cid) = (DEVICE.into(), "".into());
         let event = self.log.append(work.clock_ms, EventBody::Act { from: Party::System, device, n: 0, cid, act });
         work.event(self.site, id, event);
-        self.blocked_ms = self.blocked_ms.max(carried.blocked_ms);
-    }
-
-    /// Copies the address if this session has none. It remains a fact, so that it still needs a confirmation.
-    fn copy_typed_address(&mut self, other: About) -> bool {
-        let is_wanted = self.detail(EMAIL).is_none() && self.about.facts.len() < FACTS_MAX;
-        let typed = other.facts.into_iter().find(|(name, _)| name == EMAIL);
-        let Some(typed) = typed.filter(|_| is_wanted) else { return false };
-        self.about.facts.retain(|(name, _)| name != EMAIL);
-        self.about.facts.push(typed);
-        self.about.facts.sort();
-        true
     }
 }

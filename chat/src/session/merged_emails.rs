@@ -1,6 +1,5 @@
 //! Connects the emails of a merged session with the session in which its visitor continues.
-//! Invariant: a sign-in sends a reply to another address only if the given one has failed, because the person who signs
-//! in on a shared computer may be someone else.
+//! Invariant: reading there cancels an email, and a failure returns the conversation there. No address travels.
 
 use crate::apply::{Shard, Work};
 use crate::earlier::OldFeature;
@@ -8,21 +7,15 @@ use crate::outcome::ApplyError;
 use crate::session::merge::EMAIL;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
-use proto::ids::{SessionId, SiteId};
+use proto::ids::SessionId;
 use proto::log::command::Party;
-use proto::model::action::{Act, Whose};
-use proto::model::ticket_move::{AddressChange, TicketMessage};
+use proto::model::action::Act;
+use proto::model::ticket_move::TicketMessage;
 
 impl Session {
-    pub(super) fn has_address(&self, address: &str) -> bool {
+    pub(crate) fn has_address(&self, address: &str) -> bool {
         let is_same = |own: String| own.trim_ascii().eq_ignore_ascii_case(address.trim_ascii());
         !address.is_empty() && self.detail(EMAIL).is_some_and(is_same)
-    }
-
-    /// Whether this session's address may get the replies of one that was merged into it. An anonymous visitor might be
-    /// impersonating that customer.
-    fn may_get_merged_replies(&self) -> bool {
-        self.is_identified() || self.tokens.is_empty()
     }
 
     /// The visitor has read or answered the events after `before`, up to `last`. Tells each session that was merged
@@ -52,20 +45,6 @@ impl Session {
 }
 
 impl Shard {
-    /// Before version 6, a supervisor's merge invalidates the links and reply addresses of the merged session.
-    pub(super) fn revoke_keys_for_merge(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.has(OldFeature::MergedEmails) { Ok(()) } else { self.revoke_email_keys(rows, id) }
-    }
-
-    /// Applies `TicketMessage::NoAddress`. The supervisor has vouched that both customers are the same person, and an
-    /// address that was only typed may be wrong.
-    pub(super) fn offer_address(&mut self, rows: &dyn Rows, id: SessionId, from: SessionId) -> Result<(), ApplyError> {
-        if self.with_session(rows, id, Session::may_get_merged_replies)? == Some(true) {
-            self.share_address(rows, id, Some(from), "", true)?;
-        }
-        Ok(())
-    }
-
     /// Applies `TicketMessage::Read`.
     pub(super) fn read_after_merge(
         &mut self,
@@ -80,7 +59,7 @@ impl Shard {
         Ok(())
     }
 
-    /// Applies `TicketMessage::Unemailed`. The reply goes to this session's address, or else the chat returns to agents.
+    /// Applies `TicketMessage::Unemailed`. The chat that continues here returns to agents.
     pub(super) fn return_after_merge(
         &mut self,
         rows: &dyn Rows,
@@ -89,16 +68,15 @@ impl Shard {
         address: &str,
         reason: Option<String>,
     ) -> Result<(), ApplyError> {
-        let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
-        let work = &mut self.work;
-        let is_target = |one: &Session| one.merged.contains(&from) && one.merged_into.is_none() && one.is_served(work);
-        let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
-        let Some(mut guard) = guard.filter(|one| is_target(one)) else { return Ok(()) };
-        let has_other = guard.attribute(EMAIL).is_some() && !guard.has_address(address);
-        if has_other && guard.may_get_merged_replies() && !is_unsubscribed {
-            drop(guard);
-            return self.share_address(rows, id, Some(from), address, false);
+        let is_target =
+            |one: &Session| one.merged.contains(&from) && one.merged_into.is_none() && one.is_served(&self.work);
+        if self.with_session(rows, id, is_target)? != Some(true)
+            || self.redirect_failed_reply(rows, id, from, address)?
+        {
+            return Ok(());
         }
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         let session = guard.change();
         // The chat was resolved before the sign-in, and the visitor has not written since.
         if session.conversations == 0 {
@@ -113,66 +91,18 @@ impl Shard {
         Ok(())
     }
 
-    /// Tells the merged sessions, or only the one that is given, the confirmed address of this one. `before` is the
-    /// confirmed address that it replaces.
-    pub(crate) fn share_address(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        only: Option<SessionId>,
-        before: &str,
-        is_by_agent: bool,
-    ) -> Result<(), ApplyError> {
-        let is_unsubscribed = self.emails.settings(rows, id)?.preferences.unsubscribed;
-        let work = &mut self.work;
-        let session = session::hold(&mut self.sessions, rows, id, work.tick)?;
-        let Some(session) = session.filter(|_| work.has(OldFeature::MergedEmails)) else { return Ok(()) };
-        let is_confirmed = session.attribute(EMAIL).is_some() || session.has_mailbox();
-        let Some(address) = session.detail(EMAIL).filter(|_| is_confirmed) else { return Ok(()) };
-        let message = match is_unsubscribed {
-            true => TicketMessage::Unsubscribed { address },
-            false => {
-                let change = AddressChange { before: before.to_owned(), after: address };
-                TicketMessage::Confirmed { change, is_by_agent }
-            }
-        };
-        for &merged in session.merged.iter().filter(|merged| only.is_none_or(|only| only == **merged)) {
-            session.send_ticket_message(work, merged, message.clone());
+    /// Removes `$undelivered`, also from the session in which the chat continues.
+    pub(crate) fn on_missed_email_retried(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        self.clear_failure(rows, id)?;
+        self.tell_target(rows, id, |_| Some(TicketMessage::Retried))
+    }
+
+    pub(crate) fn clear_failure(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        let session = session::hold(&mut self.sessions, rows, id, self.work.tick)?;
+        if let Some(mut session) = session.filter(|session| session.undelivered().is_some()) {
+            session.change().clear_unemailed(&mut self.work);
         }
         Ok(())
-    }
-
-    /// Applies `TicketMessage::Confirmed`. As in any session, a newly confirmed address gets the unread replies.
-    pub(super) fn adopt_address(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        from: SessionId,
-        AddressChange { before, after }: AddressChange,
-        is_by_agent: bool,
-    ) -> Result<(), ApplyError> {
-        let has_failed = self.has_dead_missed_email(rows, id)?;
-        let work = &mut self.work;
-        let guard = session::hold(&mut self.sessions, rows, id, work.tick)?;
-        let Some(mut guard) = guard.filter(|one| one.merged_into == Some(from)) else { return Ok(()) };
-        let is_confirmed = guard.attribute(EMAIL).is_some();
-        let is_same = guard.has_address(&after);
-        let is_corrected = guard.has_address(&before) || is_by_agent && (has_failed || !is_confirmed);
-        let is_adopted = if is_same { !is_confirmed } else { is_corrected };
-        if !is_adopted || guard.unread_reply(rows, work, 0)?.is_none() {
-            return Ok(());
-        }
-        let session = guard.change();
-        session.set_attribute(Whose::Visitor, EMAIL.to_owned(), Some(after.clone()));
-        let act = Act::Attribute { whose: Whose::Visitor, name: EMAIL.to_owned(), value: Some(after) };
-        session.log_act(id, work, Party::System, act);
-        drop(guard);
-        if is_same { Ok(()) } else { self.rotate_email_key(rows, id) }
-    }
-
-    /// If the session is merged, its visitor also wants no emails to this address from the other session.
-    pub(crate) fn pass_on_unsubscribe(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        self.tell_target(rows, id, |session| Some(TicketMessage::Unsubscribed { address: session.detail(EMAIL)? }))
     }
 
     /// Mails the session that this one was merged into, if there is one.
@@ -188,24 +118,6 @@ impl Shard {
             && let Some((into, message)) = session.merged_into.zip(message(&session))
         {
             session.send_ticket_message(work, into, message);
-        }
-        Ok(())
-    }
-
-    /// Applies `TicketMessage::Unsubscribed`.
-    pub(super) fn unsubscribe_after_merge(
-        &mut self,
-        rows: &dyn Rows,
-        id: SessionId,
-        site: SiteId,
-        address: &str,
-    ) -> Result<(), ApplyError> {
-        let has_address = |session: &Session| session.site == site && session.has_address(address);
-        let mut settings = self.emails.settings(rows, id)?;
-        if !settings.preferences.unsubscribed && self.with_session(rows, id, has_address)? == Some(true) {
-            settings.preferences.unsubscribed = true;
-            self.put_preferences(id, settings);
-            self.pass_on_unsubscribe(rows, id)?;
         }
         Ok(())
     }

@@ -18,7 +18,7 @@ use crate::state::state_hash::Note;
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
-use proto::model::action::{Act, PrivateAct, Whose};
+use proto::model::action::{Act, PrivateAct};
 use proto::model::attachment::Attachment;
 use proto::model::channel::{DEVICE, DEVICE_WITHOUT_BOTS, Download};
 use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
@@ -184,15 +184,15 @@ impl Shard {
         }
         let author = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
         let people = named.filter(|_| work.has(OldFeature::Audiences)).map(|addresses| session.people(addresses));
+        let email_author = named.and_then(<[String]>::first).filter(|_| from == Party::Visitor);
+        let is_only_stored = email_author.is_some_and(|address| session.is_only_stored(work, address));
         let mut data = session.private_if_about_note(rows, id, author, data)?;
         // Only the customer was offered the choices.
         if people.as_ref().is_none_or(|people| people.has_customer) {
             data = session.for_channel(rows, id, author, data, named.is_some())?;
         }
-        let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, author, &data)? {
-            Ok(attachments) => (None, attachments),
-            Err(refusal) => (Some(refusal), Vec::new()),
-        };
+        let checked = validate_send(&session, &self.attachments, rows, id, author, &data)?;
+        let (refusal, attachments) = checked.map_or_else(|refusal| (Some(refusal), Vec::new()), |files| (None, files));
         // Devices whose sends are all rejected get only half of the slots, so that they cannot lock out others.
         let devices_max = if refusal.is_some() { DEVICES_PER_SESSION_MAX / 2 } else { DEVICES_PER_SESSION_MAX };
         if slot.is_err() && session.devices.total >= devices_max {
@@ -201,9 +201,10 @@ impl Shard {
         let session = session.change();
         let at = session.devices.get_or_add(slot, from, &device);
         let is_encrypted = matches!(data, SendContent::Encrypted(_));
-        if refusal.is_none() && from == Party::Visitor && (is_encrypted || matches!(data, SendContent::Message { .. }))
-        {
+        let is_message = is_encrypted || matches!(data, SendContent::Message { .. });
+        if refusal.is_none() && from == Party::Visitor && is_message && !is_only_stored {
             session.wake(id, work, &mut self.timers);
+            session.reopen_for_email(work, &mut self.timers, device.as_str());
         }
         let sent = reply_to_duplicate(refusal.as_ref(), session.log.head(), work.clock_ms);
         session.devices.record(at, work.tick, (n, &cid), sent);
@@ -231,6 +232,7 @@ impl Shard {
             Some(Act::Edit { seq, text }) if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
             Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
             Some(act) => session.apply_act(rows, id, work, timers, (from, sent.seq), act)?,
+            None if is_only_stored => Vec::new(),
             None => {
                 session.on_message(id, work, timers, (from, sent.seq), &opening, is_encrypted);
                 match from {
@@ -320,7 +322,7 @@ impl Session {
         self.conversations += 1;
         self.is_encrypted = false;
         self.labels.clear();
-        self.attributes.retain(|row| row.whose == Whose::Visitor);
+        self.clear_conversation_attributes(work);
         if let Some(ticket) = self.change_ticket(work) {
             ticket.answers.clear();
             ticket.last_wait = None;

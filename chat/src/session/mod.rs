@@ -6,10 +6,12 @@ pub(crate) mod audience;
 pub(crate) mod automatic;
 pub(crate) mod beginning;
 pub(crate) mod bot;
+mod bounces;
 pub(crate) mod carried;
 pub(crate) mod channel;
 pub(crate) mod channel_rating;
 mod channel_work;
+pub(crate) mod claims;
 mod continuation;
 pub(crate) mod customer;
 pub(crate) mod dedup;
@@ -22,10 +24,10 @@ pub(crate) mod event_rewrite;
 pub(crate) mod experiments;
 pub(crate) mod expiry;
 mod filtered;
+mod guests;
 pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod import;
-pub(crate) mod inherited;
 mod known_customer;
 pub(crate) mod latest;
 mod linked;
@@ -34,9 +36,12 @@ pub(crate) mod marks;
 pub(crate) mod merge;
 mod merged_emails;
 pub(crate) mod message;
+pub(crate) mod moved_email;
 mod new_address;
 mod new_customer;
 pub(crate) mod notes;
+pub(crate) mod open_thread;
+pub(crate) mod outgoing;
 mod ownership;
 pub(crate) mod past_conversations;
 pub(crate) mod preconditions;
@@ -45,6 +50,7 @@ pub(crate) mod replies;
 mod restored;
 pub(crate) mod rule_context;
 mod rule_run;
+pub(crate) mod sign_in;
 pub(crate) mod snooze;
 mod stored;
 pub(crate) mod thread;
@@ -65,18 +71,19 @@ pub(crate) use stored::{hold, hold_or_create};
 use crate::apply::{Shard, Work};
 use crate::desk::email_facts;
 use crate::earlier::OldFeature;
+use crate::earlier::inherited::Inherited;
 use crate::inbox::index::Indexed;
 use crate::limits::{REASON_BYTES_MAX, TOKENS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::conversation_stats::ConversationStats;
 use crate::session::bot::BotState;
 use crate::session::channel::LinkState;
+use crate::session::claims::Origins;
 use crate::session::dedup::Devices;
 use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
-use crate::session::inherited::Inherited;
 use crate::session::listed_last::ListedLast;
 use crate::session::proactive::Outreach;
 use crate::state::cache::{EntryGuard, MemorySize};
@@ -108,6 +115,7 @@ pub(crate) struct Session {
     pub link: LinkState,
     pub identity: IdentityState,
     pub inherited: Inherited,
+    pub origins: Origins,
     pub last_use: LastUse,
     pub listed_last: ListedLast,
     /// True from the deletion of an empty session until a checkpoint has deleted its rows.
@@ -154,6 +162,7 @@ impl MemorySize for Session {
             + self.link.bytes()
             + self.identity.bytes()
             + self.inherited.bytes()
+            + self.origins.bytes()
             + self.log.bytes()
             + self.devices.bytes()
     }

@@ -40,6 +40,7 @@ impl Shard {
             thread.parent = Some(parent);
         }
         session.forget_customer();
+        session.forget_customer_roles(&self.work);
         let is_new = |new: &EmailAddress| session.link.get().is_some_and(|link| link.to.address != new.address);
         let Some(contact) = contact.filter(|new| is_new(new) && is_well_formed(&contact_details(new))) else {
             return Ok(());
@@ -48,7 +49,8 @@ impl Shard {
         session.hand_off(id, work, &mut self.timers, HandoffReason::TakenOver, None);
         session.hold_queued(rows, work, &mut self.timers)?;
         session.replace_contact(work, contact);
-        Ok(())
+        drop(guard);
+        self.report_guests(rows, id)
     }
 }
 

@@ -18,6 +18,7 @@ use proto::log::command::{EventBody, Party};
 use proto::model::action::Act;
 use proto::model::channel::{DEVICE, DEVICE_EMAIL};
 use proto::model::ticket::SPAM;
+use proto::version::Feature;
 use std::collections::BTreeMap;
 
 /// The device name of the notes with an email reply that may not join its chat. They bring the chat back to agents.
@@ -87,8 +88,17 @@ impl Session {
         let is_refused_reply = self.log.find(rows, id, seq)?.is_some_and(
             |note| matches!(&note.body, EventBody::Act { device, .. } if device.as_str() == DEVICE_REFUSED_REPLY),
         );
-        if !is_refused_reply || self.has_status(SPAM) || self.merged_into.is_some() {
-            return Ok(());
+        if is_refused_reply {
+            self.review_chat(work, timers, seq);
+        }
+        Ok(())
+    }
+
+    /// Makes a chat wait for an agent, because of an email that it does not show. `seq` is its newest event.
+    pub(super) fn review_chat(&mut self, work: &mut Work, timers: &mut TimerQueue, seq: u64) {
+        let id = self.id;
+        if self.has_status(SPAM) || self.merged_into.is_some() {
+            return;
         }
         if self.conversations == 0 {
             // The visitor has signed in, and has not written since.
@@ -101,7 +111,20 @@ impl Session {
             self.owe_from_now(work);
             self.report_load(work);
         }
-        Ok(())
+    }
+
+    /// Reopens a resolved chat with its number and agent, before a visitor's message that is an answer by email.
+    pub(super) fn reopen_for_email(&mut self, work: &mut Work, timers: &mut TimerQueue, device: &str) {
+        let is_resolved_chat = self.open.is_none() && self.link.get().is_none() && self.last_agent.is_some();
+        if device == DEVICE_EMAIL
+            && work.has(Feature::Outbox)
+            && is_resolved_chat
+            && self.conversations > 0
+            && !self.is_encrypted
+            && !self.has_status(SPAM)
+        {
+            self.return_to_agents(work, timers);
+        }
     }
 
     /// If the note at `seq` quotes an email that was recalled before the note was stored, the email's seq.

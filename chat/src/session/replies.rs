@@ -276,7 +276,7 @@ impl Session {
             return self.default_headers(rows, id, seq, reply_to);
         };
         let [to, cc, bcc] = [&own.to, &own.cc, &own.bcc].map(|list| addresses(list).cloned().collect());
-        Ok(ReplyHeaders { to, cc, bcc, thread: thread_of(&own), signature: Some(own.signature) })
+        Ok(ReplyHeaders { to, cc, bcc, thread: thread_of(&own), signature: Some(own.own_signature().to_owned()) })
     }
 
     pub(super) fn has_started(&self, queued: &QueuedSend) -> bool {

@@ -1,18 +1,19 @@
 //! Creates, loads, saves and deletes sessions.
 //! Invariant: a deleted session stays in the cache until its rows are deleted, and no command or read finds it.
 
+use crate::earlier::inherited::Inherited;
 use crate::inbox::index::Indexed;
 use crate::outcome::ApplyError;
 use crate::reports::conversation_stats::ConversationStats;
 use crate::session::bot::BotState;
 use crate::session::channel::LinkState;
+use crate::session::claims::Origins;
 use crate::session::dedup::Devices;
 use crate::session::encrypted::EncryptedSessionRow;
 use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::expiry::LastUse;
 use crate::session::identity::IdentityState;
-use crate::session::inherited::Inherited;
 use crate::session::listed_last::ListedLast;
 use crate::session::proactive::Outreach;
 use crate::session::{Session, SessionGuard};
@@ -65,6 +66,7 @@ impl Session {
             link: LinkState::default(),
             identity: IdentityState::default(),
             inherited: Inherited::default(),
+            origins: Origins::default(),
             last_use: LastUse::default(),
             listed_last: ListedLast::default(),
             is_deleted: false,
@@ -101,7 +103,6 @@ impl Session {
     }
 
     fn of_row(rows: &dyn Rows, id: SessionId, row: SessionRow) -> Result<Session, ApplyError> {
-        let is_anonymous = row.proofs.is_empty() && row.about.channel.is_visitor_selectable();
         rows::check_counters("session", &[row.conversations, row.erased])?;
         if row.open.is_some_and(|open| !(1..=row.head).contains(&open.first_seq)) {
             return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
@@ -115,7 +116,8 @@ impl Session {
             bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
             experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
-            identity: if is_anonymous { IdentityState::default() } else { IdentityState::load(rows, id)? },
+            identity: IdentityState::load(rows, id)?,
+            origins: Origins::load(rows, id)?,
             inherited: if row.merged.is_empty() { Inherited::default() } else { Inherited::load(rows, id)? },
             last_use: LastUse::default(),
             listed_last: ListedLast::load(rows, id, &row)?,
@@ -140,6 +142,7 @@ impl Session {
         self.link.save(id, out);
         self.identity.save(id, out);
         self.inherited.save(id, out);
+        self.origins.save(id, out);
         self.last_use.save(id, out);
         if self.conversations > 0 {
             self.listed_last.set(false);
@@ -171,6 +174,7 @@ impl Session {
         self.link.saved(written);
         self.identity.saved(written);
         self.inherited.saved(written);
+        self.origins.saved(written);
         self.last_use.saved(written);
         self.listed_last.saved(written);
         self.index_saved(written);

@@ -1,5 +1,5 @@
 //! Stores emails with their headers, and keeps the participants of a thread.
-//! Invariant: no email changes a thread's contact. After its first email, an unverified email adds no participant.
+//! Invariant: no email changes a thread's contact.
 
 use crate::apply::{Shard, Work};
 use crate::attachments::attachment_bytes;
@@ -85,6 +85,8 @@ impl Shard {
             _ if is_linked != Some(true) => Ok(Reply::Rejected(Rejection::UnknownSession)),
             ThreadChange::Filter(email) => self.filter_email(rows, id, *email),
             ThreadChange::Link(origin) => self.link_thread(rows, id, origin),
+            ThreadChange::People(change) => self.change_people(rows, id, change),
+            ThreadChange::MoveOut { of, to } => self.move_email_out(rows, id, of, to),
             ThreadChange::DropOriginal => self.drop_original(rows, id),
             ThreadChange::Discard => self.discard_filtered(rows, (id, site)),
             ThreadChange::AlwaysAllow { on } => {
@@ -247,8 +249,17 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let files = self.attachments.resolve(rows, id, email.from, email.html.as_slice())?.unwrap_or_default();
         if let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? {
-            session.change().follow_email(&self.work, &email, of == 1);
-            if of == 1 || session.is_side() {
+            session.change().follow_email(&self.work, &email, of);
+            let author = email.headers.author.as_str();
+            if session.is_teammates_answer(author) {
+                session.change().on_teammates_answer(
+                    rows,
+                    &mut self.work,
+                    &mut self.timers,
+                    last,
+                    &email.recipients,
+                )?;
+            } else if (of == 1 || session.is_side()) && !session.is_only_stored(&self.work, author) {
                 session.notify_original(&mut self.work, true);
             }
         }
@@ -263,6 +274,7 @@ impl Shard {
         id: SessionId,
         headers: HeadersEvent,
     ) -> Result<u64, ApplyError> {
+        self.report_email(rows, id, &headers)?;
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(0) };
         let session = guard.change();
@@ -288,7 +300,7 @@ impl Shard {
 }
 
 impl Session {
-    pub(super) fn has_mailbox(&self) -> bool {
+    pub(crate) fn has_mailbox(&self) -> bool {
         self.about.channel == Channel::EMAIL && self.link.get().is_some()
     }
 
@@ -307,13 +319,13 @@ impl Session {
             merge_target: self.merge_target(),
             awaits_score: self.open.is_none() && link.choices == RATING_CHOICES,
             former_addresses: self.former_addresses().to_vec(),
+            open: self.link.open_thread().cloned().unwrap_or_default(),
             is_always_allowed: self.link.email().is_some_and(|email| email.is_always_allowed),
         })
     }
 
-    /// Makes the thread's next reply an answer to this email. Like "Reply all", it omits participants who are not on
-    /// this email.
-    fn follow_email(&mut self, work: &Work, EmailSend { headers, recipients, pins, .. }: &EmailSend, is_first: bool) {
+    /// Makes the thread's next reply an answer to the email at `seq`.
+    fn follow_email(&mut self, work: &Work, EmailSend { headers, recipients, pins, .. }: &EmailSend, seq: u64) {
         self.keep_defaults();
         self.record_verification(work, headers);
         if self.link.thread().is_none() {
@@ -324,7 +336,7 @@ impl Session {
         let ids = headers.references.iter().chain(Some(&headers.message_id).filter(|id| !id.is_empty()));
         to.thread = ids.fold(subject.to_owned(), |all, id| format!("{all}\n{id}"));
         to.is_verified = headers.is_verified() && headers.author == to.address;
-        self.follow_audience(work, headers, recipients, is_first);
+        self.follow_audience(work, headers, recipients, seq);
         self.keep_pins(pins);
     }
 

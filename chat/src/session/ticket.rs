@@ -205,7 +205,7 @@ impl Session {
         self.set_mark(name, value);
     }
 
-    pub(super) fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {
+    pub(crate) fn log_act(&mut self, id: SessionId, work: &mut Work, from: Party, act: Act) {
         let body = EventBody::Act { from, device: DEVICE.into(), n: 0, cid: "".into(), act };
         let event = self.log.append(work.clock_ms, body);
         work.event(self.site, id, event);

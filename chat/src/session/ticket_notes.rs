@@ -14,6 +14,7 @@ pub(super) enum TicketNote {
     Linked,
     LinkedEmail,
     SideStarted,
+    EmailMoved,
 }
 
 impl Session {
@@ -27,6 +28,7 @@ impl Session {
             TicketNote::Linked => ("$linked", "Another conversation was linked to this one."),
             TicketNote::LinkedEmail => ("$linked_email", "A linked conversation has a new email."),
             TicketNote::SideStarted => ("$side_started", "A side conversation was started."),
+            TicketNote::EmailMoved => ("$email_moved", "An email was moved to a new ticket."),
         };
         let act = Act::Note { text: text.to_owned(), mentions: Vec::new() };
         let body = EventBody::Act { from: Party::System, device: DEVICE.into(), n: 0, cid: cid.into(), act };

@@ -39,7 +39,7 @@ pub(crate) struct TicketState {
     /// The last conversation whose rating was requested.
     pub rating_requested: u64,
     pub acknowledgment: Acknowledgment,
-    /// The participants whom the customer did not bring in.
+    /// The participants whom we, or other third parties, brought in.
     pub third_parties: Vec<String>,
     /// The recipients of the newest messages that have no headers, but quote an email.
     pub audiences: Vec<(u64, Audience)>,

@@ -15,8 +15,10 @@ use proto::ids::AgentId;
 use proto::log::command::Party;
 use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
+use proto::model::thread::EMAIL_ADDRESSES_MAX;
 use proto::model::ticket::SPAM;
 use proto::testing::mutants::Mutant;
+use proto::version::Feature;
 
 /// How many answers are remembered, in case they are undone or fail.
 const ANSWERS_MAX: usize = 16;
@@ -24,7 +26,7 @@ const ANSWERS_MAX: usize = 16;
 /// Who must act next. Times are in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Turn {
-    /// The customer, or someone whom they brought in, waits for an answer. Only this drives the SLA.
+    /// The customer, or someone whom we did not bring in, waits for an answer. Only this drives the SLA.
     Owed { since_ms: u64 },
     /// A third party wrote, or a delivery failed.
     Review { since_ms: u64 },
@@ -118,7 +120,9 @@ impl Session {
                 self.stats.change().first_ms = work.clock_ms;
             }
             let mut askers = self.askers();
-            if askers.iter().all(|asker| asker.address != address) {
+            // Anyone can join a thread, so only the customer can always be added.
+            let has_room = address.is_none() || askers.len() < EMAIL_ADDRESSES_MAX || !work.has(Feature::OpenThreads);
+            if has_room && askers.iter().all(|asker| asker.address != address) {
                 askers.push(Asker { address, since_ms: work.clock_ms });
             }
             self.set_askers(work, askers);
@@ -308,7 +312,8 @@ impl Session {
         askers.sort_by_key(|asker| asker.since_ms);
         let mut distinct: Vec<Asker> = Vec::new();
         for Asker { address, since_ms } in askers {
-            let address = address.filter(|address| Some(address) != customer);
+            let address =
+                address.filter(|address| Some(address) != customer && !self.linked_addresses().contains(address));
             if distinct.iter().all(|known| known.address != address) {
                 distinct.push(Asker { address, since_ms });
             }

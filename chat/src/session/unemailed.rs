@@ -5,7 +5,6 @@ use crate::apply::Work;
 use crate::earlier::OldFeature;
 use crate::outcome::ApplyError;
 use crate::session::Session;
-use crate::session::merge::EMAIL;
 use crate::session::turn::Turn;
 use crate::state::rows::Rows;
 use crate::state::timers::TimerQueue;
@@ -17,7 +16,7 @@ use proto::model::ticket_move::TicketMessage;
 /// How many of the newest events are searched for an unread reply.
 const SCAN_MAX: u64 = 200;
 /// An older reply is neither emailed to a new address, nor reported as undelivered.
-const REPLY_AGE_MS_MAX: u64 = 7 * 86_400_000;
+pub(super) const REPLY_AGE_MS_MAX: u64 = 7 * 86_400_000;
 
 impl Session {
     /// Whether this is a chat whose visitor agents still serve.
@@ -50,8 +49,9 @@ impl Session {
         Ok(oldest)
     }
 
-    /// Removes `$undelivered` once the visitor has read the reply in the chat.
+    /// Cancels the email, and removes `$undelivered`, once the visitor has read the reply in the chat.
     pub(super) fn on_visitor_read(&mut self, rows: &dyn Rows, work: &mut Work) -> Result<(), ApplyError> {
+        work.cancel_missed_email(self.id, self.visitor_cursor.read);
         if self.undelivered().is_some() && self.unread_reply(rows, work, 0)?.is_none() {
             self.clear_unemailed(work);
         }
@@ -59,8 +59,7 @@ impl Session {
     }
 
     /// Returns the chat to agents, here or in the session in which it continues.
-    pub(crate) fn return_unemailed(&mut self, work: &mut Work, timers: &mut TimerQueue, reason: &str) {
-        let address = self.detail(EMAIL).unwrap_or_default();
+    pub(crate) fn return_unemailed(&mut self, work: &mut Work, timers: &mut TimerQueue, address: String, reason: &str) {
         if let Some(into) = self.merged_into {
             self.send_ticket_message(work, into, TicketMessage::Unemailed { address, reason: Some(reason.to_owned()) });
         } else {

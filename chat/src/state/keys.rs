@@ -113,6 +113,11 @@ pub(crate) fn inherited(session: SessionId) -> Vec<u8> {
     key(Kind::Inherited, &[&session.0.to_be_bytes()])
 }
 
+/// The origins of a session's identifiers and facts: `ClaimsRow`.
+pub(crate) fn claims(session: SessionId) -> Vec<u8> {
+    key(Kind::Claims, &[&session.0.to_be_bytes()])
+}
+
 /// A visitor's verified identity: `IdentityRow`.
 pub(crate) fn identity(session: SessionId) -> Vec<u8> {
     key(Kind::Identity, &[&session.0.to_be_bytes()])
@@ -255,7 +260,7 @@ pub(crate) fn bot(session: SessionId) -> Vec<u8> {
     key(Kind::Bot, &[&session.0.to_be_bytes()])
 }
 
-/// A session's link to a messaging platform: `ChannelRow`, `ThreadRow` or `TicketRow`.
+/// A session's link to a messaging platform: `ChannelRow`, `ThreadRow`, `TicketRow` or `OpenThreadRow`.
 pub(crate) fn channel(session: SessionId) -> Vec<u8> {
     key(Kind::Channel, &[&session.0.to_be_bytes()])
 }
@@ -290,6 +295,20 @@ pub(crate) fn read_object(key: &[u8]) -> Option<(SessionId, u128)> {
 pub(crate) fn email((session, kind, number): EmailKey) -> Vec<u8> {
     key(Kind::Email, &[&session.0.to_be_bytes(), &[kind as u8], &number.to_be_bytes()])
 }
+
+/// A session's emails from version 7 on: `EmailQueueRow`. No kind of email has its last byte.
+pub(crate) fn email_queue(session: SessionId) -> Vec<u8> {
+    key(Kind::Email, &[&session.0.to_be_bytes(), &[u8::MAX]])
+}
+
+/// Parses an `email_queue` key. `None` for an `email` key.
+pub(crate) fn read_email_queue(key: &[u8]) -> Option<SessionId> {
+    let (session, rest) = key.get(1..)?.split_first_chunk::<16>()?;
+    (rest == [u8::MAX]).then(|| SessionId(u128::from_be_bytes(*session)))
+}
+
+/// What the email queues of a shard share: `EmailShardRow`.
+pub(crate) const EMAIL_SHARD: &[u8] = &[Kind::Channel as u8, 2];
 
 /// The prefix of all emails.
 pub(crate) const EMAILS: &[u8] = &[Kind::Email as u8];

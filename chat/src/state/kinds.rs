@@ -16,6 +16,8 @@ crate::row_kinds! {
     /// This row names the details that merges copied. It holds no values, and is kept longer than they are, so that an
     /// erasure can be passed on.
     Inherited = b'j': erase Session, restore Copied;
+    /// The bases of a session's identifiers, and the names of its form answers. It holds no values.
+    Claims = b'q': erase Session, restore Copied;
     LastUse = b'u': erase Session, restore Copied;
     ListedLast = b'f': erase Session, restore Copied;
     Block = b'E': erase Session, restore Copied;
@@ -25,7 +27,7 @@ crate::row_kinds! {
     Page = b'P': erase Never, restore Copied;
     Cid = b'C': erase Never, restore Copied;
     Bot = b'd': erase Never, restore Copied;
-    /// This kind also includes two rows about the shard's emails, which have shorter keys.
+    /// This kind also includes three rows about the shard's emails, which have shorter keys.
     Channel = b'm': erase Session, restore Copied;
     Outreach = b'e': erase Session, restore Copied;
     Experiments = b'x': erase Session, restore Copied;

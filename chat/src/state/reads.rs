@@ -222,6 +222,12 @@ impl Shard {
                 .attributes
                 .iter()
                 .map(|row| (row.whose, row.shown_name(self.work.version), row.value.clone()))
+                .chain(session.known_attributes().into_iter().filter_map(
+                    |(name, value)| match session.attribute(name) {
+                        Some(_) => None,
+                        None => Some((Whose::Visitor, name.clone(), value.clone())),
+                    },
+                ))
                 .collect(),
             rating: session.rating.map(|rating| (rating.conversation, rating.score)),
             blocked_ms: session.blocked_ms,
@@ -232,7 +238,7 @@ impl Shard {
             is_encrypted: session.is_encrypted,
             merged: session.merged.clone(),
             merged_into: session.merged_into,
-            facts: session.about.facts.clone(),
+            facts: session.known_facts().into_iter().map(|(name, value)| (name.clone(), value.clone())).collect(),
             channel: session.about.channel,
             link: session.link.get().cloned(),
             prompts: session.outreach.prompts().map(|(trigger, ms, visit)| (trigger.to_owned(), ms, visit)).collect(),
@@ -389,6 +395,7 @@ impl Shard {
         }
         let was_left_out = self.find_reply(rows, id, (Party::Visitor, DEVICE_LEFT_OUT), 0, cid)?.is_some();
         let find_queued = |cid: &str| self.find_reply(rows, id, (Party::Visitor, DEVICE_QUEUED), 0, cid);
+        let has_open_threads = self.work.has(proto::version::Feature::OpenThreads);
         let was_queued = find_queued(cid)?.is_some() || find_queued(&Download::held_cid(cid))?.is_some();
         let state = self.with_session(rows, id, |session| {
             // Only erasure removes a link.
@@ -401,6 +408,7 @@ impl Shard {
                 is_erased: earlier.as_ref().map_or(is_gone, |(_, seq)| *seq <= session.erased),
                 earlier,
                 is_linked,
+                has_open_threads,
                 email: session.email_state().map(Box::new),
                 is_identified: session.is_identified(),
                 blocked_until_ms: session.blocked_ms,
@@ -413,7 +421,7 @@ impl Shard {
                 held: session.link.get().map_or(0, |link| link.downloads.iter().filter(|file| file.is_held()).count()),
             }
         })?;
-        Ok(state.unwrap_or_default())
+        Ok(state.unwrap_or(InboundState { has_open_threads, ..InboundState::default() }))
     }
 
     fn find_reply(

@@ -419,6 +419,14 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Ticket { .. } | Mail::Continued { .. } => {}
         // The user's threads keep the earlier address.
         Mail::Readdress { .. } => {}
+        // Every session reports again after a restore.
+        Mail::Claims { .. } | Mail::Recheck { .. } | Mail::DropCopies { .. } => {}
+        // The restore repeats it from its record.
+        Mail::Unmerged { .. } => {}
+        // Every thread reports its guests and its original again.
+        Mail::Related { .. } => {}
+        // Every session reports its unsubscription again.
+        Mail::Unsubscribed { .. } => {}
         // The new cluster starts with empty logs.
         Mail::Erased { .. } => {}
         // These are delivered before the shards are reconciled.

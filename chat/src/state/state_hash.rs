@@ -204,6 +204,12 @@ impl Journal {
                 self.number(u64::from(site.0));
             }
             Mail::Merged { .. }
+            | Mail::Unsubscribed { .. }
+            | Mail::Related { .. }
+            | Mail::Claims { .. }
+            | Mail::Recheck { .. }
+            | Mail::Unmerged { .. }
+            | Mail::DropCopies { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }
             | Mail::Thread { .. }
@@ -266,6 +272,8 @@ impl Journal {
                 self.bytes.push(u8::from(*answered));
             }
             Mail::Review { .. }
+            | Mail::Unsubscribed { .. }
+            | Mail::Related { .. }
             | Mail::Rematch { .. }
             | Mail::Routed { .. }
             | Mail::Reroute { .. }
@@ -278,6 +286,10 @@ impl Journal {
             | Mail::Continued { .. }
             | Mail::Readdress { .. }
             | Mail::Encrypted { .. }
+            | Mail::Claims { .. }
+            | Mail::Recheck { .. }
+            | Mail::Unmerged { .. }
+            | Mail::DropCopies { .. }
             | Mail::Identifiers { .. }
             | Mail::Block { .. }
             | Mail::Thread { .. }

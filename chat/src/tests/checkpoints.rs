@@ -12,6 +12,7 @@ use proto::log::command::{Command, Mail, Party};
 use proto::model::action::{Act, Prompt, RepeatPolicy, Whose};
 use proto::model::attachment::Variant;
 use proto::model::automation::{RuleAction, RuleRun};
+use proto::model::customer::CustomerChange;
 use proto::model::desk::{SeatRules, SeatState, TeamRules};
 use proto::peer::report::ReportKind;
 
@@ -49,6 +50,8 @@ enum Step {
     Act(u128, u8, u64, Act),
     /// A command for the desk, or one that changes an agent's state.
     Desk(Command),
+    /// A command that nodes propose only once the shard has its version.
+    IfServed(Command),
     /// Runs one of a few automation rules at the last message of a session.
     Rule(u128, u8, Vec<RuleAction>),
     Wait(u64),
@@ -86,6 +89,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         4 => super::experiments::commands(SESSIONS).prop_map(Step::Desk),
         5 => super::expiry::commands(SESSIONS).prop_map(Step::Desk),
         1 => super::identity::commands(SESSIONS).prop_map(Step::Desk),
+        6 => claim_command().prop_map(Step::IfServed),
         6 => super::channels::commands().prop_map(Step::Desk),
         6 => attachment_command().prop_map(Step::Desk),
         2 => prop_oneof![Just(5), Just(900), Just(21_000), Just(ATTACHMENT_UNSENT_MS)].prop_map(Step::Wait),
@@ -124,6 +128,23 @@ fn visitor_command() -> impl Strategy<Value = Command> {
             Command::Prompt { session, site: SITE, prompt }
         }),
     ]
+}
+
+/// Form answers, edits of a customer, undone sign-ins and subscriptions.
+fn claim_command() -> impl Strategy<Value = Command> {
+    let details = vec![("email", "mia@home.example"), ("email", "noa@home.example"), ("name", "Mia"), ("plan", "gold")];
+    (0..SESSIONS, 0..7_u8, prop::sample::select(details)).prop_map(|(id, choice, (name, value))| {
+        let set = |value| CustomerChange::Set { by: party(2), create: None, values: vec![(name.to_owned(), value)] };
+        let change = match choice {
+            0 | 1 => CustomerChange::Form(vec![(name.to_owned(), value.to_owned())]),
+            2 => set(Some(value.to_owned())),
+            3 => set(None),
+            4 => CustomerChange::Unmerge,
+            5 => CustomerChange::EraseGuest { addresses: vec![id], until_ms: 20_000 },
+            _ => return Command::SetSubscription { site: SITE, address: id, is_unsubscribed: name == "email" },
+        };
+        super::directory::customer(id, change)
+    })
 }
 
 fn act() -> impl Strategy<Value = Act> {
@@ -346,7 +367,8 @@ impl Pair {
                 let site = matches!(from, Party::Agent(_)).then_some(SITE);
                 self.apply(Command::Act { session, site, from, device, n: 0, cid: format!("act {cid}").into(), act });
             }
-            Step::Desk(command) => drop(self.apply(command)),
+            Step::IfServed(command) if command.version() > self.model.shard.version() => {}
+            Step::Desk(command) | Step::IfServed(command) => drop(self.apply(command)),
             Step::Wait(ms) => {
                 self.model.now_ms += ms;
                 self.real.now_ms += ms;
@@ -440,8 +462,14 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn outcomes_are_independent_of_checkpoints_evictions_and_restarts(steps in steps()) {
+    fn outcomes_are_independent_of_checkpoints_evictions_and_restarts(
+        steps in steps(),
+        is_current in any::<bool>(),
+    ) {
         let mut pair = Pair::new();
+        if is_current {
+            pair.step(Step::Upgrade(7));
+        }
         for id in 0..SESSIONS {
             pair.step(Step::Open(id, 0));
         }

@@ -1,4 +1,4 @@
-//! Tests of pending emails: batching, sealing, failures, and erasing a visitor.
+//! Tests of the email queue of format 6: batching, sealing, failures, and erasing a visitor.
 
 use super::world::*;
 use crate::limits::{
@@ -8,7 +8,6 @@ use crate::limits::{
 use crate::{EmailKey, EmailPreferences, Rejection, Reply};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes};
-use proto::model::action::{Act, Whose};
 use proto::model::email::*;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -173,7 +172,7 @@ fn transcript_requests_are_deduplicated_and_rate_limited() {
 #[test]
 fn batched_email_is_due_once_the_address_is_confirmed() {
     let mut world = with_messages();
-    world.apply(Command::SetShardVersion { version: 7 });
+    world.apply(Command::SetShardVersion { version: 6 });
     step(&mut world, vec![found(1, EmailKind::Missed, 1, 10)]);
     let secret = SecretBytes(vec![5; EMAIL_SECRET_BYTES]);
     let one = all(&mut world).remove(0);
@@ -193,18 +192,6 @@ fn batched_email_is_due_once_the_address_is_confirmed() {
     };
     let wrong = change(&mut world, confirm("victim@b.example", "a@b.example"));
     assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "a proof is valid only for its own address");
-    assert_eq!(change(&mut world, confirm("a@b.example", "a@b.example")), Reply::Done);
-    assert_eq!(all(&mut world), unconfirmed, "the email waits until the address is stored");
-    let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some("a@b.example".into()) };
-    world.apply(Command::Act {
-        session: session(1),
-        site: Some(SITE),
-        from: Party::System,
-        device: "confirm".into(),
-        n: 0,
-        cid: "link".into(),
-        act,
-    });
     assert_eq!(change(&mut world, confirm("a@b.example", "a@b.example")), Reply::Done);
     let confirmed = all(&mut world).remove(0);
     assert!(confirmed.due_ms <= world.now_ms && confirmed.reason.is_empty(), "{confirmed:?}");

@@ -207,6 +207,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::expiry::golden_lines())
         .chain(super::identity::golden_lines())
         .chain(super::inherited::golden_lines())
+        .chain(super::claims::golden_lines())
         .chain(super::directory::golden_lines())
         .chain([super::channels::thread_line()])
         .chain(super::reports_tenure::golden_lines())
@@ -215,6 +216,8 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::ownership::golden_lines())
         .chain(super::customers::golden_lines())
         .chain(super::golden_side::former_email_key_lines())
+        .chain([super::ownership::open_thread_line()])
+        .chain(super::outbox::golden_lines())
 }
 
 #[test]

@@ -3,8 +3,8 @@
 use super::customers::{merge, set};
 use super::world::*;
 use crate::Reply;
+use crate::earlier::inherited::{InheritedDetail, InheritedRow};
 use crate::earlier::merges::SESSIONS_PER_SCAN;
-use crate::session::inherited::{InheritedDetail, InheritedRow};
 use crate::state::keys;
 use crate::state::kinds::Kind;
 use proto::ids::SessionId;

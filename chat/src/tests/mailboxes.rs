@@ -74,7 +74,7 @@ fn lists_and_counts_know_the_mailbox_also_of_rows_from_version_5() {
             counts.sort_unstable();
             assert_eq!(counts, [(Some("billing"), 1, 0), (Some("care"), 1, 1)]);
         }
-        let details = ListDetails { mailbox: Some("care".into()), resolved_by: Some(AgentId(ANN)) };
+        let details = ListDetails { mailbox: Some("care".into()), resolved_by: Some(AgentId(ANN)), received_ms: None };
         assert_eq!(world.shard.list_details(&world.rows, session(3)).unwrap(), details);
     }
 }

@@ -3,8 +3,8 @@
 use super::attachments::{chunk, done};
 use super::world::*;
 use crate::{DEVICE_REFUSED_REPLY, Effect, Rejection, Reply, Turn};
-use proto::ids::{AgentId, AttachmentId};
-use proto::log::command::{Command, Party};
+use proto::ids::{AgentId, AttachmentId, ShardId};
+use proto::log::command::{Command, Mail, Party};
 use proto::model::action::Act;
 use proto::model::channel::DEVICE;
 
@@ -151,6 +151,17 @@ fn restore_repeats_a_recall_once_and_only_for_the_same_event() {
     }
     let is_internal = |seq| world.shard.event(&world.rows, session(1), seq).unwrap().unwrap().body.is_internal();
     assert_eq!(([4, 5].map(is_internal), world.rows.count(b'M')), ([false, true], 0));
+}
+
+#[test]
+fn linked_ticket_is_listed_and_brings_the_chat_back_from_version_7() {
+    for (version, is_linked) in [(6, false), (7, true)] {
+        let mut world = with_note(version, plain_note());
+        let message = Mail::Linked { session: session(1), site: SITE, from: session(2), has_email: true };
+        world.apply(Command::DeliverMail { from: ShardId(9), seq: 1, message });
+        let ticket = world.shard.ticket(&world.rows, SITE, session(1)).unwrap().unwrap();
+        assert_eq!((ticket.linked == [session(2)], ticket.turn != Turn::Theirs), (is_linked, is_linked));
+    }
 }
 
 #[test]

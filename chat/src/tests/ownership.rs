@@ -6,6 +6,7 @@ use super::world::*;
 use crate::desk::SEAT_DEFAULT;
 use crate::desk::ownership::{Attendance, OwnedTicket, OwnershipRow};
 use crate::reports::responses::Response;
+use crate::session::open_thread::OpenThreadRow;
 use crate::session::ticket_merge::MergeTarget;
 use crate::session::ticket_state::{TicketRow, TicketState};
 use crate::session::turn::{Asker, EndedWait};
@@ -17,9 +18,24 @@ use proto::ids::{AgentId, TeamId, VisitorId};
 use proto::log::command::Command;
 use proto::model::channel::{ChannelChange, ChannelLink, FailureReason, ReplyAddress};
 use proto::model::desk::{Channel, SeatRules};
+use proto::model::open_thread::{MovedEmail, OpenThread};
 use proto::model::ownership::{Load, OwnershipChange, OwnershipRules};
 use proto::model::ticket::TicketChange;
 use proto::peer::report::ReportKind;
+
+/// Version 7.
+pub(super) fn open_thread_line() -> (&'static str, Vec<u8>) {
+    let open = OpenThread {
+        newcomers: vec![("n@a.org".into(), 5)],
+        linked: vec!["m@b.org".into()],
+        teammates: vec!["b@a.org".into()],
+        teammate_seq: 7,
+        offered_customer: Some("o@a.org".into()),
+        moved: vec![MovedEmail { of: 8, last: 9, to: session(300) }],
+    };
+    let row = OpenThreadRow { link: ChannelLink::default(), email: None, ticket: TicketState::default(), open };
+    ("open thread", encode(&row))
+}
 
 pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
     let agent = AgentId(4);

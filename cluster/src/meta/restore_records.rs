@@ -132,6 +132,7 @@ pub(super) fn amendment_id((session, amendment): (SessionId, Amendment)) -> Vec<
         Amendment::Recalled { seq, sent_ms } => (0, pair(seq, sent_ms)),
         Amendment::Edited { seq, sent_ms } => (1, pair(seq, sent_ms)),
         Amendment::Merged { into } => (2, into.0),
+        Amendment::Unmerged { from } => (3, from.0),
     };
     [&session.0.to_be_bytes()[..], &[tag], &target.to_be_bytes()].concat()
 }
@@ -145,6 +146,7 @@ pub(super) fn amendment_key(id: &[u8]) -> Option<(SessionId, Amendment)> {
         0 => Amendment::Recalled { seq, sent_ms },
         1 => Amendment::Edited { seq, sent_ms },
         2 => Amendment::Merged { into: SessionId(target) },
+        3 => Amendment::Unmerged { from: SessionId(target) },
         _ => return None,
     };
     Some((SessionId(u128::from_be_bytes(*session)), amendment))

@@ -141,6 +141,23 @@ impl ClusterBuilder {
         Ok(outcomes)
     }
 
+    /// Undoes the merge of the first session of each pair into the second. Call it when all shards are filled. Returns
+    /// the sessions that stay merged, because the backup is from before version 7.
+    /// # Errors
+    /// `Storage`, `Shard`.
+    pub fn unmerge(&mut self, pairs: &[(SessionId, SessionId)]) -> Result<Vec<SessionId>, OfflineError> {
+        self.check_filled()?;
+        let mut builders = self.reopen();
+        let mut merged = Vec::new();
+        for &pair in pairs {
+            if !revocations::unmerge(&mut builders, pair, self.at_ms)? {
+                merged.push(pair.0);
+            }
+        }
+        builders.iter_mut().try_for_each(ShardBuilder::flush)?;
+        Ok(merged)
+    }
+
     fn reopen(&self) -> Vec<ShardBuilder> {
         self.filled.iter().map(|(id, (table, _))| ShardBuilder::new(*id, self.shards, table.clone())).collect()
     }

@@ -4,10 +4,12 @@
 
 use super::{Erasure, OfflineError, ShardBuilder};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Command, Target};
+use proto::log::command::{Command, Mail, Target};
 use proto::model::audit::has_customer_data;
+use proto::model::customer::CustomerChange;
 use proto::model::desk::SiteRules;
 use proto::model::resources::{Item, ItemKind};
+use proto::version::Feature;
 use std::collections::BTreeSet;
 
 /// The number of sessions that are read at once.
@@ -58,6 +60,42 @@ pub(super) fn merge(
         })
     })?;
     Ok(outcome)
+}
+
+/// Undoes the merge of `chat` into `user`. Returns false if they stay merged, because the backup is from before version 7.
+pub(super) fn unmerge(
+    builders: &mut [ShardBuilder],
+    (chat, user): (SessionId, SessionId),
+    now_ms: u64,
+) -> Result<bool, OfflineError> {
+    let shards = builders.len() as u32;
+    let [source, target] = [chat, user].map(|session| Target::Session(session).shard(shards).0 as usize - 1);
+    // The backup may be from before the sign-in, which revoked the chat's token.
+    builders[source].sign_out(chat, now_ms)?;
+    let is_undone = builders[source].with_state(|state, rows| {
+        let Some(view) = state.session(rows, chat)?.filter(|view| view.merged_into == Some(user)) else {
+            return Ok(true);
+        };
+        let has_claims = Feature::Claims.is_in(state.version());
+        if has_claims {
+            let change = Box::new(CustomerChange::Unmerge);
+            state.apply(rows, now_ms, Command::Customer { session: chat, site: view.site, change })?;
+        }
+        Ok(has_claims)
+    })?;
+    let from = builders[source].id;
+    builders[target].with_state(|state, rows| {
+        if state.session(rows, user)?.is_none_or(|view| !view.merged.contains(&chat)) {
+            return Ok(is_undone);
+        }
+        let has_claims = Feature::Claims.is_in(state.version());
+        if has_claims {
+            let seq = state.last_applied_mail_seq(from) + 1;
+            let message = Mail::Unmerged { session: user, from: chat };
+            state.apply(rows, now_ms, Command::DeliverMail { from, seq, message })?;
+        }
+        Ok(is_undone && has_claims)
+    })
 }
 
 /// Lists in the audit logs the customers who are kept although they share an identifier with a repeated erasure.

@@ -9,6 +9,7 @@ use proto::codec::{self, Frozen};
 use proto::ids::{SessionId, ShardId};
 use proto::log::command::{Batch, Command, Party};
 use proto::peer::{AppliedRow, LogPoint};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use storage::StateTable;
 
@@ -122,6 +123,22 @@ impl ShardBuilder {
                 other => return Err(OfflineError::of(id, format!("{session} cannot be erased: {other:?}"))),
             }
         }
+    }
+
+    /// Repeats the erasure of people's emails in other customers' threads. `erasures` has the entries of the erasure
+    /// list, where the hash of an address takes the place of a session. Returns the number of changed threads.
+    /// # Errors
+    /// `Shard` if a row cannot be decoded.
+    pub fn erase_guests(&mut self, erasures: &BTreeMap<SessionId, Erasure>, now_ms: u64) -> Result<u64, OfflineError> {
+        if erasures.is_empty() {
+            return Ok(0);
+        }
+        let erased_ms = |address: u128| match erasures.get(&SessionId(address))? {
+            Erasure::After => Some(u64::MAX),
+            Erasure::During(at_ms) | Erasure::Before(at_ms) => Some(*at_ms),
+            Erasure::Unknown => None,
+        };
+        self.with_state(|state, rows| state.repeat_guest_erasures(rows, now_ms, erased_ms))
     }
 
     /// Reads or changes the shard's state. Call it after the last row.

@@ -44,9 +44,13 @@ pub struct Settings {
     /// An admin's newest request to import a mailbox's earlier emails.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backlog: Option<crate::email::backlog::BacklogRequest>,
-    /// Set in the mailbox that emails the site's missed chat replies on nodes without an SMTP server.
+    /// Set in the mailbox that an admin has chosen for the site's own emails.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub sends_site_emails: bool,
+    /// The ID of the agent who last saved the account's servers or credentials, and so can read what it sends.
+    /// `None`: an API key or an earlier release did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub servers_saved_by: Option<u64>,
     pub fields: BTreeMap<String, String>,
 }
 

@@ -1,6 +1,7 @@
 //! Reads the customer behind a conversation, for the panel, variables, rules, routing and blocks.
 //! Invariant: a sender's first message finds the customer that the directory will link them to.
 
+use chat::limits::MERGED_READ_MAX;
 use chat::{KnownCustomer, RuleContext, identifier_hash, names_attribute};
 use futures_util::future::{Either, select, try_join_all};
 pub use host::Error;
@@ -8,8 +9,12 @@ use host::{Host, Visitor};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::channel::InboundState;
+use proto::model::claim::{Claim, DMARC_FACT, DMARC_FAILED};
 use proto::model::customer::{CopiedAttributes, CustomerChange, SenderAddress, SessionDetails, Trust};
-use proto::model::directory::{DirectoryAnswer, DirectoryQuery, Identifier, IdentifierKind, Member, Source, Tree};
+use proto::model::directory::{
+    DirectoryAnswer, DirectoryQuery, Identifier, IdentifierKind, LinkKind, Member, Source, Tree,
+};
+use proto::model::thread::Verification;
 use proto::peer::{ShardCall, ShardReply};
 use std::pin::pin;
 use std::time::Duration;
@@ -54,6 +59,85 @@ pub async fn read(
 ) -> Result<Option<KnownCustomer>, Error> {
     let Some(own) = source.details(site, session).await? else { return Ok(None) };
     complete(source, site, session, &own).await.map(Some)
+}
+
+/// The email claims behind a session's sign-in or staff link, the preferred ones first. A match lends none.
+/// `chat::recipient` decides whether the session may use them.
+/// # Errors
+/// A shard has no leader.
+pub async fn linked_claims(
+    source: &impl CustomerSource,
+    site: SiteId,
+    session: SessionId,
+) -> Result<Vec<Claim>, Error> {
+    let Some(own) = source.details(site, session).await? else { return Ok(Vec::new()) };
+    let mut linked: Vec<SessionDetails> = Vec::new();
+    let mut target = own.merged_into;
+    // Only merges from before version 7 form a chain.
+    while let Some(id) = target.filter(|_| linked.len() < MERGED_READ_MAX) {
+        let details = source.details(site, id).await?;
+        target = details.as_ref().and_then(|details| details.merged_into);
+        linked.extend(details);
+    }
+    if own.merged_into.is_none() {
+        let tree = trees(source, site, vec![session]).await?.pop();
+        let members = tree.map(|tree| tree.members).unwrap_or_default();
+        let is_staff_link = |member: &Member| matches!(member.parent, Some((parent, LinkKind::Staff)) if member.session == session || parent == session);
+        if members.iter().any(is_staff_link) {
+            let others = members.iter().filter(|member| member.session != session);
+            let reads: Vec<_> = others.map(|member| source.details(site, member.session)).collect();
+            linked.extend(try_join_all(reads).await?.into_iter().flatten());
+        }
+        linked.extend(chats_of(source, site, session, &own).await?.into_iter().map(|(_, chat)| chat));
+    }
+    Ok(linked.into_iter().flat_map(|one| one.claims).filter(|claim| claim.kind == IdentifierKind::Email).collect())
+}
+
+/// The newest chats that were merged into a session with these details, directly or through others, newest first.
+/// # Errors
+/// A shard has no leader.
+pub async fn chats_of(
+    source: &impl CustomerSource,
+    site: SiteId,
+    session: SessionId,
+    own: &SessionDetails,
+) -> Result<Vec<(SessionId, SessionDetails)>, Error> {
+    let mut chats = Vec::new();
+    let mut pending: Vec<(SessionId, SessionId)> = own.merged.iter().rev().map(|chat| (*chat, session)).collect();
+    let mut room = MERGED_READ_MAX;
+    while !pending.is_empty() {
+        pending.truncate(room);
+        room -= pending.len();
+        let reads: Vec<_> = pending.iter().map(|(chat, _)| source.details(site, *chat)).collect();
+        let found = try_join_all(reads).await?;
+        for ((id, into), chat) in std::mem::take(&mut pending).into_iter().zip(found) {
+            // An erasure or an agent may have ended the link.
+            if let Some(chat) = chat.filter(|chat| chat.merged_into == Some(into)) {
+                pending.extend(chat.merged.iter().rev().map(|earlier| (*earlier, id)));
+                chats.push((id, chat));
+            }
+        }
+    }
+    Ok(chats)
+}
+
+/// The fact to add to a sender's session for this email, so that they link only once an email has not failed DMARC.
+/// # Errors
+/// All are temporary.
+pub(crate) async fn dmarc_fact(
+    host: &impl Host,
+    sender: Visitor,
+    state: &InboundState,
+    verification: Verification,
+) -> Result<Option<(&'static str, String)>, Error> {
+    let has_failed = verification == Verification::Failed;
+    if has_failed || !state.is_linked {
+        return Ok((has_failed && !state.is_linked).then(|| (DMARC_FACT, DMARC_FAILED.to_owned())));
+    }
+    let known = host.session_details(sender.site, sender.session).await.map_err(temporary)?;
+    let has_only_failed = known.is_some_and(|known| known.facts.get(DMARC_FACT).is_some_and(|is| is == DMARC_FAILED));
+    let result = if verification == Verification::Passed { "pass" } else { "none" };
+    Ok(has_only_failed.then(|| (DMARC_FACT, result.to_owned())))
 }
 
 /// Lets rules see the customer. Anonymous chats, which are the most frequent, cause no read.
@@ -173,18 +257,39 @@ async fn complete(
     if own.trust == Trust::Failed {
         return Ok(KnownCustomer::alone(own));
     }
-    // Only a supervisor links an anonymous visitor.
+    // A token's address finds a customer only if the site has verified it.
+    let is_proven =
+        |address: &&SenderAddress| own.trust == Trust::Verified || !matches!(address, SenderAddress::User(_));
+    let tree = find_tree(source, site, session, own.address.as_ref().filter(is_proven)).await?;
+    // Only an agent links an anonymous visitor.
     let is_customer = |tree: &Tree| own.trust != Trust::Anonymous || tree.members.len() > 1 || tree.root() != session;
-    let Some(tree) = find_tree(source, site, session, own.address.as_ref()).await?.filter(is_customer) else {
-        return Ok(KnownCustomer::alone(own));
-    };
+    let Some(tree) = tree.filter(is_customer) else { return Ok(KnownCustomer::alone(own)) };
     let mut reads = Vec::new();
     for member in &tree.members {
         let id = member.session;
-        reads.push(async move { if id == session { Ok(Some(own.clone())) } else { source.details(site, id).await } });
+        reads.push(async move {
+            if id == session {
+                return Ok::<_, Error>(Some(own.clone()));
+            }
+            source.details(site, id).await
+        });
     }
     let members: Vec<SessionDetails> = try_join_all(reads).await?.into_iter().flatten().collect();
-    Ok(KnownCustomer::linked(own, tree.root(), &members))
+    let known = KnownCustomer::linked(own, tree.root(), &members);
+    Ok(if is_joined_by_chat(&tree) { known.undisclosed(own) } else { known })
+}
+
+/// Whether a chat has brought another member along to its user. A visitor could name anybody's address to an agent, and
+/// then sign in.
+fn is_joined_by_chat(tree: &Tree) -> bool {
+    let is_chat =
+        |member: &&Member| member.identifiers.merged_into.is_some() && member.identifiers.source == Source::Anonymous;
+    let root = &tree.members[0].identifiers.list;
+    let mut added = tree.members.iter().filter(is_chat).flat_map(|chat| &chat.identifiers.list);
+    added.any(|one| {
+        let mut others = tree.members.iter().filter(|member| !is_chat(member));
+        !root.contains(one) && others.any(|member| member.identifiers.list.contains(one))
+    })
 }
 
 /// The session's customer. Until the directory has received the sender's address, it is searched by that address.
@@ -201,7 +306,9 @@ async fn find_tree(
         return Ok(Some(tree));
     };
     let reported = &sender.identifiers.list;
-    if reported.contains(&identifier) || (tree.thread_of.is_some() && !reported.is_empty()) {
+    // A sender whose emails had all failed has reported this address without trust.
+    let has_other_address = !reported.is_empty() && reported.iter().all(|one| one.hash != identifier.hash);
+    if reported.contains(&identifier) || (tree.thread_of.is_some() && has_other_address) {
         return Ok(Some(tree));
     }
     if !reported.is_empty() {
@@ -234,14 +341,12 @@ fn identifier_of(site: SiteId, address: &SenderAddress) -> Option<Identifier> {
     Some(Identifier { kind, hash: identifier_hash(site, kind, value)?, is_trusted: true })
 }
 
-/// The directory links nobody to an anonymous visitor, to another user or to a customer who is being erased.
+/// The directory links nobody to another user or to a customer who is being erased.
 /// `user` is the sender's session if they are signed in.
 fn may_join(user: Option<SessionId>, tree: &Tree) -> bool {
     let is_other_user =
         |member: &Member| member.identifiers.source == Source::User && user.is_some_and(|own| own != member.session);
-    tree.members[0].identifiers.source != Source::Anonymous
-        && tree.sealed_ms.is_none()
-        && !tree.members.iter().any(is_other_user)
+    tree.sealed_ms.is_none() && !tree.members.iter().any(is_other_user)
 }
 
 pub(crate) async fn trees(

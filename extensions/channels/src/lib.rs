@@ -29,6 +29,7 @@ mod review;
 mod successor;
 /// Approved messages with variables.
 pub mod templates;
+mod unsubscribed;
 mod user_link;
 pub mod window;
 
@@ -55,3 +56,4 @@ pub use inbound::{Content, Context, Inbound, InboundEvent, Media, Page, Rejected
 pub use left_out::{LeftOut, Reason};
 pub use outbound::{Body, OutboundFile, Part, Reference};
 pub use platform::{Call, Failure, Field, Platform, Spec, TextUnit, Token};
+pub use unsubscribed::{stored_unsubscriptions, unsubscribed};

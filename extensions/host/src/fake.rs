@@ -8,7 +8,7 @@ use proto::model::channel::{ChannelChange, InboundState, ReplyAddress};
 use proto::model::customer::SessionDetails;
 use proto::model::directory::{DirectoryAnswer, DirectoryQuery};
 use proto::peer::{ShardCall, ShardReply};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// Records what an extension does, and answers as a test has arranged.
 #[derive(Default)]
@@ -24,6 +24,8 @@ pub type Filter = fn(&str) -> Result<String, Error>;
 #[derive(Default)]
 pub struct FakeState {
     pub now_ms: u64,
+    /// The agents' email addresses.
+    pub teammates: BTreeSet<String>,
     /// By default, messages and actions are appended once for each `cid`, the directory has no pins, and
     /// every other call returns `Done`.
     pub responder: Option<Responder>,
@@ -111,6 +113,10 @@ impl Host for FakeHost {
 
     async fn session_details(&self, _: SiteId, _: SessionId) -> Result<Option<SessionDetails>, Error> {
         Ok(None)
+    }
+
+    async fn teammate_addresses(&self, _: SiteId) -> Result<BTreeSet<String>, Error> {
+        Ok(self.0.lock().teammates.clone())
     }
 
     async fn condition_facts(&self, _: SiteId) -> Result<Vec<String>, Error> {

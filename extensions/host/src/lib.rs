@@ -16,6 +16,7 @@ use proto::log::command::{Party, Target};
 use proto::model::channel::InboundState;
 use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// An outbound HTTP request.
@@ -92,6 +93,11 @@ pub trait Host: Send + Sync {
     /// # Errors
     /// The shard of the site's desk has no leader.
     fn condition_facts(&self, site: SiteId) -> impl Future<Output = Result<Vec<String>, Error>> + Send;
+
+    /// The email addresses of the site's active agents, in lower case.
+    /// # Errors
+    /// The shard of the site's desk has no leader.
+    fn teammate_addresses(&self, site: SiteId) -> impl Future<Output = Result<BTreeSet<String>, Error>> + Send;
 
     /// Applies the rate limits and the site's moderation to a visitor's text, as for a message from the widget. A
     /// message that is already stored is not counted.

@@ -32,6 +32,13 @@ impl<K: Hash + Eq> Quota<K> {
         uses.add(self.window, now);
         Ok(())
     }
+
+    /// Gives back a use that had no effect.
+    pub(crate) fn undo(&self, key: &K) {
+        if let Some(uses) = self.counters.lock().get_mut(key) {
+            uses.undo();
+        }
+    }
 }
 
 #[cfg(test)]
@@ -43,6 +50,8 @@ mod tests {
         let (quota, start) = (Quota::new(2, Duration::from_secs(60)), Instant::now());
         let take = |key: u8, after_s| quota.take(key, start + Duration::from_secs(after_s));
         assert_eq!([take(1, 0), take(1, 10), take(1, 20)], [Ok(()), Ok(()), Err(Duration::from_secs(40))]);
+        quota.undo(&1);
+        assert_eq!(take(1, 20), Ok(()));
         assert_eq!([take(2, 20), take(1, 60)], [Ok(()), Ok(())]);
     }
 }

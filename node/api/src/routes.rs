@@ -31,6 +31,7 @@ pub fn table() -> Vec<Route<Access>> {
         integrations::webhooks::routes(),
         integrations::webhook_deliveries::routes(),
         integrations::mail::routes(),
+        integrations::mail_queue::routes(),
         integrations::mail_replies::routes(),
         integrations::channel_accounts::routes(),
         integrations::mailbox_oauth::routes(),
@@ -157,7 +158,7 @@ mod tests {
     fn responses_that_are_stored_for_retries_hold_no_visitor_data() {
         let about_visitors = ["/v1/conversations", "/v1/customers", "/v1/visitors", "/v1/mailboxes"];
         // These have only IDs, numbers and the names of fields.
-        let harmless = ["CursorBody", "MacroDone", "Erased", "ImportedCustomers", "NewEmail"];
+        let harmless = ["CursorBody", "MacroDone", "Erased", "ImportedCustomers", "NewEmail", "MovedTicket"];
         for route in
             super::table().iter().filter(|route| about_visitors.iter().any(|path| route.path.starts_with(path)))
         {

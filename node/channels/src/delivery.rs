@@ -1,9 +1,10 @@
-//! Sends the queued messages of the shards that this node leads to their platforms, downloads the files that a
-//! callback did not have time to fetch, and stores held messages.
+//! Sends the queued messages and emails of the shards that this node leads, downloads the files that a callback did
+//! not have time to fetch, and stores held messages.
 //! Invariant: a session has one part in flight, and the next one starts after the result is in the log. A failover
 //! repeats at most that part.
 
 use super::accounts::{self, GIVE_UP_MS, LiveAccount};
+use super::mailer::sender::{self, EmailSender};
 use super::receive::{count, record};
 use super::transfers::Transfers;
 use super::{email, status};
@@ -31,13 +32,18 @@ use proto::peer::{Page, ShardCall, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 
-/// How often a shard is checked for new work, and how often if the cluster has no channels.
+/// How often a shard is checked for new work, and the pause after a refusal.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a batch that is still open is checked.
 const BATCH_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a shard is checked for emails that are due.
+const EMAIL_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+/// The maximum number of a shard's chat emails that are prepared or sent at once.
+const EMAILS_IN_FLIGHT_MAX: usize = 4;
 const MINUTES_PER_DAY: u32 = 1_440;
 
 /// Runs a task for each shard that this node leads. `day` is the length of a day.
@@ -60,9 +66,16 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch, rating_delay
     let mut running: BTreeMap<(SessionId, ChannelTask), AbortOnDropHandle<()>> = BTreeMap::new();
     // The first tasks of an epoch were left by an earlier leader.
     let mut is_inherited = true;
+    let email_slots = Arc::new(Semaphore::new(EMAILS_IN_FLIGHT_MAX));
+    let mut next_email_check = Instant::now();
     while let Some(app) = app.upgrade() {
         running.retain(|_, worker| !worker.is_finished());
-        for (session, task) in shard.peek(|state, _| state.channel_tasks()) {
+        let mut tasks = shard.peek(|state, _| state.channel_tasks());
+        if Instant::now() >= next_email_check {
+            next_email_check = Instant::now() + EMAIL_CHECK_INTERVAL;
+            tasks.extend(sender::due_tasks(&app, &shard));
+        }
+        for (session, task) in tasks {
             running.entry((session, task)).or_insert_with(|| {
                 let worker = Worker {
                     app: app.clone().into(),
@@ -73,6 +86,7 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch, rating_delay
                     session,
                     transfers: Transfers::start(),
                     sent_quote: Mutex::default(),
+                    email_slots: email_slots.clone(),
                 };
                 let work =
                     supervise("channel-delivery", Arc::new(worker), move |worker| worker.run(task, is_inherited));
@@ -80,7 +94,7 @@ async fn run_shard(app: Weak<App>, shard: Arc<Shard>, epoch: Epoch, rating_delay
             });
         }
         is_inherited = false;
-        let interval = if accounts::any(&app) { CHECK_INTERVAL } else { IDLE_INTERVAL };
+        let interval = if accounts::any(&app) { CHECK_INTERVAL } else { EMAIL_CHECK_INTERVAL };
         drop(app);
         tokio::time::sleep(interval).await;
     }
@@ -105,6 +119,7 @@ struct Worker {
     transfers: Transfers,
     /// The part whose quote was last sent on its own, so that a retry of the part does not repeat the quote.
     sent_quote: Mutex<Option<QueuedSend>>,
+    email_slots: Arc<Semaphore>,
 }
 
 impl Worker {
@@ -135,8 +150,13 @@ impl Worker {
         }
     }
 
-    /// Sends one part, or stores one file or held message.
+    /// Sends one part or email, or stores one file or held message.
     async fn step(&self, task: ChannelTask) -> Next {
+        if let ChannelTask::Email { number } = task {
+            let Ok(slot) = self.email_slots.clone().acquire_owned().await else { return Next::Stop };
+            let sender = EmailSender { app: &self.app, shard: &self.shard, session: self.session, number };
+            return Box::pin(sender.step(slot)).await.map_or(Next::Stop, Next::Wait);
+        }
         if task == ChannelTask::Send && email::is_sending(self.session) {
             return Next::Wait(CHECK_INTERVAL);
         }
@@ -152,9 +172,7 @@ impl Worker {
         let result = match (task, account.as_deref().zip(held)) {
             (_, Some((account, entry))) => Box::pin(self.release(account, &work, entry)).await.map(|()| Next::Continue),
             (ChannelTask::Send, None) => Box::pin(self.send(account.as_deref(), &work)).await,
-            (ChannelTask::Download, None) => {
-                Box::pin(self.download(account.as_deref(), &work)).await.map(|()| Next::Continue)
-            }
+            (_, None) => Box::pin(self.download(account.as_deref(), &work)).await.map(|()| Next::Continue),
         };
         match (result, account) {
             (Err(failure), Some(account)) => {

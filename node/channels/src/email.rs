@@ -2,6 +2,7 @@
 //! Invariant: a node connects to an account's server only at an address that it has checked, and without TLS only in
 //! the operator's networks.
 
+mod chat_answers;
 mod check;
 pub mod filtered;
 mod imap;
@@ -27,11 +28,14 @@ use super::receive::{count, record, report_deferred};
 use crate::site::{Site, sender_name, site_email_settings};
 use actix_web::web::Data;
 use bytes::Bytes;
-use channels::email::{Arrival, Batch, Incoming, MailServer, Mailbox, accept, address, one_line, probe};
+use channels::email::{
+    Arrival, Batch, ChatBounce, Incoming, MailServer, Mailbox, Wrapping, accept, address, one_line, probe, read,
+};
 use channels::gate::Permit;
 use channels::inbound::Outcome;
 use channels::{Account, Failure, LeftOut, OutboundFile, Reason};
 use chat::ChannelWork;
+use chat_answers::Fallback;
 use cluster::shard::Shard;
 use host::{Error, Host};
 use lettre::{Address, Message};
@@ -51,21 +55,13 @@ use std::sync::Arc;
 /// The maximum length of the text that lists refused recipients, in bytes.
 const REFUSED_BYTES_MAX: usize = 14 << 10;
 
-/// Stores an email from the inbound route. `None`: it is not for one of the site's email channels.
-/// `size_limit` is the limit that the email exceeds, in bytes, if `raw` is only its start.
+/// Stores an email from the inbound route. `size_limit` is the limit that the email exceeds, in bytes, if `raw` is only
+/// its start.
 /// # Errors
-/// After a temporary error, deliver the email again.
-pub async fn receive(
-    app: &Data<App>,
-    site: SiteId,
-    raw: Bytes,
-    size_limit: Option<usize>,
-) -> Result<Option<Arrival>, Error> {
+/// It is neither for one of the site's mailboxes nor for a chat. After a temporary error, deliver the email again.
+pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes, size_limit: Option<usize>) -> Result<Arrival, Error> {
     let accounts = accounts::mailboxes(app, site);
-    if accounts.is_empty() {
-        return Ok(None);
-    }
-    let (mut at, mut email) = read_for(app, &accounts, raw, size_limit).await?;
+    let (mut at, mut email) = read_for(app, &accounts, raw.clone(), size_limit).await?;
     email.refusal = size_limit.map(|_| 413).or(email.refusal);
     // A reply that went through the cluster's mailer bounces to the mailer's address.
     if let Some(session) = email.bounced_session() {
@@ -80,25 +76,25 @@ pub async fn receive(
             Err(_) => {}
         }
     }
-    match at.filter(|_| !email.has_reply_address) {
-        Some(at) => Box::pin(store(app, &accounts[at], email)).await.map(Some),
-        // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
-        None if email.is_malformed() => Box::pin(store(app, &accounts[0], email)).await.map(|_| None),
-        None => Ok(None),
+    if let Some(at) = at {
+        return Box::pin(store(app, &accounts[at], email)).await;
     }
-}
-
-/// Stores a reply that may not join its chat as an email to the mailbox that it also names, or else to the first one.
-/// `None`: the site has no mailbox.
-/// # Errors
-/// After a temporary error, deliver the email again.
-pub async fn receive_redirected(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
-    let accounts = accounts::mailboxes(app, site);
-    if accounts.is_empty() {
-        return Ok(None);
+    let mut mailbox = accounts.first().map(|account| Fallback { account, email, is_addressed: false });
+    // It may have been meant for a mailbox, so the first one lists it. The route still refuses it.
+    if let Some(Fallback { account, email, .. }) = mailbox.take_if(|mailbox| mailbox.email.is_malformed()) {
+        Box::pin(store_in_mailbox(app, account, email)).await?;
     }
-    let (at, email) = read_for(app, &accounts, raw, None).await?;
-    Box::pin(store(app, &accounts[at.unwrap_or(0)], email)).await.map(Some)
+    if size_limit.is_some() {
+        return Err(Error::new(413, "the email is too large"));
+    }
+    let host = NodeHost(app.clone());
+    let (bounce, received) = host.parse(move || (ChatBounce::read(&raw), read(raw, &Wrapping::None))).await?;
+    if let Some(bounce) = bounce
+        && Box::pin(bounce.record(&host, site)).await?
+    {
+        return Ok(Arrival::Bounce(Vec::new()));
+    }
+    Box::pin(chat_answers::store(app, site, received?, mailbox)).await
 }
 
 /// Reads an email, and finds the position in `accounts` of the mailbox that it is addressed to.
@@ -109,13 +105,24 @@ async fn read_for(
     size_limit: Option<usize>,
 ) -> Result<(Option<usize>, Incoming), Error> {
     let mailboxes: Vec<String> = accounts.iter().map(|account| account.get("address").to_owned()).collect();
-    let read = move || {
+    let parse = move || {
         Incoming::read_leniently(raw, size_limit).map(|email| (email.find_recipient_mailbox(&mailboxes), email))
     };
-    NodeHost(app.clone()).parse(read).await?
+    NodeHost(app.clone()).parse(parse).await?
 }
 
-async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
+/// Stores an email that a mailbox has received.
+async fn store(app: &Data<App>, account: &LiveAccount, email: Incoming) -> Result<Arrival, Error> {
+    if let Some(raw) = email.chat_answer()
+        && let Ok(received) = NodeHost(app.clone()).parse(move || read(raw, &Wrapping::None)).await?
+    {
+        let mailbox = Fallback { account, email, is_addressed: true };
+        return Box::pin(chat_answers::store(app, account.site, received, Some(mailbox))).await;
+    }
+    Box::pin(store_in_mailbox(app, account, email)).await
+}
+
+async fn store_in_mailbox(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> Result<Arrival, Error> {
     let is_test = match probe::id_of(&email) {
         // The inbox must work.
         Some(_) if email.is_junk => false,
@@ -125,12 +132,14 @@ async fn store(app: &Data<App>, account: &LiveAccount, mut email: Incoming) -> R
     if is_test {
         return Ok(Arrival::Ignored(LeftOut::new("test", Reason::Automatic, "this email is a connection test")));
     }
-    if let Some(mailer) = &app.mailer {
-        email.ignore_notification_from(mailer.from().as_ref());
+    let mailboxes = accounts::mailboxes(app, account.site);
+    let built_in = app.mailer.as_ref().map(|mailer| mailer.from().to_string());
+    for own in mailboxes.iter().map(|one| one.get("address")).chain(built_in.as_deref()) {
+        email.ignore_notification_from(own);
     }
     let (from, is_relayed) = (sender(app, account).map(|from| from.to_string()).unwrap_or_default(), email.is_relayed);
     let (host, received_ms) = (NodeHost(app.clone()), email.received_ms);
-    email.mailboxes = accounts::mailboxes(app, account.site).iter().map(|one| one.get("address").to_owned()).collect();
+    email.mailboxes = mailboxes.iter().map(|one| one.get("address").to_owned()).collect();
     let cid = email.cid();
     let is_junk = email.is_junk;
     let arrival = Box::pin(accept(&host, account, email, &from)).await;
@@ -231,6 +240,7 @@ pub async fn send(
     let name = if MailServer::smtp(account).is_some() { brand } else { sender_name(site.name, &brand) };
     let host = NodeHost(app.clone());
     batch.add_links(&rules.base_url, |file| node_sockets::attachment_urls::for_email(session, file, host.now_ms()))?;
+    Box::pin(batch.limit_to_missed(&host, account, session)).await?;
     let erased = Box::pin(batch.remove_erased(&host, account, work)).await?;
     Box::pin(batch.add_quote(&host, account, session, work)).await?;
     let (message, id) = batch.compose(account, (session, &work.link.to), (&name, &from), files)?;
@@ -238,10 +248,10 @@ pub async fn send(
     let sent = move |refused: Vec<String>| match [refused, erased].concat() {
         refused if refused.is_empty() => ChannelChange::Sent { queued_send, completes, platform_id: Some(id), choices },
         refused => {
-            let mut detail = refused.iter().map(|one| printable(one)).collect::<Vec<_>>().join("; ");
-            detail.truncate(detail.floor_char_boundary(REFUSED_BYTES_MAX));
-            let addresses: Vec<&str> = refused.iter().filter_map(|one| one.split(':').next()).take(4).collect();
+            let addresses: Vec<&str> = refused.iter().filter_map(|one| one.split(':').next()).collect();
             let recipients = addresses.join(", ");
+            let mut detail = refused.iter().map(|one| printable(one)).collect::<Vec<_>>().join("; ");
+            detail.truncate(detail.floor_char_boundary(REFUSED_BYTES_MAX.saturating_sub(recipients.len())));
             ChannelChange::SentToSome { queued_send, completes, platform_id: id, choices, recipients, detail }
         }
     };

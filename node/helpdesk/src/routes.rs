@@ -30,7 +30,7 @@ pub fn routes() -> Vec<Route<Access>> {
         customers::directory::panel::routes(),
         customers::directory::timeline::routes(),
         customers::directory::links::routes(),
-        customers::directory::person::routes(),
+        customers::directory::erasure::routes(),
         routing::desk::routes(),
         routing::rules::routes(),
         routing::dry_run::routes(),

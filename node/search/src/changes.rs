@@ -37,14 +37,14 @@ pub fn push_changes(
         // Nearly every email reply has trimmed lines, with the same names and subjects. A signature is worth finding.
         body if chat::trimmed_note_target(body).is_some() && !has_signature(body) => return Ok(()),
         // A note that is stored after the recall of its email is emptied at once.
-        body if chat::quoted_email(body).is_some() => private_note(shard, site, session, event.seq)?,
+        body if chat::quoted_email(body).is_some() => read_again(shard, site, session, event.seq)?,
         // The note was deleted later.
         EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
         EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, false),
         EventBody::Private(private) => {
-            // An edit or a deletion has rewritten the note itself.
+            // An edit or a deletion has rewritten the note itself, and an erasure an email's headers.
             let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
-            private_note(shard, site, session, seq)?
+            read_again(shard, site, session, seq)?
         }
         EventBody::Act { from, act: Act::Recall { seq }, .. } => {
             changes.extend(
@@ -98,17 +98,20 @@ fn has_signature(body: &EventBody) -> bool {
     matches!(body.act(), Some((_, Act::Note { text, .. })) if text.contains("\n-- \n"))
 }
 
-/// The change for the private note at `seq`, as it is now.
-fn private_note(shard: &Shard, site: SiteId, session: SessionId, seq: u64) -> Result<Change, IndexError> {
-    let note = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
-    Ok(match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
-        Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
-            let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
-            let message = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
-            Change::Put { message, replaces_existing: true }
+/// The change for the private note or the headers at `seq`, as they are now.
+fn read_again(shard: &Shard, site: SiteId, session: SessionId, seq: u64) -> Result<Change, IndexError> {
+    let event = shard.peek_blocking(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
+    let Some(event) = event else { return Ok(Change::Remove { session, seq }) };
+    let (by, text) = match (&event.body, event.body.act()) {
+        (EventBody::Headers(email), _) if email.of > 0 && !email.headers.is_cleared() => {
+            (author_of(email.from), email.headers.search_text())
         }
-        _ => Change::Remove { session, seq },
-    })
+        (_, Some((_, Act::Note { text, .. }))) if !text.is_empty() => (SaidBy::Note, text.clone()),
+        _ => return Ok(Change::Remove { session, seq }),
+    };
+    let place = SearchPosition { ts_ms: event.ts_ms, session, seq };
+    let message = IndexedMessage { site, place, text_seq: seq, by, text: text.into() };
+    Ok(Change::Put { message, replaces_existing: true })
 }
 
 /// Whether these are the headers of a reply that was recalled. A visitor's email can be empty anyway.
@@ -135,7 +138,8 @@ fn cleared_headers_seq(
     for seq in of + 1..=of + HEADERS_SCAN_MAX {
         let Some(event) = state.event(rows, session, seq)? else { break };
         if let EventBody::Headers(email) = &event.body
-            && email.of == of
+            // The headers of an email with many parts are near only its last one.
+            && (email.of == of || email.last == of && email.headers.is_cleared())
         {
             return Ok((email.from != Party::Visitor || email.headers.is_cleared()).then_some(seq));
         }

@@ -14,8 +14,8 @@ use node_sockets::push::Hub;
 use parking_lot::Mutex;
 use proto::log::command::TokenHash;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock, Weak};
 
 /// The state that every request handler can use.
 pub struct App {
@@ -43,12 +43,14 @@ pub struct App {
     pub streams: StreamLimits,
     pub uploads: crate::attachments::Uploads,
     pub geo: Arc<GeoIp>,
-    /// `None` when this node sends no email.
+    /// The built-in account of `--smtp-url`.
     pub mailer: Option<Arc<Mailer>>,
-    /// Without a mailer, this limits the emails that sites send through a mailbox instead.
+    /// Limits a site's own emails through its mailbox. Replies in tickets do not count.
     pub mailbox_limit: crate::smtp::HourlyLimit,
     pub downloads: Downloads,
     pub archive: Arc<Archive>,
+    /// This `App`, for a background task that a function with only a reference starts.
+    pub this: OnceLock<Weak<App>>,
 }
 
 impl Deref for App {

@@ -137,7 +137,9 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         mailbox_limit: node_services::smtp::HourlyLimit::new(config.smtp.mails_per_hour),
         downloads: Default::default(),
         archive,
+        this: Default::default(),
     });
+    app.this.get_or_init(|| Arc::downgrade(&app.clone().into_inner()));
     tasks::start_watchers(&app, Duration::from_secs(config.retention_day_s));
     serve(&config, app.clone(), bots.into(), &address, (clients, https), admin, capacity)?;
     let reason = app.cluster.watch_shutdown().borrow().clone();

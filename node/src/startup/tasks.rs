@@ -66,8 +66,9 @@ pub fn start_with_hooks(
         let deliveries = activity.deliveries.clone();
         let parts =
             HookDependencies { hub: hub.clone(), activity, archive: archive.clone(), indexes: indexes.clone(), bots };
+        let has_mailer = mailer.is_some();
         let hooks = NodeHooks::new(node, parts, move |local, request| {
-            Box::pin(async move { peer_requests::answer(&local, allow_drills, &request).await })
+            Box::pin(async move { peer_requests::answer(&local, allow_drills, has_mailer, &request).await })
         });
         let weak_hub = || Arc::downgrade(&hub);
         let handle = || Arc::downgrade(&hub.handle);

@@ -281,6 +281,7 @@ fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
 
 fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
     let (mut session, mut team, mut facts, mut channel) = (None, None, None, None);
+    let mut form = None;
     reader.object("about", |reader, key| match key {
         "session" => once(&mut session, "about.session", session_id(reader, "about.session")?),
         "team" => once(&mut team, "about.team", reader.parsed("about.team", "a team id, e.g. t2")?),
@@ -289,10 +290,17 @@ fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {
             once(&mut facts, "about.facts", known)
         }
         "channel" => once(&mut channel, "about.channel", reader.parsed("about.channel", "web or app")?),
+        "form" => once(&mut form, "about.form", reader.bool("about.form")?),
         _ => Ok(false),
     })?;
     let session = need(session, "about.session")?;
-    Ok(Verb::About(About { session, team, facts: facts.unwrap_or_default(), channel: channel.unwrap_or_default() }))
+    Ok(Verb::About(About {
+        session,
+        team,
+        facts: facts.unwrap_or_default(),
+        channel: channel.unwrap_or_default(),
+        form: form.unwrap_or_default(),
+    }))
 }
 
 fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, ParseError> {

@@ -50,7 +50,7 @@ pub enum Verb<'a> {
     Queue(QueueQuery),
     /// The agent who has a conversation transfers it to an agent, a team or the queue; answered by `ok`.
     Transfer(Transfer),
-    /// A visitor's page reports what it knows of the visitor; answered by `ok`.
+    /// A visitor's page reports what it knows of the visitor, or their form answers; answered by `ok`.
     About(About<'a>),
     /// An agent dismisses a note that mentions them; answered by `ok`.
     Dismiss(Dismiss),
@@ -302,6 +302,9 @@ pub struct About<'a> {
     /// The channel through which the visitor writes: the web, or an app.
     #[serde(skip_serializing_if = "is_web")]
     pub channel: Channel,
+    /// Whether the visitor typed the facts into a form. Page data then never replaces them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub form: bool,
 }
 
 #[allow(clippy::trivially_copy_pass_by_ref)] // serde requires this signature

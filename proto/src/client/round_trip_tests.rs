@@ -244,9 +244,15 @@ fn verb() -> impl Strategy<Value = Verb<'static>> {
             }
         ),
         proptest::option::of(1..=200u64).prop_map(|limit| Verb::Queue(QueueQuery { limit })),
-        (session(), proptest::option::of(any::<u32>()), proptest::collection::btree_map(name(), name(), 0..8), 0..2u8)
-            .prop_map(|(session, team, facts, channel)| {
-                Verb::About(About { session, team: team.map(TeamId), facts, channel: Channel(channel) })
+        (
+            session(),
+            proptest::option::of(any::<u32>()),
+            proptest::collection::btree_map(name(), name(), 0..8),
+            0..2u8,
+            any::<bool>()
+        )
+            .prop_map(|(session, team, facts, channel, form)| {
+                Verb::About(About { session, team: team.map(TeamId), facts, channel: Channel(channel), form })
             }),
     ]
 }

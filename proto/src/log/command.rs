@@ -21,6 +21,7 @@ use crate::model::expiry::ExpiryKind;
 use crate::model::identity::SignedIdentity;
 use crate::model::import::ImportChange;
 use crate::model::notice::Notice;
+use crate::model::outbox::OutboxChange;
 use crate::model::ownership::OwnershipChange;
 use crate::model::resources::ItemKind;
 use crate::model::sla::{SiteSla, SlaSchedule};
@@ -306,6 +307,12 @@ pub enum Command {
     /// Like `PutSeat`, but only if the seat's rules are `before`, which is `None` for a new seat.
     /// Idempotent. Version 7.
     PutSeatIfUnchanged { site: SiteId, agent: AgentId, rules: Box<SeatRules>, before: Option<Box<SeatRules>> },
+    /// Changes the emails that wait in a session. Idempotent. Version 7.
+    Outbox { session: SessionId, site: SiteId, change: Box<OutboxChange> },
+    /// Lists the sites whose offline messages a shard queues as emails. Idempotent. Version 7.
+    SetOfflineSites { sites: Vec<SiteId> },
+    /// Stores whether the address with this hash has unsubscribed from the site's emails. Idempotent. Version 7.
+    SetSubscription { site: SiteId, address: u128, is_unsubscribed: bool },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -319,6 +326,14 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => crate::version::VERSION_MAX,
+            Command::Thread { change, .. } if change.needs_open_threads() => Feature::OpenThreads.since(),
+            Command::Outbox { .. } | Command::SetOfflineSites { .. } | Command::SetSubscription { .. } => {
+                Feature::Outbox.since()
+            }
+            Command::Customer { change, .. } if matches!(**change, CustomerChange::EraseGuest { .. }) => {
+                Feature::GuestEmails.since()
+            }
+            Command::Customer { change, .. } if change.needs_claims() => Feature::Claims.since(),
             Command::OpenSession { .. }
             | Command::Send { .. }
             | Command::Cursor { .. }
@@ -436,6 +451,7 @@ impl Command {
             | Command::LeftChat { session, .. }
             | Command::MergeTicket { session, .. }
             | Command::LinkTicket { session, .. }
+            | Command::Outbox { session, .. }
             | Command::Ticket { session, .. }
             | Command::RunRule { session, .. }
             | Command::NoteWithFiles { session, .. }
@@ -459,6 +475,7 @@ impl Command {
             | Command::PutSeat { site, .. }
             | Command::PutTeamIfUnchanged { site, .. }
             | Command::PutSeatIfUnchanged { site, .. }
+            | Command::SetSubscription { site, .. }
             | Command::Ownership { site, .. }
             | Command::PutSite { site, .. }
             | Command::PutSiteIfUnchanged { site, .. }
@@ -480,6 +497,7 @@ impl Command {
                 None
             }
             Command::SetSla { .. } | Command::ReportIdentifiers { .. } | Command::SetSiteSla { .. } => None,
+            Command::SetOfflineSites { .. } => None,
             Command::Email { change } => change.session().map(Target::Session),
             #[cfg(feature = "next")]
             Command::Tally { session } => Some(Target::Session(*session)),

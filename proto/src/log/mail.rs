@@ -2,6 +2,7 @@
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::{AgentId, SessionId, SiteId, TeamId};
+use crate::model::claim::ClaimsReport;
 use crate::model::desk::{About, RoutingRequest, SeatState};
 use crate::model::directory::Identifiers;
 use crate::model::ownership::{Load, OwnerRequest};
@@ -105,6 +106,18 @@ pub enum Mail {
     },
     /// Session to desk: pass a user's new address to their threads, from `next` on. Since version 6.
     Readdress { site: SiteId, session: SessionId, change: Box<AddressChange>, next: SessionId },
+    /// Session to desk: the address with this hash has unsubscribed, unless the directory knows better. Since version 7.
+    Unsubscribed { site: SiteId, address: u128 },
+    /// Thread to desk: it has, or no longer has, these keys of `DirectoryQuery::Related`. Since version 7.
+    Related { site: SiteId, session: SessionId, keys: Vec<u128>, is_related: bool },
+    /// Session to desk: its claims have changed. It replaces `Identifiers`, except after an erasure. Since version 7.
+    Claims { site: SiteId, session: SessionId, report: Box<ClaimsReport> },
+    /// To a session: a claim or a link of its customer has changed, and with it perhaps its recipient. Since version 7.
+    Recheck { session: SessionId },
+    /// Session to the one that it was merged into: an agent has undone that. Since version 7.
+    Unmerged { session: SessionId, from: SessionId },
+    /// Session to the one that it was merged into: remove the copies of these details. Since version 7.
+    DropCopies { session: SessionId, from: SessionId, hashes: Vec<(DetailName, Option<u64>)> },
 }
 
 /// The data that a session passes to the one that it is merged into.
@@ -174,6 +187,9 @@ impl Mail {
             | Mail::Load { site, .. }
             | Mail::Continued { site, .. }
             | Mail::Readdress { site, .. }
+            | Mail::Unsubscribed { site, .. }
+            | Mail::Related { site, .. }
+            | Mail::Claims { site, .. }
             | Mail::Erased { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
@@ -189,6 +205,9 @@ impl Mail {
             | Mail::MergeErased { session, .. }
             | Mail::ScanMerges { after: session }
             | Mail::CheckMerge { session, .. }
+            | Mail::Recheck { session }
+            | Mail::Unmerged { session, .. }
+            | Mail::DropCopies { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }

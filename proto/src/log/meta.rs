@@ -9,7 +9,7 @@ use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::end_to_end::KeyringChange;
 use crate::model::expiry::ExpiryKind;
-use crate::model::restore_record::RestoreRecord;
+use crate::model::restore_record::{Amendment, RestoreRecord};
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
 use crate::version::{Feature, SERVED_MIN, Versions};
@@ -216,6 +216,9 @@ impl MetaCommand {
     /// The first served version with this command. It may be logged once that version is active in the cluster.
     pub fn version(&self) -> u16 {
         match self {
+            MetaCommand::RecordForRestore {
+                record: RestoreRecord::Amended { amendment: Amendment::Unmerged { .. }, .. },
+            } => Feature::Claims.since(),
             MetaCommand::Bootstrap { .. }
             | MetaCommand::CreateJoinToken { .. }
             | MetaCommand::Join { .. }

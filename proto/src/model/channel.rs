@@ -49,6 +49,9 @@ pub struct InboundState {
     /// When the reply window started, in milliseconds since 1970.
     #[serde(default)]
     pub inbound_ms: u64,
+    /// Whether the session's shard has `Feature::OpenThreads`. It is also set if the session does not exist.
+    #[serde(default)]
+    pub has_open_threads: bool,
     /// The seq and author of the last template that an agent sent.
     #[serde(default)]
     pub template: Option<(u64, AgentId)>,
@@ -242,6 +245,15 @@ pub struct Delivery {
     pub platform_id: String,
 }
 
+impl Delivery {
+    /// The recipients who missed an email that reached others, and the causes. The first line of `detail` lists them.
+    pub fn missed(&self) -> Option<(Vec<&str>, &str)> {
+        let is_partial = self.reason == Some(FailureReason::SomeRecipients);
+        let (recipients, causes) = self.detail.split_once('\n').filter(|_| is_partial)?;
+        Some((recipients.split(", ").collect(), causes))
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryState {
@@ -266,6 +278,12 @@ pub enum FailureReason {
     /// Every attempt within a day failed.
     Expired,
     Other,
+    /// An email bounced for some of its recipients: see [`Delivery::missed`]. Version 7.
+    SomeRecipients,
+    /// With the state `Queued`: the reply waits until the visitor confirms their address. Version 7.
+    Unconfirmed,
+    /// The address has unsubscribed from emails about missed replies. Version 7.
+    Unsubscribed,
 }
 
 /// The choices of that request, for the scores 1 to 5. Replicas compare messages with them, so they never change.

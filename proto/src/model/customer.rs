@@ -4,6 +4,7 @@
 
 use crate::ids::{SessionId, VisitorId};
 use crate::log::command::Party;
+use crate::model::claim::Claim;
 use crate::model::thread::Verification;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,8 @@ pub enum CustomerChange {
     /// Sets the visitor's attributes; `None` removes one.
     /// `create`: the visitor for whom the session is created if it does not exist.
     Set { by: Party, create: Option<VisitorId>, values: Vec<(String, Option<String>)> },
-    /// Merges the customer into another one. Refused if they are verified or have an open conversation.
+    /// Merges the customer into another one. Refused if they are verified or have an open conversation, and from
+    /// version 7 on, where the directory links them instead.
     Merge { into: SessionId },
     /// Creates the session, if it is missing, for a visitor who cannot open it. An email that is on its way to an erased
     /// thread is then refused. Version 5.
@@ -31,6 +33,21 @@ pub enum CustomerChange {
     SetShared { by: Party, values: Vec<(String, Option<String>)> },
     /// Moves a contact to the end of the customer list, because another session lists its customer. Version 6.
     ListLast,
+    /// Erases from another customer's thread the emails that the addresses with these hashes wrote until `until_ms`, in
+    /// milliseconds since 1970, and removes them from its participants. Version 7.
+    EraseGuest { addresses: Vec<u128>, until_ms: u64 },
+    /// A visitor's form answers. They are facts that page data never replaces, and an empty one is removed. Another
+    /// `email` replaces a typed or confirmed address, but not an agent's or the site's. Version 7.
+    Form(Vec<(String, String)>),
+    /// Undoes the session's sign-in, or its merge from before version 7. Version 7.
+    Unmerge,
+}
+
+impl CustomerChange {
+    /// Whether it needs `Feature::Claims`.
+    pub fn needs_claims(&self) -> bool {
+        matches!(self, CustomerChange::Form(_) | CustomerChange::Unmerge)
+    }
 }
 
 /// The customer's name, and the attributes that routes and bot conditions name, if other sessions hold them. Version 6.
@@ -88,4 +105,15 @@ pub struct SessionDetails {
     /// Whether the session was merged into another one.
     pub is_merged: bool,
     pub copy: CopiedAttributes,
+    /// Release 0.5.0 sends neither this field nor the following ones.
+    #[serde(default)]
+    pub claims: Vec<Claim>,
+    /// Whether neither the site nor a channel has said who the visitor is.
+    #[serde(default)]
+    pub is_anonymous: bool,
+    /// The chats that were merged into this session, oldest first.
+    #[serde(default)]
+    pub merged: Vec<SessionId>,
+    #[serde(default)]
+    pub merged_into: Option<SessionId>,
 }

@@ -92,7 +92,7 @@ pub enum Source {
     Anonymous,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, serde::Serialize, serde::Deserialize)]
 pub enum IdentifierKind {
     User,
     Email,
@@ -123,7 +123,7 @@ pub enum LinkKind {
     Thread,
     /// The sessions share an identifier.
     Match,
-    /// A supervisor linked the sessions, or they were merged.
+    /// An agent linked the sessions, or a visitor signed in.
     Staff,
 }
 
@@ -140,6 +140,11 @@ pub enum DirectoryQuery {
     Holders { hashes: Vec<u128>, is_trusted_only: bool },
     /// The roots of other customers who share an identifier with the session's customer.
     Suggestions(SessionId),
+    /// A page of the threads that have reported these keys, in ascending order of key and thread. A key is the hash of
+    /// an address that wrote in another customer's thread, or the session from which a thread arose. Version 7.
+    Related { keys: Vec<u128>, after: Option<(u128, SessionId)> },
+    /// Whether the addresses with these hashes have unsubscribed. Version 7.
+    Unsubscribed(Vec<u128>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -149,6 +154,10 @@ pub enum DirectoryAnswer {
     /// In the order of the query.
     Trees(Vec<Tree>),
     Sessions(Vec<SessionId>),
+    /// Keys, each with a thread. Version 7.
+    Related(Vec<(u128, SessionId)>),
+    /// In the order of the query. `None` if the directory has no entry. Version 7.
+    Unsubscribed(Vec<Option<bool>>),
 }
 
 /// A customer's sessions, without their threads.

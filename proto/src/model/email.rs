@@ -42,6 +42,10 @@ pub enum EmailKind {
     Form,
     /// To the address that somebody gave: a transcript.
     Transcript,
+    /// To a visitor: the request to confirm their address. Version 7, and never stored.
+    Confirmation,
+    /// A ticket's reply. Version 7, and never stored.
+    Reply,
 }
 
 /// The state of an e-mail.
@@ -55,7 +59,7 @@ pub enum EmailStage {
     Dead,
 }
 
-/// A pending e-mail in the shard of its session.
+/// A pending e-mail in the shard of its session. From version 7 on, it only describes an `Outgoing`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Email {
     pub site: SiteId,

@@ -49,7 +49,19 @@ pub enum RestoreRecord {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Amendment {
-    Recalled { seq: u64, sent_ms: u64 },
-    Edited { seq: u64, sent_ms: u64 },
-    Merged { into: SessionId },
+    Recalled {
+        seq: u64,
+        sent_ms: u64,
+    },
+    Edited {
+        seq: u64,
+        sent_ms: u64,
+    },
+    Merged {
+        into: SessionId,
+    },
+    /// An agent has undone the session's merge into `from`. Version 7.
+    Unmerged {
+        from: SessionId,
+    },
 }

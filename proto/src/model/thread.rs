@@ -5,6 +5,7 @@ use crate::ids::{AgentId, AttachmentId, SessionId, SiteId, VisitorId};
 use crate::log::command::Party;
 use crate::model::attachment::Attachment;
 use crate::model::experiment::Opening;
+use crate::model::open_thread::{OpenThread, PeopleChange};
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,8 @@ use serde::{Deserialize, Serialize};
 pub const EMAIL_ADDRESSES_MAX: usize = 50;
 /// How long a reply waits before it is sent, in milliseconds. Meanwhile, messages can join it and it can be undone.
 pub const EMAIL_WAIT_MS: u64 = 30_000;
+/// Precedes the time in `EmailHeaders::signature`. No Markdown begins with it. It is stored, so it must never change.
+const RECEIVED_PREFIX: &str = "\u{1}received ";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct EmailAddress {
@@ -36,7 +39,9 @@ pub struct EmailHeaders {
     /// The Message-IDs of earlier emails, oldest first.
     pub references: Vec<String>,
     pub verification: Verification,
-    /// The Markdown below the text of an email that we send. May be empty.
+    /// The Markdown below the text of an email that we send. An email from a mailbox has none, and keeps the time at
+    /// which it was received here, behind `RECEIVED_PREFIX`. So never show or send this field: read it with
+    /// [`EmailHeaders::own_signature`] or [`EmailHeaders::date_ms`]. Release 0.5.0 shows only whether it is empty.
     pub signature: String,
 }
 
@@ -68,6 +73,24 @@ impl EmailHeaders {
     /// Whether a recall or an erasure has cleared them.
     pub fn is_cleared(&self) -> bool {
         *self == EmailHeaders::default()
+    }
+
+    /// The Markdown below the text of an email that we send. May be empty.
+    pub fn own_signature(&self) -> &str {
+        if self.signature.starts_with(RECEIVED_PREFIX) { "" } else { &self.signature }
+    }
+
+    /// Records when the mailbox received the email, in milliseconds since 1970. 0: unknown.
+    pub fn set_received_ms(&mut self, received_ms: u64) {
+        if received_ms > 0 {
+            self.signature = format!("{RECEIVED_PREFIX}{received_ms}");
+        }
+    }
+
+    /// When the mailbox received the email, in milliseconds since 1970. It is `stored_ms` if that is unknown or later.
+    pub fn date_ms(&self, stored_ms: u64) -> u64 {
+        let received_ms: Option<u64> = self.signature.strip_prefix(RECEIVED_PREFIX).and_then(|ms| ms.parse().ok());
+        received_ms.map_or(stored_ms, |received_ms| received_ms.min(stored_ms))
     }
 
     pub fn is_verified(&self) -> bool {
@@ -161,6 +184,17 @@ pub enum ThreadChange {
     AlwaysAllow { on: bool },
     /// Links a thread without messages to the conversation from which it arose. Version 6.
     Link(ThreadOrigin),
+    /// Version 7.
+    People(PeopleChange),
+    /// Hides the received email that begins at the seq `of`, after it was copied to the thread `to`. Version 7.
+    MoveOut { of: u64, to: SessionId },
+}
+
+impl ThreadChange {
+    /// Whether it needs `Feature::OpenThreads`.
+    pub fn needs_open_threads(&self) -> bool {
+        matches!(self, ThreadChange::People(_) | ThreadChange::MoveOut { .. })
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -204,7 +238,7 @@ pub struct EmailThread {
     pub mailbox: String,
     /// The session of the contact at this mailbox.
     pub parent: Option<SessionId>,
-    /// The addresses whose replies join the thread. The contact is first.
+    /// The people who were on one of its emails. The contact is first.
     pub participants: Vec<String>,
     /// The participants who get replies in addition to the contact.
     pub cc: Vec<String>,
@@ -259,6 +293,8 @@ pub struct EmailState {
     /// The addresses that the contact had before, oldest first.
     #[serde(default)]
     pub former_addresses: Vec<String>,
+    #[serde(default)]
+    pub open: OpenThread,
 }
 
 /// An entry of a site's Filtered list.

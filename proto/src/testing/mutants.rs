@@ -67,10 +67,24 @@ pub enum Mutant {
     ExpiryIgnoresCustomer,
     /// A merged conversation's wait does not move to its target.
     MergeDropsWait,
+    /// An address that a visitor typed links customers.
+    TypedLinks,
+    /// A sign-in copies the anonymous chat's details to the user.
+    MergeCopies,
+    /// A user without an address gets emails at that of a linked chat.
+    UserBorrowsAddress,
+    /// A changed claim or link does not reach the customer's other sessions.
+    RecheckLost,
+    /// A confirmation also counts in another session.
+    ConfirmationTravels,
+    /// An email that has failed stays in the queue, and does not return to an agent.
+    FailureStaysQueued,
+    /// An erasure keeps the customer's emails in other customers' tickets.
+    ErasureSkipsGuests,
 }
 
 impl Mutant {
-    pub const ALL: [(&'static str, Mutant); 30] = [
+    pub const ALL: [(&'static str, Mutant); 37] = [
         ("ack-before-commit", Mutant::AckBeforeCommit),
         ("no-fsync", Mutant::NoFsync),
         ("vote-not-synced", Mutant::VoteNotSynced),
@@ -101,6 +115,13 @@ impl Mutant {
         ("gate-open", Mutant::GateOpen),
         ("expiry-ignores-customer", Mutant::ExpiryIgnoresCustomer),
         ("merge-drops-wait", Mutant::MergeDropsWait),
+        ("typed-links", Mutant::TypedLinks),
+        ("merge-copies", Mutant::MergeCopies),
+        ("user-borrows-address", Mutant::UserBorrowsAddress),
+        ("recheck-lost", Mutant::RecheckLost),
+        ("confirmation-travels", Mutant::ConfirmationTravels),
+        ("failure-stays-queued", Mutant::FailureStaysQueued),
+        ("erasure-skips-guests", Mutant::ErasureSkipsGuests),
     ];
 
     /// Whether this bug is switched on.

@@ -119,6 +119,10 @@ pub fn command() -> impl Strategy<Value = Command> {
         super::customers::command(),
         super::channels::command(),
         proptest::sample::select(super::extensions::command_samples()).prop_map(|(_, command)| command),
+        proptest::sample::select(super::claims::command_samples().to_vec()).prop_map(|(_, command)| command),
+        proptest::sample::select(super::outbox::command_samples()).prop_map(|(_, command)| command),
+        proptest::sample::select(super::threads::open_thread_samples()).prop_map(|(_, command)| command),
+        Just(super::guests::command().1),
     ]
 }
 
@@ -150,6 +154,9 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         Just(super::end_to_end::mail_sample().1),
         Just(super::visitors::merge_erased()),
         Just(super::visitors::check_merge()),
+        proptest::sample::select(super::claims::mail_samples().to_vec()).prop_map(|(_, mail)| mail),
+        Just(super::outbox::mail_sample().1),
+        Just(super::guests::mail().1),
         session().prop_map(|after| Mail::ScanMerges { after }),
         (site(), session()).prop_map(|(site, session)| Mail::ReviewMerge { site, session }),
         (site(), session(), any::<bool>()).prop_map(|(site, session, is_urgent)| Mail::Erased {

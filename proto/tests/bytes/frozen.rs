@@ -43,12 +43,15 @@ fn every_variant_has_its_golden_bytes() {
     // Nine commands have one sample for each variant of a nested enum. Subtract the extra samples.
     let archive_changes = [archive::commands(), vec![archive::confirm_used_sample()]].concat().len();
     let email_changes = [emails::command_samples(), vec![emails::bounced_sample()]].concat().len();
+    // One more is `guests::command`.
+    let customer_changes = super::customers::changes().len() + super::claims::command_samples().len() + 1;
     let more = webhooks::commands().len()
         + audit::command_samples().len()
         + archive_changes
         + email_changes
         + accounts::agent_commands().len()
-        + super::customers::changes().len()
+        + customer_changes
+        + (super::threads::open_thread_samples().len() - 2)
         + variants_of::<proto::model::channel::ChannelChange>()
         + (variants_of::<proto::model::ownership::OwnershipChange>() - 1)
         + super::extensions::command_samples().len()
@@ -63,7 +66,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(archive_changes, variants_of::<ArchiveChange>());
     assert_eq!(email_changes, variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
-    assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());
+    assert_eq!(customer_changes, variants_of::<proto::model::customer::CustomerChange>());
     // `Mail::Ticket` has further samples for the variants of its message.
     assert_eq!(samples::mails().len() - super::ownership::merged_email_mails().len(), variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());

@@ -193,3 +193,8 @@ pub fn wechat_samples() -> Vec<(&'static str, MetaCommand)> {
 pub fn meta_batch() -> impl Strategy<Value = MetaBatch> {
     (any::<u64>(), vec(meta_command(), 0..6)).prop_map(|(now_ms, commands)| MetaBatch { now_ms, commands })
 }
+
+pub fn unmerge_sample() -> (&'static str, MetaCommand) {
+    let record = RestoreRecord::Amended { session: SESSION, amendment: Amendment::Unmerged { from: SESSION } };
+    ("visitor unmerged", MetaCommand::RecordForRestore { record })
+}

@@ -110,6 +110,10 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::customers::change_samples().skip(super::customers::CHANGES_BEFORE_VERSION_6));
     commands.push(emails::bounced_sample());
     commands.extend(super::updates::command_samples());
+    commands.extend(super::threads::open_thread_samples());
+    commands.extend(super::outbox::command_samples());
+    commands.push(super::guests::command());
+    commands.extend(super::claims::command_samples());
     commands
 }
 
@@ -262,6 +266,9 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
     .chain(super::ownership::mail_samples())
     .chain([super::tickets::rematch(), super::ownership::readdress_mail()])
     .chain(super::ownership::merged_email_mails())
+    .chain([super::outbox::mail_sample()])
+    .chain([super::guests::mail()])
+    .chain(super::claims::mail_samples())
     .collect()
 }
 
@@ -312,6 +319,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         meta::backup_samples(),
         meta::wechat_samples(),
         super::updates::meta_commands(),
+        vec![meta::unmerge_sample()],
     ]
     .concat()
 }
@@ -394,6 +402,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.extend(bots::call_samples());
     calls.extend(resources::personal_calls());
     calls.extend(super::directory::calls());
+    calls.push(super::guests::call());
     calls
 }
 
@@ -475,7 +484,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    [replies, newest, super::directory::replies()].concat()
+    [replies, newest, super::directory::replies(), vec![super::guests::reply()]].concat()
 }
 
 fn call_kinds() -> Vec<Kind> {

@@ -4,6 +4,7 @@
 use super::samples::{SESSION, SITE};
 use proto::ids::{AttachmentId, VisitorId};
 use proto::log::command::{Command, EventBody, Mail, Party};
+use proto::model::open_thread::PeopleChange;
 use proto::model::thread::*;
 
 fn address() -> EmailAddress {
@@ -52,6 +53,18 @@ pub fn command_samples() -> Vec<(&'static str, Command)> {
         ("drop original", change(ThreadChange::DropOriginal)),
         ("discard filtered", change(ThreadChange::Discard)),
         ("always allow", change(ThreadChange::AlwaysAllow { on: true })),
+    ]
+}
+
+/// Version 7.
+pub fn open_thread_samples() -> Vec<(&'static str, Command)> {
+    let change = |change| Command::Thread { session: SESSION, site: SITE, change: Box::new(change) };
+    let people = |people| change(ThreadChange::People(people));
+    vec![
+        ("linked addresses", people(PeopleChange::Linked(vec!["m@b.org".into()]))),
+        ("teammate", people(PeopleChange::Teammate { address: "b@a.org".into(), is_answer: true })),
+        ("offer customer", people(PeopleChange::OfferCustomer("n@a.org".into()))),
+        ("move email out", change(ThreadChange::MoveOut { of: 5, to: SESSION })),
     ]
 }
 

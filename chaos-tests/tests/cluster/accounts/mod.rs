@@ -3,6 +3,7 @@
 pub mod access;
 mod account_limits;
 mod audit;
+mod base_url;
 mod handshake;
 pub mod oidc_provider;
 mod operators;

@@ -181,7 +181,7 @@ impl Shop {
     pub async fn visitor_with(&self, facts: &[(&'static str, &'static str)]) -> anyhow::Result<Visitor> {
         let visitor = self.visitor().await?;
         let facts = facts.iter().map(|&(name, value)| (name.into(), value.into())).collect();
-        let about = About { session: visitor.session, team: None, facts, channel: Channel::WEB };
+        let about = About { session: visitor.session, team: None, facts, channel: Channel::WEB, form: false };
         tokio::time::timeout(DEFAULT_TIMEOUT, visitor.person.client.about(about)).await??;
         Ok(visitor)
     }

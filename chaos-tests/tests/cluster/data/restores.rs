@@ -158,7 +158,7 @@ async fn erasing_a_merged_id_removes_its_details_also_after_a_restore() -> anyho
         last = next;
     }
     cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
-    let path = format!("/v1/visitors/{}", old["visitor"].as_str().context("no visitor")?);
+    let path = format!("/v1/visitors/{}?scope=visitor", old["visitor"].as_str().context("no visitor")?);
     call_ok(&cluster, &owner, "DELETE", &path, None).await?;
     wait_for_list(&cluster, &owner).await?;
 
@@ -240,6 +240,33 @@ async fn restore_repeats_merges_and_recalls_and_reports_edits() -> anyhow::Resul
     ensure!(!events.contains("own-text"), "the erasure of a customer whom the backup lacks was undone: {events}");
     call_ok(&new, &owner, "DELETE", &format!("/v1/visitors/{}", kept.visitor), None).await?;
     ensure!(!events_of(&new, &owner, &anonymous[1]).await?.contains("own-text"), "an erasure missed a merged session");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restore_keeps_an_unlinked_chat_away_from_the_user() -> anyhow::Result<()> {
+    let (cluster, owner) = start().await?;
+    let created = call_ok(&cluster, &owner, "PUT", "/v1/identity-keys/one", None).await?;
+    let key = Base64UrlUnpadded::decode_vec(created["secret"].as_str().context("no secret")?)?;
+    let (chat, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(chat.session, "own-text").await?;
+    merge(&cluster, (owner.as_str(), key.as_slice()), &chat, "ben").await?;
+    let path = format!("/v1/conversations/{}", chat.session);
+    let user = call_ok(&cluster, &owner, "GET", &path, None).await?["merged_into"].clone();
+    cluster.command(&["backup", "create", &backup_dir(&cluster)], "").await?;
+    call_ok(&cluster, &owner, "DELETE", &format!("/v1/customers/{}/parent", chat.session), None).await?;
+    let is_listed = async || {
+        let files = std::fs::read_dir(cluster.dir().join("backups/erasures")).ok()?.flatten();
+        files.filter_map(|file| std::fs::read_to_string(file.path()).ok()).find(|list| list.contains("unmerged"))
+    };
+    wait::until("the change is listed", DEFAULT_TIMEOUT, is_listed).await?;
+
+    let (new, printed) = restore(&cluster, &["--keep-credentials"]).await?;
+    ensure!(printed.contains("(chats unlinked): 1\n"), "{printed}");
+    ensure!(call_ok(&new, &owner, "GET", &path, None).await?["merged_into"].is_null());
+    let path = format!("/v1/conversations/{}", user.as_str().context("no user")?);
+    let view = call_ok(&new, &owner, "GET", &path, None).await?;
+    ensure!(!view["merged"].to_string().contains(&chat.session.to_string()), "{view}");
     Ok(())
 }
 

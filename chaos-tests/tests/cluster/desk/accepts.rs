@@ -137,6 +137,7 @@ async fn offer_accepted_concurrently_is_assigned_once_to_its_agent() -> anyhow::
             team: Some(proto::ids::TeamId(1)),
             facts: std::collections::BTreeMap::new(),
             channel: proto::model::desk::Channel::WEB,
+            form: false,
         };
         visitor.client.about(about).await?;
         visitors.push((new.session, visitor));

@@ -23,7 +23,7 @@ async fn unanswered_offer_moves_on_after_a_failover() -> anyhow::Result<()> {
     let (new, visitor) = Person::visitor(&cluster, 2).await?;
     let session = new.session;
     let facts = [("page".into(), "https://shop.example/".into())].into_iter().collect();
-    visitor.client.about(About { session, team: Some(TeamId(1)), facts, channel: Channel::WEB }).await?;
+    visitor.client.about(About { session, team: Some(TeamId(1)), facts, channel: Channel::WEB, form: false }).await?;
     visitor.client.send(session, "is anybody there?").await?;
     let wait_for_offer = async |except: Option<usize>| {
         wait::until("an agent gets an offer", DEFAULT_TIMEOUT, async || {
@@ -111,7 +111,7 @@ async fn a_returning_visitor_is_not_sent_to_an_agent_who_is_offline() -> anyhow:
     let (new, visitor) = Person::visitor(&cluster, 1).await?;
     let session = new.session;
     let facts = [("page".into(), "/shop/shoes".into())].into_iter().collect();
-    visitor.client.about(About { session, team: None, facts, channel: Channel::WEB }).await?;
+    visitor.client.about(About { session, team: None, facts, channel: Channel::WEB, form: false }).await?;
     let visit = async |to: AgentId| {
         visitor.client.send(session, "hello").await?;
         let assignee = visitor.wait("an agent is assigned", |received| received.assignee(session)).await?;

@@ -1,7 +1,7 @@
 //! Tests that one person's sessions are one customer on real nodes. The rules are tested in `chat`.
 
 use crate::bots::shop::Shop;
-use crate::desk::visitors::token_of;
+use crate::desk::visitors::signed_token;
 use crate::email::inbound_mail::{MAILBOX, add_mailbox};
 use crate::support::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
@@ -73,7 +73,8 @@ async fn people_who_share_a_phone_stay_apart(shop: &Shop) -> anyhow::Result<()> 
 async fn verified_visitor(shop: &Shop, user: (&str, &str, &str)) -> anyhow::Result<String> {
     let created = call_ok(&shop.cluster, &shop.owner.token, "PUT", "/v1/identity-keys/one", None).await?;
     let key = Base64UrlUnpadded::decode_vec(text(&created, "secret")?)?;
-    let identity = json!({ "identity": { "token": token_of(&key, user, "j1") } });
+    let claims = json!({ "sub": user.0, "jti": "j1", "name": user.1, "email": user.2, "email_verified": true });
+    let identity = json!({ "identity": { "token": signed_token(&key, claims) } });
     let new = call_ok(&shop.cluster, "", "POST", &format!("/v1/sites/{SITE}/visitors"), Some(identity)).await?;
     let session = text(&new, "session")?;
     // Only an exact match has a next page.
@@ -107,6 +108,8 @@ async fn customers_sessions_are_linked_blocked_exported_and_erased_together() ->
     ensure!(count(&shown, "identities") == 3, "a typed address was linked: {shown}");
     let typed = shop.get(&format!("/v1/customers/{}/profile", visitor.session)).await?;
     ensure!(typed["unverified"] == json!(["email"]) && shown["unverified"] == json!([]), "{typed} {shown}");
+    ensure!(typed["addresses"][0]["origin"] == "typed" && typed["addresses"][0]["receives_email"] == false, "{typed}");
+    ensure!(count(&shown, "addresses") == 2 && shown["addresses"][0]["origin"] == "teammate", "{shown}");
     let parent = format!("/v1/customers/{}/parent", visitor.session);
     shop.put(&parent, json!({ "parent": dee["session"] })).await?;
     shop.delete(&parent).await?;

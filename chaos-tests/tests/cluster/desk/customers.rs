@@ -51,9 +51,11 @@ async fn customers_can_be_imported_corrected_merged_and_erased() -> anyhow::Resu
     let merge = async |from, into: Value| {
         desk.call(&desk.owner, "POST", &format!("/v1/customers/{from}/merge"), Some(json!({ "into": into }))).await
     };
-    ensure!(merge(old, json!(new)).await?.status == 409, "the conversation is open");
-    desk.ann.client.close(old).await?;
     ensure!(json_of(&merge(old, json!(new)).await?)?["name"] == "Mia");
+    let undone = desk.call_ok(&desk.ann_token, "DELETE", &format!("{path}/parent"), None).await?;
+    ensure!(undone["session"] == json!(old), "{undone}");
+    desk.call_ok(&desk.ann_token, "POST", &format!("{path}/merge"), Some(json!({ "into": new }))).await?;
+    desk.ann.client.close(old).await?;
     let history = unverified_visitor.client.history(old, HistoryFrom::After(0), None).await;
     ensure!(code(history)? == ErrorCode::Forbidden, "an unverified visitor read the merged history");
     let transcript = desk.call_ok(&created.token, "GET", "/v1/visitors/transcript?format=json", None).await?;

@@ -22,7 +22,7 @@ async fn device_at(cluster: &Cluster, name: &str, node: u64) -> anyhow::Result<(
 pub async fn visitor(cluster: &Cluster, text: &str) -> anyhow::Result<(SessionId, Person)> {
     let (new, visitor) = Person::visitor(cluster, 0).await?;
     let facts = std::collections::BTreeMap::new();
-    let about = About { session: new.session, team: Some(TeamId(1)), facts, channel: Channel::WEB };
+    let about = About { session: new.session, team: Some(TeamId(1)), facts, channel: Channel::WEB, form: false };
     visitor.client.about(about).await?;
     visitor.client.send(new.session, text).await?;
     Ok((new.session, visitor))

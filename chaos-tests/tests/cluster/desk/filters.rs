@@ -62,7 +62,10 @@ impl Conversations {
         ] {
             let (new, visitor) = Person::visitor(&self.cluster, self.all.len()).await?;
             let session = new.session;
-            visitor.client.about(About { session, team, facts: std::collections::BTreeMap::new(), channel }).await?;
+            visitor
+                .client
+                .about(About { session, team, facts: std::collections::BTreeMap::new(), channel, form: false })
+                .await?;
             let ts = visitor.client.send(session, "kiwi").await?.ts;
             if let Some(agent) = agent {
                 let console = &self.consoles[usize::from(agent == self.bob)];

@@ -104,12 +104,14 @@ async fn user_with_an_unverified_address_learns_only_what_was_set_for_them() -> 
     let chat = path_of(&user)?;
     let customer = chat.replace("conversations", "customers");
     shop.wait_for(&format!("{customer}/profile"), |profile| {
-        profile["identities"].as_array().is_some_and(|all| all.len() == 2)
+        profile["suggestions"].as_array().is_some_and(|all| all.len() == 1)
     })
     .await?;
 
     shop.post("/v1/customers", json!({ "email": MIA, "attributes": { "plan": "gold" } })).await?;
-    shop.put(&customer, json!({ "phone": "+12025550147" })).await?;
+    shop.post("/v1/customers", json!({ "email": MIA, "phone": "+12025550147" })).await?;
+    let panel = shop.get(&format!("{chat}/customer")).await?;
+    ensure!(panel["customer"]["attributes"] == json!({}) && panel["customer"]["phone"].is_null(), "{panel}");
     shop.post("/v1/customers", json!({ "user": "u1", "name": "Noa" })).await?;
     let created: VisitorCreated = serde_json::from_value(user)?;
     let visitor =

@@ -23,7 +23,7 @@ struct Teams {
 async fn new_visitor(desk: &Desk, team: Option<TeamId>, node_index: usize) -> anyhow::Result<(SessionId, Person)> {
     let (new, visitor) = Person::visitor(&desk.cluster, node_index).await?;
     let facts = [("name".into(), "Zoë".into())].into();
-    visitor.client.about(About { session: new.session, team, facts, channel: Channel::WEB }).await?;
+    visitor.client.about(About { session: new.session, team, facts, channel: Channel::WEB, form: false }).await?;
     Ok((new.session, visitor))
 }
 
@@ -304,7 +304,7 @@ async fn routing_uses_visitor_attributes_after_failover() -> anyhow::Result<()> 
     // Page data does not match a rule on visitor attributes, even if it has the same name.
     let (session, visitor) = &visitors[0];
     let facts: BTreeMap<_, _> = [("plan".into(), "pro".into())].into();
-    visitor.client.about(About { session: *session, team: None, facts, channel: Channel::WEB }).await?;
+    visitor.client.about(About { session: *session, team: None, facts, channel: Channel::WEB, form: false }).await?;
     expect_routed_to(&teams, &visitors[0], ann).await?;
     teams.desk.cluster.restart(&[victim]).await?;
     check_ratings(&teams, &visitors[1]).await

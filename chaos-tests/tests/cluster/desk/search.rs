@@ -162,7 +162,7 @@ impl Sites {
         self.expect_hits(0, &self.sue_token, "q=parcels&rating_min=2&rating_max=2", 1).await?;
         self.expect_hits(0, &self.sue_token, "q=parcels&rating_min=3", 0).await?;
         let (session, phone) = &self.visitors[1];
-        let about = About { session: *session, team: None, facts: BTreeMap::new(), channel: Channel::APP };
+        let about = About { session: *session, team: None, facts: BTreeMap::new(), channel: Channel::APP, form: false };
         phone.client.about(about).await?;
         let by_app = self.expect_hits(1, &self.sue_token, "q=parcels&channel=app", 1).await?;
         ensure!(by_app[0]["session"] == session.to_string(), "{by_app:?}");

@@ -13,7 +13,7 @@ async fn drafts_are_opt_in_and_urls_lose_their_secrets() -> anyhow::Result<()> {
     let (created, visitor) = Person::visitor(&cluster, 0).await?;
     let (session, url) = (created.session, "https://shop.example/reset?token=SECRET&step=2#SECRET");
     let facts = [("page".into(), url.into())].into();
-    visitor.client.about(About { session, team: None, facts, channel: Channel::WEB }).await?;
+    visitor.client.about(About { session, team: None, facts, channel: Channel::WEB, form: false }).await?;
     let trail = vec![PageSeen { url: url.into(), title: "Reset".into(), at: 1 }];
     visitor.client.visit(Visit { session, trail, referrer: Some(url.into()), visits: None }).await?;
     visitor.client.send(session, "hello").await?;

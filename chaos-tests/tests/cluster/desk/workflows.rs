@@ -125,7 +125,10 @@ impl Site {
     /// A canned reply is filled with the visitor's details. A macro that is retried on other nodes runs once.
     async fn check_canned_replies_and_macros(&self) -> anyhow::Result<()> {
         let facts = [("name".into(), "Ada".into())].into();
-        self.visitor.client.about(About { session: self.session, team: None, facts, channel: Channel::APP }).await?;
+        self.visitor
+            .client
+            .about(About { session: self.session, team: None, facts, channel: Channel::APP, form: false })
+            .await?;
         let text = "Hello {{visitor.name|you}}, {{agent.name}} of {{site}} here{{visitor.age}}";
         let (canned, mine) = ("/v1/canned/hello", json!({ "text": "a draft", "mine": true }));
         ensure!(self.put(&self.ann_token, canned, json!({ "text": text })).await? == 403);

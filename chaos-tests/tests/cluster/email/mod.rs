@@ -5,6 +5,7 @@
 mod account_access;
 mod chat_bounces;
 mod exports;
+mod guests;
 pub mod imap;
 pub mod inbound_mail;
 /// Emails that start a conversation.
@@ -162,17 +163,25 @@ impl MailSite {
 
     async fn report_facts(&self, visitor: &Person, session: SessionId, facts: &[(&str, &str)]) -> anyhow::Result<()> {
         let facts = facts.iter().map(|(name, value)| ((*name).to_owned().into(), (*value).to_owned().into()));
-        visitor.client.about(About { session, team: None, facts: facts.collect(), channel: Channel::WEB }).await?;
+        visitor
+            .client
+            .about(About { session, team: None, facts: facts.collect(), channel: Channel::WEB, form: false })
+            .await?;
         Ok(())
     }
 
     /// Returns the emails that the server accepted for an address, one per Message-ID. Duplicates must have the same
     /// text.
     fn accepted_for(&self, to: &str) -> anyhow::Result<Vec<Email>> {
+        self.accepted_from("chat@everdesk.example", to)
+    }
+
+    /// Like `accepted_for`, on a site whose emails must all come from this address.
+    fn accepted_from(&self, from: &str, to: &str) -> anyhow::Result<Vec<Email>> {
         let mut found: BTreeMap<String, Email> = BTreeMap::new();
         for delivery in self.server.accepted() {
             let parsed_email = parse_email(&delivery)?;
-            ensure!(delivery.from == "chat@everdesk.example", "{delivery:?}");
+            ensure!(delivery.from == from, "{delivery:?}");
             if parsed_email.to == [to] {
                 let known = found.entry(parsed_email.id.clone()).or_insert_with(|| parsed_email.clone());
                 ensure!(
@@ -302,10 +311,12 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     // The visitor unsubscribes. A GET of the link, or a POST with a wrong key, must not unsubscribe them.
     let at = notices[0].text.find("/v1/unsubscribe/").context("no unsubscribe link")?;
     let path = notices[0].text[at..].split_whitespace().next().context("no URL")?.to_owned();
-    ensure!(mail.call("", "GET", &path, None).await?.status == 200);
+    let page = mail.call("", "GET", &path, None).await?;
+    ensure!(page.status == 200 && page.text().contains("goes@example.com"), "{}", page.text());
     let forged = format!("{}0", &path[..path.len() - 1]);
     if forged != path {
         ensure!(mail.call("", "POST", &forged, None).await?.status == 404);
+        ensure!(!mail.call("", "GET", &forged, None).await?.text().contains("<h1>"));
     }
     mail.ann.client.send(left_session, "and this?").await?;
     mail.wait_for_emails("goes@example.com", 2).await?;
@@ -319,6 +330,13 @@ async fn no_email_if_read_answered_online_or_unsubscribed() -> anyhow::Result<()
     ensure!(mail.accepted_for("goes@example.com")?.len() == 2, "an email was sent after unsubscribing");
     let page = mail.call_ok("GET", &format!("/v1/tickets?sessions={left_session}"), None).await?;
     ensure!(page["tickets"][0]["unsubscribed"] == true, "{page}");
+    // The page can undo it.
+    ensure!(unsubscribed.text().contains(r#"name="undo""#), "{}", unsubscribed.text());
+    let form = [("content-type", "application/x-www-form-urlencoded")];
+    let mut connection = harness::http::Connection::open(&mail.cluster.node(1).client).await?;
+    ensure!(connection.request("POST", &path, &form, b"undo=1").await?.status == 200);
+    mail.ann.client.send(left_session, "welcome back").await?;
+    mail.wait_for_emails("goes@example.com", 3).await?;
     Ok(())
 }
 
@@ -520,7 +538,9 @@ async fn unverified_address_is_confirmed_before_messages_are_sent() -> anyhow::R
     let path = confirmation.text[at..].split_whitespace().next().context("no URL")?;
     ensure!(mail.call("", "POST", &path.replace("bea", "eve"), None).await?.status == 404, "another address");
     ensure!(mail.call("", "POST", &path.replace("until=", "until=9"), None).await?.status == 404, "out of range");
-    ensure!(mail.call("", "GET", path, None).await?.status == 200);
+    let page = mail.call("", "GET", path, None).await?;
+    ensure!(page.status == 200 && page.text().contains("<h1>") && page.text().contains("bea@example.com"));
+    ensure!(!mail.call("", "GET", &path.replace("bea", "eve"), None).await?.text().contains("<h1>"));
     ensure!(mail.call("", "POST", path, None).await?.status == 200);
     let emails = mail.wait_for_emails("bea@example.com", 2).await?;
     let has_both =

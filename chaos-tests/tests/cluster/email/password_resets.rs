@@ -96,7 +96,7 @@ async fn resets_give_an_admin_no_access_to_higher_roles() -> anyhow::Result<()> 
     ensure!(mail.can_reset(&mail.owner).await?);
 
     mail.call_ok("PUT", "/v1/mail", Some(json!({ "on": false }))).await?;
-    ensure!(mail.call_ok("GET", &format!("/v1/sites/{SITE}/password-reset"), None).await?["available"] == false);
+    ensure!(mail.call_ok("GET", &format!("/v1/sites/{SITE}/password-reset"), None).await?["available"] == true);
     let refused = mail
         .call(&admin_token, "POST", "/v1/agents", Some(json!({ "name": "cy", "password": "Demo20261227" })))
         .await?;

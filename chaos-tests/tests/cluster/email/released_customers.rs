@@ -21,6 +21,8 @@ const DOWNTIME_MS: i64 = 120_000;
 const WAITING: [&str; 3] = ["sealed@example.org", "queued@example.org", "unscanned@example.org"];
 const UNCONFIRMED: &str = "unconfirmed@example.org";
 const CONFIRMED: &str = "confirmed@example.org";
+const FAILED: &str = "failed@example.org";
+const UNSUBSCRIBED: &str = "unsubscribed@example.org";
 
 /// What the recipients of the release's emails have.
 #[derive(Default, Serialize, Deserialize)]
@@ -41,14 +43,19 @@ struct Sent {
 async fn fifth_release_customers_and_waiting_emails_survive_a_kill() -> anyhow::Result<()> {
     let folder = released::released(6).join(FOLDER);
     let sent: Sent = released::read(&folder, "sent.json")?;
-    let answers: Vec<Recorded> = released::read(&folder, "answers.json")?;
+    let mut answers: Vec<Recorded> = released::read(&folder, "answers.json")?;
+    released::links::add_merged_chats(&mut answers)?;
     let (cluster, server) = open(&folder, &sent).await?;
     released::compare(&cluster, &answers).await?;
     released::finalize(&cluster).await?;
-    released::compare(&cluster, &answers).await.context("after the upgrade was finalized")?;
+    let separated = released::links::after_finalization(&answers);
+    released::compare(&cluster, &separated).await.context("after the upgrade was finalized")?;
 
     ensure!(call_any(&cluster, "", "POST", &sent.confirm_link, None).await?.status == 200);
-    let mut expected = [&WAITING[..], &[UNCONFIRMED]].concat();
+    let owner = http::login(&cluster.node(1).client, SITE, "olga", PASSWORD).await?.token;
+    retry_failed_email(&cluster, &owner).await?;
+    Box::pin(reply_to_unsubscribed(&cluster, &owner)).await?;
+    let mut expected = [&WAITING[..], &[UNCONFIRMED, FAILED]].concat();
     expected.sort_unstable();
     let have_arrived = async || Some(server.accepted()).filter(|all| all.len() >= expected.len());
     wait::until("the waiting emails arrive", EMAIL_TIMEOUT, have_arrived).await?;
@@ -60,10 +67,49 @@ async fn fifth_release_customers_and_waiting_emails_survive_a_kill() -> anyhow::
     let mut emails = server.accepted().iter().map(parse_email).collect::<anyhow::Result<Vec<_>>>()?;
     emails.sort_by_key(|email| email.to.clone());
     ensure!(emails.iter().flat_map(|email| &email.to).eq(&expected), "{emails:?}");
-    ensure!(emails.iter().all(|email| email.text.contains(REPLY)), "{emails:?}");
+    // The failed email was a confirmation request.
+    ensure!(emails.iter().all(|email| email.text.contains(REPLY) == (email.to != [FAILED])), "{emails:?}");
     ensure!(emails.iter().any(|email| email.id == sent.sealed_id), "{emails:?}");
     let schedule = admin_call(&cluster, "GET", "/admin/v1/backups/schedule", &Value::Null).await?;
     ensure!(schedule["schedule"]["keep"] == 2, "{schedule}");
+    Ok(())
+}
+
+async fn retry_failed_email(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
+    let queue = call_ok(cluster, owner, "GET", "/v1/mail/queue", None).await?;
+    let failed = queue["emails"].as_array().into_iter().flatten().find(|email| email["state"] == "dead");
+    let failed = failed.with_context(|| format!("the failed email is not listed: {queue}"))?;
+    let path = format!("/v1/mail/queue/{}/{}/retry", session_of(failed)?, failed["number"]);
+    call_ok(cluster, owner, "POST", &path, None).await.map(drop)
+}
+
+/// Replies in a new chat with the address that has unsubscribed, and waits until the reply shows that.
+async fn reply_to_unsubscribed(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
+    call_ok(cluster, owner, "PUT", "/v1/mail", Some(json!({ "missed_after_s": 2 }))).await?;
+    let key = create_key(&cluster.node(1).client, owner, "replies", &["conversations:write"]).await?;
+    let (new, visitor) = Person::visitor(cluster, 0).await?;
+    let session = new.session;
+    visitor.client.send(session, "hello").await?;
+    drop(visitor);
+    call_ok(cluster, &key, "PUT", &format!("/v1/customers/{session}"), Some(json!({ "email": UNSUBSCRIBED }))).await?;
+    let events = format!("/v1/conversations/{session}/events");
+    let olga = http::login(&cluster.node(1).client, SITE, "olga", PASSWORD).await?.agent;
+    let to_olga = json!({ "agent": olga.to_string(), "force": true });
+    let transfer = format!("/v1/conversations/{session}/transfer");
+    // The desk may assign the chat at the same time.
+    let mut refusal = String::new();
+    let is_moved = async || {
+        let moved = call_ok(cluster, owner, "POST", &transfer, Some(to_olga.clone())).await;
+        moved.inspect_err(|error| refusal = error.to_string()).ok()
+    };
+    let moved = wait::until("the owner has the chat", DEFAULT_TIMEOUT, is_moved).await;
+    moved.context(refusal)?;
+    call_ok(cluster, owner, "POST", &events, Some(json!({ "text": REPLY }))).await?;
+    let is_withheld = async || {
+        let page = call_ok(cluster, owner, "GET", &events, None).await.ok()?;
+        page.to_string().contains(r#""reason":"unsubscribed""#).then_some(())
+    };
+    wait::until("the reply is withheld", EMAIL_TIMEOUT, is_withheld).await?;
     Ok(())
 }
 
@@ -222,13 +268,13 @@ async fn earlier_emails(mail: &MailSite, sent: &mut Sent) -> anyhow::Result<Sess
     sent.session = session.to_string();
     sent.unsubscribe_link = link;
     sent.reply_to = last_reply_to(mail).context("no reply address")?;
-    let (unsubscribed, link) = confirm(mail, "unsubscribed@example.org").await?;
+    let (unsubscribed, link) = confirm(mail, UNSUBSCRIBED).await?;
     ensure!(mail.call("", "POST", &link, None).await?.status == 200);
     answer_and_resolve(mail, UNCONFIRMED).await?;
     link_in(&mail.wait_for_emails(UNCONFIRMED, 1).await?[0].text, "/v1/confirm/")?.clone_into(&mut sent.confirm_link);
     mail.server.decide(|_, _| Verdict::Reply("550 5.1.1 no such mailbox"));
-    let (failed, _) = answer_and_resolve(mail, "failed@example.org").await?;
-    wait_until_returned(mail, failed, "failed@example.org").await?;
+    let (failed, _) = answer_and_resolve(mail, FAILED).await?;
+    wait_until_returned(mail, failed, FAILED).await?;
     Ok(unsubscribed)
 }
 

@@ -1,11 +1,10 @@
-//! Tests the emails of a visitor who then signs in, or whom a supervisor merges into another customer.
+//! Tests the emails of a visitor who then signs in, or whom an agent merges into another customer.
 
 use super::chat_bounces::{answer_and_resolve, wait_until_returned};
 use super::replies::deliver;
 use super::reply_limits::last_reply_to;
 use super::*;
 use crate::desk::visitors::signed_token;
-use crate::email::inbound_mail::add_mailbox;
 use harness::http::Connection;
 
 const REPLY: &str = "your order has left";
@@ -118,7 +117,7 @@ async fn offline_message_is_emailed_after_a_sign_in() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn links_and_answers_work_after_a_supervisors_merge() -> anyhow::Result<()> {
+async fn links_and_answers_work_after_a_merge() -> anyhow::Result<()> {
     let mail = MailSite::with_nodes(1).await?;
     let (session, _) = answer_and_resolve(&mail, "mia@example.org").await?;
     let text = mail.wait_for_emails("mia@example.org", 1).await?.remove(0).text;
@@ -130,31 +129,10 @@ async fn links_and_answers_work_after_a_supervisors_merge() -> anyhow::Result<()
     let email = emails.iter().find(|email| email.text.contains(REPLY)).context("the reply was not sent")?;
     ensure!(mail.call("", "POST", link_in(&email.text, "/v1/unsubscribe/")?, None).await?.status == 200);
 
-    // The answer follows both merges. Only agents see it, because the user has another address.
-    let (user, _page) = sign_in(&mail, &token, "mia", Some("mia@work.example")).await?;
-    ensure!(answer_by_email(&mail, "mia@example.org", "first-answer").await?.status == 403);
-    let events = mail.call_ok("GET", &format!("/v1/conversations/{user}/events"), None).await?.to_string();
-    ensure!(events.contains("first-answer"), "{events}");
-
-    add_mailbox(&mail.cluster, &mail.owner, json!({ "address": "help@shop.example" })).await?;
-    let stored = json_of(&answer_by_email(&mail, "mia@example.org", "second-answer").await?)?;
-    let ticket = stored["session"].as_str().filter(|ticket| *ticket != user.to_string()).context("no ticket")?;
-    let events = mail.call_ok("GET", &format!("/v1/conversations/{ticket}/events"), None).await?.to_string();
-    ensure!(events.contains("second-answer"), "{events}");
-    Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn answer_continues_the_chat_after_a_merge_into_the_user_with_its_address() -> anyhow::Result<()> {
-    let mail = MailSite::with_nodes(1).await?;
-    let (session, _) = answer_and_resolve(&mail, "zoe@example.org").await?;
-    let text = mail.wait_for_emails("zoe@example.org", 1).await?.remove(0).text;
-    mail.call("", "POST", link_in(&text, "/v1/confirm/")?, None).await?;
-    mail.wait_for_emails("zoe@example.org", 2).await?;
-    let (user, _, _page) = mail.verified_visitor().await?;
-    merge(&mail, session, user).await?;
-    let stored = json_of(&answer_by_email(&mail, "zoe@example.org", "when").await?)?;
-    ensure!(stored["session"] == user.to_string(), "{stored}");
+    // A merge only links, so the answer continues the chat that it is about.
+    sign_in(&mail, &token, "mia", Some("mia@work.example")).await?;
+    let stored = json_of(&answer_by_email(&mail, "mia@example.org", "when").await?)?;
+    ensure!(stored["session"] == session.to_string(), "{stored}");
     Ok(())
 }
 
@@ -189,7 +167,6 @@ async fn only_the_corrected_address_can_be_confirmed_after_a_typing_mistake() ->
     let shown = Connection::open(&mail.cluster.node(1).client).await?.request("POST", link, &headers, &[]).await?;
     ensure!(shown.status == 404 && shown.text().contains("<p>此链接已失效"), "{}", shown.text());
 
-    drop(page);
-    mail.ann.client.send(session, "it has arrived").await?;
+    // The request needs neither another reply nor a closed page.
     link_in(&mail.wait_for_emails("mia@home.example", 1).await?[0].text, "/v1/confirm/").map(drop)
 }

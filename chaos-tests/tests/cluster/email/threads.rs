@@ -96,10 +96,10 @@ async fn erased_person_who_never_wrote_is_removed_from_cc_in_other_threads() -> 
         mail.call_ok("DELETE", &format!("/v1/{route}/{}", text(&added[id])?), None).await?;
         ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == left, "{route}");
     }
-    // A new forward names the person again.
+    // A new forward to the person does not put them back into this thread.
     let body = json!({ "to": "noa@example.org", "subject": "Fwd: Order", "forward_of": received["session"] });
     mail.call_ok("POST", "/v1/mailboxes/support/sessions", Some(body)).await?;
-    ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == json!(["noa@example.org"]));
+    ensure!(mail.call_ok("GET", &path, None).await?["thread"]["cc"] == json!([]));
     erased_thread_takes_no_old_reply_after_a_restore(mail, &bearer).await
 }
 

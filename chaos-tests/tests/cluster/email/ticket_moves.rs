@@ -96,3 +96,45 @@ async fn erasing_a_merged_customer_erases_their_later_emails_in_the_target() -> 
     ensure!(get(format!("/v1/conversations/{target}/emails")).await?["emails"].as_array().map(Vec::len) == Some(1));
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn teammate_and_stranger_join_a_thread_and_the_strangers_email_is_moved_out() -> anyhow::Result<()> {
+    let mail = MailSite::with_nodes(1).await?;
+    let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({ "address": MAILBOX })).await?;
+    let (ben, _) = add_account(&mail.cluster, SITE, "ben", "agent").await?;
+    mail.call_ok("PUT", &format!("/v1/agents/{ben}/email"), Some(json!({ "email": "ben@shop.example" }))).await?;
+    let receive = async |headers: &str, body: &str| {
+        json_of(&deliver(&mail, &bearer, &format!("Subject: Door\r\n{headers}\r\n\r\n{body}\r\n")).await?)
+    };
+    let get = async |path: String| mail.call_ok("GET", &path, None).await;
+    let first =
+        receive(&format!("From: mia@example.org\r\nTo: {MAILBOX}\r\nMessage-ID: <1@example.org>"), "Hi").await?;
+    let session = first["session"].as_str().context("no session")?;
+    let turn = async || anyhow::Ok(get(format!("/v1/tickets?sessions={session}")).await?["tickets"][0]["turn"].take());
+    let cited = format!("Cc: {MAILBOX}\r\nIn-Reply-To: <1@example.org>");
+    receive(&format!("From: ben@shop.example\r\nTo: mia@example.org\r\n{cited}"), "Fixed").await?;
+    ensure!(turn().await? == "theirs");
+
+    let mixed = "Message-ID: <3@example.org>\r\nContent-Type: multipart/mixed; boundary=b";
+    let body = "--b\r\n\r\nZebra lamp\r\n--b\r\nContent-Disposition: attachment; filename=a.txt\r\n\r\n42\r\n--b--";
+    let stranger = receive(&format!("From: eve@other.example\r\n{cited}\r\n{mixed}"), body).await?;
+    let emails = get(format!("/v1/conversations/{session}/emails")).await?;
+    ensure!(emails["emails"][2]["is_new_author"] == true && turn().await? == "owed", "{emails}");
+    let is_found =
+        async |session: &str| Some(get("/v1/search?q=zebra".into()).await.ok()?.to_string().contains(session));
+    wait::until("search finds the email", DEFAULT_TIMEOUT, async || is_found(session).await?.then_some(())).await?;
+
+    let path = format!("/v1/conversations/{session}/emails/{}/move", stranger["seq"]);
+    let moved = mail.call_ok("POST", &path, None).await?;
+    ensure!(moved["number"].is_u64() && mail.call_ok("POST", &path, None).await? == moved, "{moved}");
+    let new = moved["session"].as_str().context("no session")?;
+    let events = get(format!("/v1/conversations/{new}/events")).await?.to_string();
+    ensure!(events.contains("Zebra lamp") && events.contains("a.txt") && turn().await? == "theirs", "{events}");
+    let has_moved = async || (is_found(new).await? && !is_found(session).await?).then_some(());
+    wait::until("search follows the move", DEFAULT_TIMEOUT, has_moved).await?;
+    let left = get(format!("/v1/customers/{session}/export?notes=true&third_parties=true")).await?.to_string();
+    ensure!(!left.contains("Zebra") && !left.contains("eve@"), "{left}");
+    let emails = get(format!("/v1/conversations/{session}/emails")).await?;
+    ensure!(emails["thread"]["moved"][0]["session"] == new, "{emails}");
+    Ok(())
+}

@@ -44,7 +44,7 @@ async fn offline_agent_answers_forwards_and_hands_back_a_queued_ticket() -> anyh
     ensure!(ticket().await?["turn"] == "theirs");
     let emails = mail.call_ok("GET", &format!("{path}/emails"), None).await?;
     for (at, to) in [(1, "noa@example.org"), (2, "noa@example.org"), (3, "mia@example.org")] {
-        ensure!(emails["emails"][at]["reply"] == json!({ "to": [to], "cc": [], "offered": [] }), "{emails}");
+        ensure!(emails["emails"][at]["reply"] == json!({ "to": [to], "cc": [], "new": [], "offered": [] }), "{emails}");
     }
 
     let forward = json!({ "to": "carrier@example.org", "subject": "Fwd: Door", "forward_of": session });

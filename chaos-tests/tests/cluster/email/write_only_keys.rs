@@ -1,4 +1,4 @@
-//! Tests that a key without `conversations:read` cannot read a conversation by email or by a merge.
+//! Tests that a key without `conversations:read` cannot read a conversation by email.
 
 use super::*;
 
@@ -16,13 +16,8 @@ async fn a_write_only_key_cannot_choose_who_reads_a_conversation() -> anyhow::Re
     let (ada, _, _adas_page) = mail.unverified_visitor("ada@example.org").await?;
     ensure!([send(&key, zoe).await?, send(&key, ada).await?] == [204, 204], "the customers' own addresses");
 
-    // A merge copies an address only to a customer who has none.
-    let (noa, _, _noas_page) = mail.unverified_visitor("").await?;
     let eve = json!({ "email": "eve@example.org" });
-    let added = call_ok(cluster, &key, "POST", "/v1/customers", Some(eve.clone())).await?;
-    let merge = format!("/v1/customers/{}/merge", added["session"].as_str().context("no session")?);
     for (method, path, body, session, name) in [
-        ("POST", merge, json!({ "into": noa }), noa, "eve"),
         ("PUT", format!("/v1/customers/{zoe}"), eve, zoe, "eve"),
         ("POST", "/v1/customers".to_owned(), json!({ "session": ada, "email": "eve2@example.org" }), ada, "eve2"),
         (
@@ -51,11 +46,5 @@ async fn a_write_only_key_cannot_choose_who_reads_a_conversation() -> anyhow::Re
     };
     let (hidden, shown) = (close(&key, zoe).await?, close(&reader, zoe).await?);
     ensure!(hidden.get("identity").is_none() && shown["identity"]["user"] == "u17", "{hidden} {shown}");
-    close(&key, ada).await?;
-    for (token, expected) in [(&key, 403), (&reader, 200)] {
-        let merged =
-            mail.call(token, "POST", &format!("/v1/customers/{ada}/merge"), Some(json!({ "into": zoe }))).await?;
-        ensure!(merged.status == expected, "{}", merged.text());
-    }
     Ok(())
 }

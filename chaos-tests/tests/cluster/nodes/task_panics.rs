@@ -59,7 +59,7 @@ async fn work_resumes_after_every_background_task_has_panicked() -> anyhow::Resu
     shop.wait_for("/v1/search?q=parcel", |found| found["hits"][0].is_object()).await?;
 
     let status = shop.cluster.command(&["status"], "").await?;
-    for task in ["intake", "channel-delivery", "email-delivery", "bot-answer", "rules", "retention-scan", "search"] {
+    for task in ["intake", "channel-delivery", "bot-answer", "rules", "retention-scan", "search"] {
         ensure!(status.starts_with("DEGRADED") && status.contains(task), "{task}: {status}");
     }
     ensure!(shop.cluster.metric(1, "chat_task_panics_total").await? >= 30.0, "{status}");

@@ -4,6 +4,9 @@
 /// Records a release with the release's own build.
 pub mod record;
 
+/// Derives the responses that change on purpose with format 7's links.
+pub mod links;
+
 /// Fills a release with conversations, agents and rules.
 mod fill;
 /// Fills a release with the features of format version 4.
@@ -61,7 +64,7 @@ pub struct Request {
 }
 
 /// A request to the release, and its response.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Recorded {
     #[serde(flatten)]
     pub request: Request,
@@ -236,10 +239,11 @@ async fn check_complete(mut cluster: Cluster, folder: &Path, answers: &[Recorded
     ensure!(answers.len() > 20, "only {} responses were recorded", answers.len());
     compare(&cluster, answers).await?;
     if finalize(&cluster).await? {
-        compare(&cluster, answers).await.context("after the upgrade was finalized")?;
+        let expected = links::after_finalization(answers);
+        compare(&cluster, &expected).await.context("after the upgrade was finalized")?;
         cluster.process(1).context("not running")?.terminate(WAIT_TIMEOUT).await?;
         cluster.run(1).await?;
-        compare(&cluster, answers).await.context("after a restart in the new version")?;
+        compare(&cluster, &expected).await.context("after a restart in the new version")?;
     }
 
     // The release's visitor comes back, and the session continues after its old head.

@@ -58,7 +58,21 @@ pub async fn call_ok(
 ) -> anyhow::Result<Value> {
     let response = call_any(cluster, token, method, path, body).await?;
     ensure!(response.status < 300, "{method} {path}: {} {}", response.status, response.text());
-    if response.body.is_empty() { Ok(Value::Null) } else { json_of(&response) }
+    let result = if response.body.is_empty() { Value::Null } else { json_of(&response)? };
+    // On a busy machine, even a small customer's erasure can continue after the response.
+    for customer in result["erasing"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        wait_for_erasure(cluster, token, customer).await?;
+    }
+    Ok(result)
+}
+
+async fn wait_for_erasure(cluster: &Cluster, token: &str, customer: &str) -> anyhow::Result<()> {
+    let path = format!("/v1/customers/{customer}/erasure");
+    wait::until("the erasure finishes", DEFAULT_TIMEOUT, async || {
+        let left = json_of(&call_any(cluster, token, "GET", &path, None).await.ok()?).ok()?;
+        (left["erasing"] == false).then_some(())
+    })
+    .await
 }
 
 /// Creates an agent with this role. Returns their ID and login token.

@@ -85,6 +85,7 @@ impl Week {
                 self.happens(side, TicketEvent::GivenTo(agent));
                 self.write_to(side, agent, carrier);
             }
+            26..34 if is_email && self.answer_from_mail_program(id, agent) => {}
             _ => self.answer(id, agent),
         }
     }

@@ -97,7 +97,7 @@ impl Week {
         }
     }
 
-    fn read(&mut self, Delivery { session, text, recipients, message_id }: Delivery) {
+    pub fn read(&mut self, Delivery { session, text, recipients, message_id }: Delivery) {
         let id = self.ids[&session];
         let is_answer = text.starts_with("marker");
         if is_answer && recipients.is_empty() {
@@ -134,7 +134,7 @@ impl Week {
         let elapsed_ms = self.elapsed_ms();
         let mut due: Vec<Reaction> = self.reactions.extract_if(.., |one| one.at_ms <= elapsed_ms).collect();
         due.sort_by_key(|one| one.at_ms);
-        for reaction in due {
+        for mut reaction in due {
             let Reaction { id, cited, is_rating, .. } = reaction;
             let case = &self.cases[id];
             if case.original.into_iter().chain([id, cited]).any(|id| self.cases[id].has_expired) {
@@ -149,6 +149,9 @@ impl Week {
             } else if !is_rating {
                 let original = case.original;
                 let text = self.question(case.is_spam);
+                if let Some(stranger) = self.stranger_for(id) {
+                    reaction.by = stranger;
+                }
                 self.cases[id].email =
                     self.write(&reaction, text).map(|seq| (seq, [vec![reaction.by.clone()], reaction.others].concat()));
                 if reaction.by.ends_with(PARTNER) {

@@ -200,6 +200,10 @@ impl Host for Shards {
         Ok(self.read(Target::Session(session), |shard, rows| shard.session_details(rows, site, session)))
     }
 
+    async fn teammate_addresses(&self, _: SiteId) -> Result<BTreeSet<String>, Error> {
+        Ok(crate::site::AGENTS.iter().map(|agent| format!("agent{agent}@shop.example")).collect())
+    }
+
     async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {
         let mut facts = self.read(Target::Desk(site), |shard, rows| shard.route_facts(rows, site));
         facts.extend(self.0.lock().bots.iter().flat_map(|bot| &bot.when).map(|condition| condition.fact.clone()));

@@ -108,6 +108,7 @@ impl Week {
             week.change_shifts(plan.seed);
             week.observe();
             week.move_tickets();
+            week.use_second_devices();
             if elapsed_ms < 7 * DAY_MS {
                 week.react();
             }

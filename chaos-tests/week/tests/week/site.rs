@@ -31,7 +31,7 @@ pub const VERIFIED: &str = "@verified.example";
 pub const RATING_TEXT: &str = "How did we do?";
 /// The attribute in which the site keeps a detail about its customers.
 pub const DETAIL: &str = "plan";
-const ANONYMOUS_TOKEN: [u8; 32] = [2; 32];
+pub const ANONYMOUS_TOKEN: [u8; 32] = [2; 32];
 
 pub struct Site {
     pub shards: Shards,

@@ -274,7 +274,7 @@ fn reminder_follows_only_a_reply_to_the_customer() {
 }
 
 #[test]
-fn answer_from_an_unknown_address_is_linked_and_keeps_the_owner() {
+fn answer_from_an_unknown_address_joins_and_keeps_the_owner() {
     story(|site, session| {
         site.add_bot();
         let side = site.forward(session, ANN, "carrier@example.org");
@@ -282,22 +282,20 @@ fn answer_from_an_unknown_address_is_linked_and_keeps_the_owner() {
             let reply = site.answer(cited);
             site.resolve(session, ANN);
             site.set_presence(BOB, Presence::Working);
-            let (linked, _) = site.email("buyer@verified.example", &reply, "Go ahead");
-            assert_eq!(site.owner_after(0, linked), Some(ANN));
-            assert!(matches!(site.ticket(session).turn, Turn::Review { .. }));
-            assert!(site.ticket(cited).linked.contains(&linked) && site.ticket(linked).linked == [cited]);
-            assert_eq!(site.ticket(linked).is_side, cited == side);
+            assert_eq!(site.email("buyer@verified.example", &reply, "Go ahead").0, cited);
+            assert_eq!(site.owner_after(0, cited), Some(ANN));
+            let turn = site.ticket(session).turn;
+            assert!(turn != Turn::Theirs && matches!(turn, Turn::Review { .. }) == (cited == side), "{turn:?}");
         }
     });
 }
 
 #[test]
-fn cc_of_a_forged_or_later_unverified_email_is_only_offered() {
-    story(|site, session| {
-        let reply = site.answer(session);
+fn cc_of_a_forged_email_is_only_offered() {
+    story(|site, _| {
         let forged =
             ["Authentication-Results: mx; dmarc=fail\r\n", "Reply-To: mia@verified.example\r\nPrecedence: list\r\n"];
-        for headers in forged.into_iter().chain([reply.as_str()]) {
+        for headers in forged {
             let (session, seq) = site.email(NOA, &format!("{headers}Cc: eve@example.org\r\n"), "Hello?");
             let audience = site.audience(session, seq).unwrap();
             assert!(audience.cc.is_empty() && audience.offered == ["eve@example.org"], "{headers}: {audience:?}");

@@ -1,6 +1,7 @@
 //! Groups a mailbox's earlier emails into threads by their headers, and selects those that wait for an answer.
 //! Invariant: a thread is selected only for an email that is neither stored nor erased, so an import can be repeated.
 
+use super::closed_threads;
 use super::contact::Contact;
 use super::delivery::message_cid;
 use super::echo::staff_recipients;
@@ -40,8 +41,16 @@ pub struct OldEmail {
 
 #[derive(Debug, Clone)]
 enum Direction {
-    Incoming { author: String, name: String, is_answered: bool },
-    Sent { recipients: Vec<String> },
+    /// `recipients` is empty unless a teammate wrote it.
+    Incoming {
+        author: String,
+        name: String,
+        is_answered: bool,
+        recipients: Vec<String>,
+    },
+    Sent {
+        recipients: Vec<String>,
+    },
 }
 
 impl OldEmail {
@@ -50,7 +59,18 @@ impl OldEmail {
         let own = account.get("address");
         let is_personal = email.automatic.is_none() && outside_subject_of(email).is_none();
         let Contact { address: author, name } = email.contact([own, own]).filter(|_| is_personal)?;
-        Some(OldEmail::new(email, Direction::Incoming { author, name, is_answered }))
+        Some(OldEmail::new(email, Direction::Incoming { author, name, is_answered, recipients: Vec::new() }))
+    }
+
+    /// Makes the incoming `email` an answer to its recipients, if one of these teammates wrote it.
+    pub fn among(mut self, teammates: &BTreeSet<String>, account: &Account, email: &Incoming) -> OldEmail {
+        if let Direction::Incoming { author, recipients, .. } = &mut self.direction
+            && teammates.contains(author.as_str())
+            && email.is_personally_from(account, author)
+        {
+            *recipients = email.other_recipients(account);
+        }
+        self
     }
 
     /// `None`: no person sent it from a mail program.
@@ -68,11 +88,16 @@ impl OldEmail {
     /// Whether the email or its author was erased after it arrived.
     pub fn is_erased(&self, host: &impl Host, account: &Account) -> bool {
         let Direction::Incoming { author, .. } = &self.direction else { return false };
+        self.precedes_erasure(host, account, author, &self.id)
+    }
+
+    /// Whether this person, or their email with this ID, was erased after this email arrived.
+    fn precedes_erasure(&self, host: &impl Host, account: &Account, author: &str, id: &str) -> bool {
         let listed = chat::identifier_hash(account.site, IdentifierKind::Email, author).map(erased_address_id);
         let ids = [
             visitor_of(account, author).session,
             participant_id(&mailbox_of(account), author),
-            SessionId(email_pin(account, author, &self.id)),
+            SessionId(email_pin(account, author, id)),
         ];
         ids.into_iter().chain(listed).any(|id| host.takeover(id).erased_ms > self.received_ms)
     }
@@ -118,22 +143,25 @@ pub async fn unanswered_threads(
     Ok(wanted.into_iter().map(|number| threads[number].clone()).collect())
 }
 
-/// Creates the thread of `emails` if we began it, because a sent email only joins an existing one. The author of the
-/// first answer becomes its customer. Call it before the emails are stored.
+/// Creates the thread of `emails` if we began it, because a sent email only joins an existing one. Call it before the
+/// emails are stored.
 /// # Errors
 /// All are temporary.
 pub async fn open_own_thread(host: &impl Host, account: &Account, emails: &[OldEmail]) -> Result<(), Error> {
-    let Some((ours, answer, contact)) = first_exchange(emails) else { return Ok(()) };
+    let Some(Exchange { ours, answer, author, contact }) = first_exchange(emails) else { return Ok(()) };
     // Our email is about the customer, so it must not return after their erasure.
-    let dated_as_ours = OldEmail { received_ms: ours.received_ms, ..answer.clone() };
-    if dated_as_ours.is_erased(host, account) {
+    if ours.precedes_erasure(host, account, &contact.address, &answer.id) {
+        return Ok(());
+    }
+    let sender = visitor_of(account, &contact.address);
+    let state = host.find_message(sender.session, "").await?;
+    if author != contact.address && closed_threads::links_strangers(&state) {
         return Ok(());
     }
     let pin = sent_pin(account, &ours.id);
-    let sender = visitor_of(account, &contact.address);
     let parent = Some(sender.session);
     let visitor = thread_visitor(account, pin);
-    let mut hashes = vec![pin, email_pin(account, &contact.address, &answer.id)];
+    let mut hashes = vec![pin, email_pin(account, author, &answer.id)];
     hashes.extend(ours.references.iter().chain([&ours.id]).map(|id| message_pin(account, id)));
     let pinned = read_pins(host, account, hashes).await?;
     let is_new = pinned.iter().all(Option::is_none) && ours.references.iter().all(|id| session_in(id).is_none());
@@ -143,7 +171,7 @@ pub async fn open_own_thread(host: &impl Host, account: &Account, emails: &[OldE
     }
     let message_id = Some(message_pin(account, &ours.id));
     put_pin(host, account, Pin { email: pin, message_id, thread: visitor.session, parent, quota: None }).await?;
-    if !host.find_message(sender.session, "").await?.is_linked {
+    if !state.is_linked {
         let from = sender_of(contact.clone());
         unless_final(inbound::open(host, account, &from).await)?;
     }
@@ -151,13 +179,31 @@ pub async fn open_own_thread(host: &impl Host, account: &Account, emails: &[OldE
     Ok(())
 }
 
-/// Our email that begins a thread, and the first answer with its author, if that is one of its recipients.
-fn first_exchange(emails: &[OldEmail]) -> Option<(&OldEmail, &OldEmail, Contact)> {
+/// Our email that begins a thread, and the first answer.
+struct Exchange<'a> {
+    ours: &'a OldEmail,
+    answer: &'a OldEmail,
+    /// Who wrote `answer`.
+    author: &'a str,
+    /// The first of our recipients to answer, or else the first of them.
+    contact: Contact,
+}
+
+fn first_exchange(emails: &[OldEmail]) -> Option<Exchange<'_>> {
     let ours = emails.first()?;
     let Direction::Sent { recipients } = &ours.direction else { return None };
-    let answer = emails.iter().find(|email| matches!(email.direction, Direction::Incoming { .. }))?;
-    let Direction::Incoming { author, name, .. } = &answer.direction else { return None };
-    recipients.contains(author).then(|| (ours, answer, Contact { address: author.clone(), name: name.clone() }))
+    let answers = || {
+        emails.iter().filter_map(|email| match &email.direction {
+            Direction::Incoming { author, name, .. } => Some((email, author, name)),
+            Direction::Sent { .. } => None,
+        })
+    };
+    let (answer, author, _) = answers().next()?;
+    let contact = match answers().find(|(_, author, _)| recipients.contains(author)) {
+        Some((_, address, name)) => Contact { address: address.clone(), name: name.clone() },
+        None => Contact { address: recipients.first()?.clone(), name: String::new() },
+    };
+    Some(Exchange { ours, answer, author, contact })
 }
 
 /// An email joins the thread of the newest email that it refers to. Its own ID selects nothing, because forms reuse it.
@@ -179,11 +225,14 @@ fn group(emails: &[OldEmail], order: Vec<usize>) -> Vec<Vec<usize>> {
     threads
 }
 
-/// The ID of each person's newest email, unless a later one of ours addresses them.
+/// The ID of each person's newest email, unless a later one of ours or of a teammate addresses them.
 fn open_questions<'a>(emails: &'a [OldEmail], thread: &[usize]) -> BTreeMap<&'a String, &'a String> {
     let mut waiting: BTreeMap<&String, &String> = BTreeMap::new();
-    for email in thread.iter().map(|at| &emails[*at]) {
+    for (number, email) in thread.iter().map(|at| &emails[*at]).enumerate() {
         match &email.direction {
+            Direction::Incoming { recipients, .. } if number > 0 && !recipients.is_empty() => {
+                waiting.retain(|author, _| !recipients.contains(*author));
+            }
             Direction::Incoming { author, is_answered: false, .. } => {
                 waiting.insert(author, &email.id);
             }

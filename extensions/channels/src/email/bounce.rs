@@ -50,9 +50,15 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
             continue;
         }
         let seq = sent.of;
-        if let Some(next) = deliveries[at + 1..].iter().find(|later| later.of == seq) {
-            is_known = true;
-            if !next.detail.starts_with(&start) && !recipients.is_empty() {
+        let later: Vec<&Delivery> = deliveries[at + 1..].iter().filter(|later| later.of == seq).collect();
+        is_known |= !later.is_empty();
+        let mut failures = later.iter().take_while(|one| one.state == DeliveryState::Failed);
+        if failures.any(|one| one.detail.contains(&start)) {
+            continue;
+        }
+        // An email that has failed as a whole, or was resent, has no recipient left to mark.
+        if later.iter().any(|one| one.missed().is_none()) {
+            if !recipients.is_empty() {
                 let key = format!("{}\nbounce {recipients}", bounce.message_id);
                 let text = format!("The email also bounced for {recipients}: {}", bounce.reason);
                 Box::pin(add_note(host, account.site, session, &key, text)).await?;
@@ -69,6 +75,32 @@ async fn mark_failed(host: &impl Host, account: &Account, bounce: &Bounce) -> Re
         }
     }
     Ok((is_known || !outcomes.is_empty()).then_some(outcomes))
+}
+
+/// The only recipients of the resent message at `seq`. Empty if it has reached nobody yet.
+/// # Errors
+/// All are temporary.
+pub(super) async fn missed_recipients(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    seq: u64,
+) -> Result<Vec<String>, Error> {
+    let mut deliveries: Vec<Delivery> = Vec::new();
+    let mut after = seq;
+    while after - seq < BOUNCE_SCAN_MAX {
+        let events = history_page(host, account, session, Page::After(after), u64::MAX).await?;
+        let Some(newest) = events.last().map(|event| event.seq).filter(|newest| *newest > after) else { break };
+        after = newest;
+        deliveries.extend(events.into_iter().filter_map(|event| match event.body {
+            EventBody::Delivery(one) if one.of == seq => Some(*one),
+            _ => None,
+        }));
+    }
+    // If a resend to some fails as a whole, the others still have the email.
+    let resent = deliveries.windows(2).filter(|pair| pair[1].state == DeliveryState::Queued);
+    let missed = resent.rev().find_map(|pair| pair[0].missed());
+    Ok(missed.into_iter().flat_map(|(recipients, _)| recipients).map(str::to_owned).collect())
 }
 
 async fn find_session(host: &impl Host, account: &Account, bounce: &Bounce) -> Result<Option<SessionId>, Error> {

@@ -29,9 +29,10 @@ impl ChatBounce {
         }
     }
 
-    /// The Message-ID of such an email is `SITE.SESSION.FIRST.NUMBER.KIND@DOMAIN`.
+    /// The Message-ID of such an email is `SITE.SESSION.FIRST.NUMBER.KIND@DOMAIN`, with an optional `+TAG` before
+    /// the `@`.
     pub(super) fn of(bounce: &Bounce) -> Option<ChatBounce> {
-        let parts: Vec<&str> = bounce.message_id.split_once('@')?.0.split('.').collect();
+        let parts: Vec<&str> = bounce.message_id.split_once(['+', '@'])?.0.split('.').collect();
         let [_, session, first, _, kind @ ("missed" | "ask")] = parts[..] else { return None };
         Some(ChatBounce {
             session: session.parse().ok()?,

@@ -78,7 +78,7 @@ pub(super) fn sent_text(account: &Account, session: SessionId, events: &[Event],
     }
     if !paragraphs.is_empty() {
         let signatures = events.iter().filter_map(|event| match &event.body {
-            EventBody::Headers(email) => Some(email.headers.signature.as_str()),
+            EventBody::Headers(email) => Some(email.headers.own_signature()),
             _ => None,
         });
         let signatures = signatures.chain([account.get("signature")]).filter(|text| !text.is_empty());

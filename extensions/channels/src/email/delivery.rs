@@ -5,7 +5,6 @@
 use super::comparison::{Verdict, find_recalled};
 use super::headers::{address, one_line};
 use super::identity::{Candidate, REMOVED_TEXT, UNSURE_TEXT, identify, short_hash};
-use super::intake::Arrival;
 use super::reply::Reply;
 use super::reply_address::{epoch_day, is_same_mailbox};
 use super::reply_body::{Content, TRIMMED_HEADING};
@@ -20,7 +19,7 @@ use proto::log::command::{Command, Event, Party, Target};
 use proto::model::action::Act;
 use proto::model::channel::{self, DEVICE_EMAIL, InboundState};
 use proto::model::notice::{Notice, SystemNote};
-use proto::model::thread::{EmailPart, EmailSend};
+use proto::model::thread::{EmailPart, EmailSend, ThreadChange, ThreadOrigin, Verification};
 use proto::peer::{ShardCall, ShardReply};
 
 /// The device name of replies by email.
@@ -36,16 +35,20 @@ const HTML_NAME: &str = "email.html";
 /// Bytes that two parts of an original share when they are filtered, so that no card number is cut in both.
 const OVERLAP_BYTES: usize = 256;
 
-/// The session that a reply address leads to.
+/// The session in which an answered chat continues.
 #[derive(Debug, Clone)]
 pub struct Conversation {
     pub site: SiteId,
     pub session: SessionId,
     pub visitor: VisitorId,
-    /// The session that replaced this one when the visitor signed in or was merged.
-    pub merged_into: Option<SessionId>,
     /// The visitor's current email address.
     pub address: Option<Address>,
+    /// That of the session whose email was answered. It can differ after a sign-in.
+    pub earlier_address: Option<Address>,
+    /// The addresses from which the site sends.
+    pub own_addresses: Vec<String>,
+    /// The mailbox's `trusted_authserv`, or empty.
+    pub authserv: String,
 }
 
 /// The message that a reply became.
@@ -62,14 +65,17 @@ pub struct Stored {
 pub async fn deliver(
     host: &impl Host,
     to: &Conversation,
-    reply: Reply,
+    mut reply: Reply,
     sent: impl Future<Output = Result<SentText, Error>>,
 ) -> Result<Stored, Error> {
-    let recipient = verified_recipient(host, to, &reply).await?;
+    let refusal = check_answer(host, to, &reply).await?;
+    // A note names the others.
+    reply.recipients.retain(|one| !to.own_addresses.iter().any(|own| is_same_mailbox(own, one)));
     let from = one_line(&reply.from);
-    let stored = match check_still_valid(to, &reply, &recipient, host.now_ms()) {
-        Ok(()) => async { Box::pin(store_reply(host, to, reply, sent.await?)).await }.await,
-        Err(reason) => {
+    let stored = match refusal {
+        None => async { Box::pin(store_reply(host, to, reply, sent.await?)).await }.await,
+        Some(reason) => {
+            let reason = Error::new(403, reason);
             if unless_final(Box::pin(note_refused(host, to, reply, sent, &reason.detail)).await)?.is_some() {
                 return Err(reason);
             }
@@ -83,37 +89,39 @@ pub async fn deliver(
         // agent.
         let cid = derive_cid(&format!("refused {} {}", epoch_day(host.now_ms()), error.detail));
         let text = format!("An email reply from {from} was refused: {}.", error.detail);
-        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text)
-            .await?;
+        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await?;
     }
     stored
 }
 
-/// Stores a reply that may not join its conversation with `in_mailbox`, if its reply address is genuine. Agents can
-/// answer its sender there.
-/// `None`: the reply may join its conversation, or the site has no mailbox. Call [`deliver`] then.
+/// Verifies a reply's signature, and returns why the reply may not join its conversation.
 /// # Errors
-/// The reply address is not genuine. After a temporary error, deliver the email again.
-pub async fn redirect(
+/// The signature is not genuine. After a temporary error, deliver the email again.
+pub async fn check_answer(host: &impl Host, to: &Conversation, reply: &Reply) -> Result<Option<&'static str>, Error> {
+    let recipient = verified_recipient(host, to, reply).await?;
+    Ok(refusal(to, reply, &recipient, host.now_ms()))
+}
+
+/// Links the ticket that has a reply to the conversation that it may not join, which then returns to agents.
+/// # Errors
+/// A temporary failure: deliver the email again.
+pub async fn link_ticket(
     host: &impl Host,
     to: &Conversation,
     reply: &Reply,
-    in_mailbox: impl Future<Output = Result<Option<Arrival>, Error>>,
-) -> Result<Option<Arrival>, Error> {
-    // This saves a proposal for almost every reply.
-    if check_still_valid(to, reply, &reply.from, host.now_ms()).is_ok() {
-        return Ok(None);
+    ticket: SessionId,
+    stored: Stored,
+    reason: &str,
+) -> Result<(), Error> {
+    // A linked ticket is erased with the chat, so an older one that the reply has joined must not become one.
+    if stored.seq == 1 {
+        let change = Box::new(ThreadChange::Link(ThreadOrigin { original: to.session, is_side: false, owner: None }));
+        let link = Command::Thread { session: ticket, site: to.site, change };
+        unless_final(host.call(Target::Session(ticket), ShardCall::Propose(link)).await)?;
     }
-    let recipient = verified_recipient(host, to, reply).await?;
-    let Err(reason) = check_still_valid(to, reply, &recipient, host.now_ms()) else { return Ok(None) };
-    let arrival = in_mailbox.await?;
-    if let Some(Arrival::Message(..)) = arrival {
-        let cid = derive_cid(&format!("redirected {} {}", epoch_day(host.now_ms()), reason.detail));
-        let text = format!("An email reply from {} is in a separate ticket: {}.", one_line(&reply.from), reason.detail);
-        add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text)
-            .await?;
-    }
-    Ok(arrival)
+    let cid = derive_cid(&format!("redirected {ticket}"));
+    let text = format!("An email reply from {} is in a separate ticket: {reason}.", one_line(&reply.from));
+    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await
 }
 
 /// Stores a reply that may not join its conversation as private notes, which bring that conversation back to agents.
@@ -125,7 +133,7 @@ async fn note_refused(
     sent: impl Future<Output = Result<SentText, Error>>,
     reason: &str,
 ) -> Result<(), Error> {
-    let session = to.merged_into.unwrap_or(to.session);
+    let session = to.session;
     let visitor = Visitor { site: to.site, session, id: to.visitor, is_on_platform: false };
     let from = one_line(&reply.from);
     let sent = sent.await?;
@@ -230,15 +238,16 @@ pub async fn note_automatic(host: &impl Host, to: &Conversation, reply: &Reply, 
     verified_recipient(host, to, reply).await?;
     let cid = derive_cid(&format!("ignored {} {reason}", epoch_day(host.now_ms())));
     let text = format!("An email reply from {} was ignored: {reason}.", one_line(&reply.from));
-    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.merged_into.unwrap_or(to.session)), cid, text).await
+    add_note_or(Notice::EmailReplyRefused, host, (to.site, to.session), cid, text).await
 }
 
-/// The address that the reply address was signed for: the visitor's current one, or else the sender's.
+/// The address that the reply's signature was made for: one of the visitor's, or else the sender's.
 async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) -> Result<String, Error> {
-    let current = to.address.as_ref().map(Address::to_string);
-    let sender = address(&reply.from).map(|address| address.to_string());
-    let sender = sender.filter(|sender| current.as_ref().is_none_or(|current| !current.eq_ignore_ascii_case(sender)));
-    for recipient in current.into_iter().chain(sender) {
+    let sender = address(&reply.from);
+    let known = [&to.address, &to.earlier_address, &sender].into_iter().flatten();
+    let mut candidates: Vec<String> = known.map(|address| address.to_string().to_lowercase()).collect();
+    candidates.dedup();
+    for recipient in candidates {
         let check = Command::Email { change: reply.to.check(&recipient) };
         match host.call(Target::Session(reply.to.session), ShardCall::Propose(check)).await {
             Ok(_) => return Ok(recipient),
@@ -249,17 +258,20 @@ async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) 
     Err(Error::new(403, "the reply address was not given to this sender, or is no longer valid"))
 }
 
-/// Refuses a genuine reply address that this sender may not use, or that is no longer valid.
-fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: u64) -> Result<(), Error> {
-    let is_current = to.address.as_ref().is_none_or(|current| is_same_mailbox(current.as_ref(), recipient));
-    let reason = match () {
+/// Why a reply with a genuine signature for `recipient` may not continue the chat.
+fn refusal(to: &Conversation, reply: &Reply, recipient: &str, now_ms: u64) -> Option<&'static str> {
+    let is_current = to.address.as_ref().is_some_and(|current| is_same_mailbox(current.as_ref(), recipient));
+    let is_other = |one: &String| !to.own_addresses.iter().chain([&reply.from]).any(|own| is_same_mailbox(own, one));
+    let verification = reply.authentication.verify(Some(&reply.from.to_ascii_lowercase()), &to.authserv);
+    Some(match () {
         () if !is_same_mailbox(&reply.from, recipient) => "the reply address was not given to this sender",
-        () if to.merged_into.is_some() => "the reply address ended when the visitor signed in or was merged",
+        () if !reply.is_invited => "it answers a confirmation request",
         () if !is_current => "the visitor has a different email address now",
         () if reply.to.is_expired(now_ms) => "the reply address has expired",
-        () => return Ok(()),
-    };
-    Err(Error::new(403, reason))
+        () if verification == Verification::Failed => "it did not pass DMARC",
+        () if reply.recipients.iter().any(is_other) => "it was also sent to other people",
+        () => return None,
+    })
 }
 
 /// Like [`admit`]. It also removes the original if a filter would change it, because a file cannot be masked.

@@ -19,8 +19,15 @@ fn reply_to_ada(sender: &str, body: &str) -> (Conversation, Reply) {
     let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
     let (site, session) = (SiteId(1), reply.to.session);
-    let to =
-        Conversation { site, session, visitor: VisitorId(1), merged_into: None, address: address("ada@example.org") };
+    let to = Conversation {
+        site,
+        session,
+        visitor: VisitorId(1),
+        address: address("ada@example.org"),
+        earlier_address: None,
+        own_addresses: vec!["desk@shop.example".into()],
+        authserv: String::new(),
+    };
     (to, reply)
 }
 
@@ -52,11 +59,12 @@ fn an_email_that_is_delivered_twice_is_stored_once() {
 }
 
 #[test]
-fn other_recipients_of_a_reply_are_named_in_a_note() {
+fn a_reply_with_other_recipients_becomes_a_note_that_names_them() {
     let host = FakeHost::default();
-    deliver_body(&host, "ada@example.org", "Cc: Noa <noa@example.org>, desk@shop.example\r\n\r\nBlue.").unwrap();
+    deliver_body(&host, "ada@example.org", "Cc: Noa <noa@example.org>, desk@shop.example\r\n\r\nBlue.").unwrap_err();
     let events = events(&host);
-    assert!(events.len() == 2 && events[1].contains("also sent to noa@example.org. Replies"), "{events:?}");
+    assert!(events.iter().all(|event| event.starts_with("note")), "{events:?}");
+    assert!(events[0].contains("also sent to noa@example.org. Replies"), "{events:?}");
 }
 
 /// A host that has stored another reply with the same Message-ID.
@@ -147,22 +155,32 @@ fn a_refused_reply_is_noted_once_for_review_unless_it_is_blocked() {
     assert!(!events(&host).concat().contains("Casino"));
 }
 
-#[test]
-fn only_a_genuine_reply_that_may_not_join_its_conversation_goes_to_a_mailbox() {
-    let ticket = || Some(Arrival::Message(SessionId(9), Stored { seq: 1, dup: false }));
-    let redirected = |host: &FakeHost, sender: &str, merged_into: Option<SessionId>| {
-        let (to, reply) = reply_to_ada(sender, WITH_FILE);
-        redirect(host, &Conversation { merged_into, ..to }, &reply, async { Ok(ticket()) }).now_or_never().unwrap()
-    };
-    let host = FakeHost::default();
-    assert_eq!(redirected(&host, "Ada@example.org", None), Ok(None));
-    assert_eq!(redirected(&host, "ada@work.example", None), Ok(ticket()));
-    assert_eq!(redirected(&host, "ada@example.org", Some(SessionId(2))), Ok(ticket()));
-    let notes = events(&host);
-    assert!(notes.len() == 2 && notes[0].contains("ada@work.example is in a separate ticket"), "{notes:?}");
+/// An answer at the mailbox that cites the signed Message-ID of an email of this kind.
+fn citing(kind: &str, sender: &str, headers: &str) -> Reply {
+    let id = format!("site1.{0}.2.1.{kind}+{1}-{1}@shop.example", SessionId(0), "a".repeat(26));
+    let raw = format!("From: {sender}\r\nTo: desk@shop.example\r\nIn-Reply-To: <{id}>\r\n{headers}\r\nBlue.");
+    let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
+    reply
+}
 
-    host.state().responder = Some(Box::new(|_| Some(Err(Error::new(403, "wrong proof")))));
-    assert_eq!(redirected(&host, "ada@work.example", None).unwrap_err().status, 403);
+#[test]
+fn only_the_recipients_own_answer_continues_the_chat() {
+    let (to, _) = reply_to_ada("ada@example.org", WITH_FILE);
+    let failed = "Authentication-Results: mx.shop.example; dmarc=fail\r\n";
+    for (kind, sender, headers, expected) in [
+        ("missed", "Ada@example.org", "", None),
+        ("transcript", "ada@example.org", "Cc: ada+copy@example.org\r\n", None),
+        ("ask", "ada@example.org", "", Some("it answers a confirmation request")),
+        ("missed", "ada@work.example", "", Some("the reply address was not given to this sender")),
+        ("missed", "ada@example.org", "Cc: noa@example.org\r\n", Some("it was also sent to other people")),
+        ("missed", "ada@example.org", failed, Some("it did not pass DMARC")),
+    ] {
+        assert_eq!(refusal(&to, &citing(kind, sender, headers), "ada@example.org", 0), expected, "{kind} {headers}");
+    }
+    for address in [address("ada@new.example"), None] {
+        let changed = Conversation { address, ..to.clone() };
+        assert!(refusal(&changed, &citing("missed", "ada@example.org", ""), "ada@example.org", 0).is_some());
+    }
 }
 
 #[test]

@@ -8,7 +8,9 @@ use super::headers::address;
 use super::incoming::Incoming;
 use super::mime::Part;
 use super::outgoing::ID_HEADER;
-use super::placement::{MERGE_DEPTH_MAX, Place, mailbox_of, message_pin, put_pin, read_pins, sent_pin, session_in};
+use super::placement::{
+    MERGE_DEPTH_MAX, Place, mailbox_of, message_pin, put_pin, read_cited_pins, sent_pin, session_in,
+};
 use super::reply_address::is_same_mailbox;
 use super::reply_text::SentText;
 use crate::Account;
@@ -114,14 +116,12 @@ impl ThreadSearch<'_> {
     /// `pins` are those of the email and of its Message-ID.
     async fn locate(&self, host: &impl Host, email: &Incoming, pins: [u128; 2]) -> Result<Option<Place>, Error> {
         let references: Vec<&String> = email.envelope.headers.references.iter().rev().collect();
-        let mut hashes = pins.to_vec();
-        hashes.extend(references.iter().map(|id| message_pin(self.account, id)));
-        let mut pinned = read_pins(host, self.account, hashes).await?.into_iter();
-        if let Some(session) = pinned.next().flatten() {
+        let (own, pinned) = read_cited_pins(host, self.account, &pins, &references).await?;
+        if let Some(session) = own.first().copied().flatten() {
             return self.place(host, session).await;
         }
         // An import has stored it, or it came through the inbox.
-        if pinned.next().flatten().is_some() {
+        if own.iter().any(Option::is_some) {
             return Ok(None);
         }
         for (id, pin) in references.into_iter().zip(pinned) {
@@ -164,7 +164,7 @@ fn quoted_text(account: &Account, session: SessionId, events: &[Event], recipien
 }
 
 /// Whether this person has written an email that the author of `answer` may not have seen. They then still wait.
-fn has_newer_email(events: &[Event], address: &str, answer: &Incoming) -> bool {
+pub(super) fn has_newer_email(events: &[Event], address: &str, answer: &Incoming) -> bool {
     let times = [answer.received_ms, answer.header_ms];
     let written_ms = times.into_iter().filter(|ms| *ms > 0).min().unwrap_or(0);
     let cited = &answer.envelope.headers.references;

@@ -1,6 +1,7 @@
 //! Reads the header of an email to a mailbox: its sender, its thread, and whether it is automatic or a bounce.
 
 use super::authentication::Authentication;
+use super::body_reference;
 use super::contact::{self, Contact};
 use super::envelope::Envelope;
 use super::headers::address;
@@ -24,7 +25,7 @@ const ABSENCE_SUBJECTS: [&str; 5] = ["auto:", "out of the office", "out of offic
 const SOURCE_HEADER: &str = "X-MS-Exchange-Generated-Message-Source";
 const SUPPRESS_HEADER: &str = "X-Auto-Response-Suppress";
 
-/// An email whose body has not been parsed yet.
+/// An email whose text and files have not been read yet.
 #[derive(Debug, Clone)]
 pub struct Incoming {
     /// Whether a recipient is a signed reply address.
@@ -81,7 +82,11 @@ impl Incoming {
         let suppresses_replies = email.fields().any(|(name, _)| name.eq_ignore_ascii_case(SUPPRESS_HEADER));
         let is_ours =
             suppresses_replies && is_marked || email.fields().any(|(name, _)| name.eq_ignore_ascii_case(ID_HEADER));
-        let thread = Thread::from_email(&email);
+        let mut thread = Thread::from_email(&email);
+        // Some mail programs and gateways drop or rewrite the references. Those that are left are tried first.
+        if !is_report && thread.references.iter().all(|id| session_in(id).is_none()) {
+            thread.references = body_reference::find(&raw).into_iter().chain(thread.references).collect();
+        }
         // Ticket systems mark a person's answer in the same way, so the subject must show an absence too.
         let subject = thread.subject.to_lowercase();
         // Exchange translates the subject, but always names the source.
@@ -122,6 +127,7 @@ impl Incoming {
     /// # Errors
     /// None in practice, because the start of a header is within the limit.
     pub fn read_leniently(raw: Bytes, size_limit: Option<usize>) -> Result<Incoming, Error> {
+        let raw = super::password_links::redacted(raw);
         let mut email = Incoming::read(raw.clone()).or_else(|error| {
             let start = &raw[..raw.len().min(PARTIAL_BYTES_MAX)];
             let end = start.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
@@ -140,6 +146,17 @@ impl Incoming {
             email.mark_missing(format!("it is larger than {} MiB", bytes >> 20));
         }
         Ok(email)
+    }
+
+    /// Sets when the mailbox received the email, in milliseconds since 1970, which is also its date.
+    pub fn set_received_ms(&mut self, received_ms: u64) {
+        self.received_ms = received_ms;
+        self.set_date_ms(received_ms);
+    }
+
+    /// Sets the time that lists, cards and quotations show, in milliseconds since 1970. 0: the time of storing.
+    pub fn set_date_ms(&mut self, date_ms: u64) {
+        self.envelope.headers.set_received_ms(date_ms);
     }
 
     /// Marks an email of which only the header could be fetched.
@@ -203,7 +220,7 @@ impl Incoming {
 
     /// Whether it is the bounce of an email that Everdesk did not send.
     pub fn is_outside_bounce(&self) -> bool {
-        matches!(&self.report, Some(Report::Bounce(bounce)) if bounce.session.is_none())
+        matches!(&self.report, Some(Report::Bounce(bounce)) if bounce.session.is_none() && super::ChatBounce::of(bounce).is_none())
     }
 
     /// Whether DMARC confirms `author`. Only the address in `From` can pass.

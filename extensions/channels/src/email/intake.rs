@@ -2,6 +2,7 @@
 //! original message as failed.
 //! Invariant: no header can reach a web visitor, or change the contact of a conversation.
 
+use super::author::{NewEmail, Role, recognize};
 use super::bounce;
 use super::comparison::Verdict;
 use super::contact::{Contact, forwarded_sender};
@@ -147,7 +148,7 @@ impl<H: Host> Intake<'_, H> {
         }
         let stored = async {
             let place = placement.locate(host, &contact.address).await?;
-            if email.is_junk && !place.continues_thread() {
+            if email.is_junk && !place.continues_thread(&contact.address) {
                 return Box::pin(self.leave_out_junk(&cid, &sender, &own, &place)).await;
             }
             match Box::pin(self.admit(email, &sender, (&own, &place))).await? {
@@ -249,14 +250,18 @@ impl<H: Host> Intake<'_, H> {
         let is_direct = !email.is_relayed && !is_own;
         let is_for_staff = may_be_answered || continues_outside_exchange(&place, &headers, &events);
         let mut is_for_bots = is_trusted && is_direct && !is_over_limit && has_text && !is_for_staff;
+        let mut role = Role::Ordinary;
         // A repeated delivery of an older email must not move the thread back.
         if earlier.is_none() {
             let thread = Thread { subject: subject.clone(), references: email.thread.references.clone() };
-            let opened = self.open((own, &place), (contact, headers.is_verified()), thread, placement.pins[0]);
+            let opened = self.open((own, &place), (contact, verification), thread, placement.pins[0]);
             if place.state.is_erased || !Box::pin(opened).await? {
                 return Ok(known_arrival(&place, &cid));
             }
             is_for_bots &= !Box::pin(placement.link_to_cited(host, &place)).await?;
+            let new = NewEmail { email: &email, headers: &headers, content: &content, events: &events };
+            role = Box::pin(recognize(host, account, &place, new)).await?;
+            is_for_bots &= role == Role::Ordinary;
             let is_from_person = email.automatic.is_none() && is_direct && !is_over_limit;
             if verification == Verification::Unknown && is_contact && is_from_person && !may_be_answered {
                 Box::pin(crate::gate::allow_acknowledgment(host, account, session, &cid)).await?;
@@ -271,7 +276,10 @@ impl<H: Host> Intake<'_, H> {
         if is_contact && earlier.is_none() {
             Box::pin(crate::customer::route_email(host, place.visitor, &place.state, verification.into())).await?;
         }
-        let whole = self.command(&email, headers, device, placement);
+        let mut whole = self.command(&email, headers, device, placement);
+        if let Role::Answer(recipients) = role {
+            whole.recipients = recipients;
+        }
         let stored = Box::pin(store(host, (account.site, session, device), id, content, Some(whole))).await?;
         // A thread keeps its first subject.
         let first = place.state.email.as_ref().filter(|known| place.is_thread && !known.subject.is_empty());
@@ -306,13 +314,16 @@ impl<H: Host> Intake<'_, H> {
     async fn open(
         &self,
         (own, place): (&Place, &Place),
-        (contact, is_verified): (Contact, bool),
+        (contact, verification): (Contact, Verification),
         thread: Thread,
         pin: u128,
     ) -> Result<bool, Error> {
         let (host, account, mut sender) = (self.host, self.account, sender_of(contact.clone()));
+        let dmarc = Box::pin(crate::customer::dmarc_fact(host, own.visitor, &own.state, verification)).await?;
+        let is_current = own.state.is_linked && dmarc.is_none();
+        sender.facts.extend(dmarc);
         if !place.is_thread {
-            (sender.to.thread, sender.to.is_verified) = (thread.stored(), is_verified);
+            (sender.to.thread, sender.to.is_verified) = (thread.stored(), verification == Verification::Passed);
             return inbound::open(host, account, &sender).await.map(|_| true);
         }
         let is_parent = place.state.email.as_ref().is_none_or(|known| known.contact == contact.address);
@@ -321,7 +332,7 @@ impl<H: Host> Intake<'_, H> {
         if is_open && place.is_pinned {
             relink(host, account, place.visitor.session, Some(own.visitor.session), false).await?;
         }
-        if is_open && is_parent && own.state.is_linked {
+        if is_open && is_parent && is_current {
             // Otherwise the parent would expire as an inactive customer.
             let (session, at_ms) = (own.visitor.session, host.now_ms());
             inbound::propose(host, session, Command::RecordUse { session, at_ms }).await?;

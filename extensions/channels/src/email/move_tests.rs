@@ -17,7 +17,7 @@ impl Desk {
         Desk { host: ShardHost::new(), account: mailbox() }
     }
 
-    fn deliver_mail(&self) {
+    pub(super) fn deliver_mail(&self) {
         let from = ShardId(1);
         let next = |shard: &chat::Shard, rows: &chat::fuzzing::RowMap| {
             shard.outbox(rows, from, shard.last_applied_mail_seq(from), 1).unwrap().pop()
@@ -27,20 +27,20 @@ impl Desk {
         }
     }
 
-    fn ticket_of(&self, session: SessionId) -> Ticket {
+    pub(super) fn ticket_of(&self, session: SessionId) -> Ticket {
         self.deliver_mail();
         self.host.read(|shard, rows| shard.ticket(rows, self.account.site, session)).unwrap().unwrap()
     }
 
-    fn is_owed(&self, session: SessionId) -> bool {
+    pub(super) fn is_owed(&self, session: SessionId) -> bool {
         matches!(self.ticket_of(session).turn, Turn::Owed { .. })
     }
 
-    fn thread_of(&self, session: SessionId) -> proto::model::thread::EmailThread {
+    pub(super) fn thread_of(&self, session: SessionId) -> proto::model::thread::EmailThread {
         ready(self.host.find_message(session, "")).unwrap().email.unwrap().thread.unwrap()
     }
 
-    fn root_of(&self, session: SessionId) -> SessionId {
+    pub(super) fn root_of(&self, session: SessionId) -> SessionId {
         self.host.read(|shard, rows| shard.customer_root(rows, self.account.site, session)).unwrap()
     }
 
@@ -66,7 +66,7 @@ impl Desk {
         self.deliver_mail();
     }
 
-    fn give_to(&self, thread: SessionId, sides: Vec<SessionId>, address: &str) -> Result<(), Error> {
+    pub(super) fn give_to(&self, thread: SessionId, sides: Vec<SessionId>, address: &str) -> Result<(), Error> {
         let contact = EmailAddress { address: address.to_owned(), name: String::new() };
         ready(change_customer(&self.host, &self.account, thread, sides, contact))?;
         self.deliver_mail();

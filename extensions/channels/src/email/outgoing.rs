@@ -3,6 +3,8 @@
 //! failover.
 
 use super::answered::reply_to;
+use super::body_reference;
+use super::bounce::missed_recipients;
 use super::erased_recipients::is_erased_since;
 use super::headers::{address, one_line};
 use super::outgoing_files::{self, FILES_BYTES_MAX, link_label, split_by_size};
@@ -14,6 +16,7 @@ use crate::{Account, Body, Failure, OutboundFile, Part};
 use chat::{AutomaticText, ChannelWork, ReplyHeaders};
 use host::Host;
 use knowledge::markdown::{Mode, to_html_with, to_plain_with};
+use lettre::address::Envelope;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MessageBuilder, MultiPart, SinglePart};
 use lettre::{Address, Message};
@@ -53,6 +56,8 @@ pub struct Batch {
     is_thread: bool,
     /// `None` if the session has no mailbox.
     headers: Option<ReplyHeaders>,
+    /// If not empty, a resent email is delivered only to these of its recipients.
+    missed: Vec<String>,
 }
 
 impl Batch {
@@ -81,7 +86,9 @@ impl Batch {
             is_automatic: true,
             is_thread: work.email.as_ref().is_some_and(|email| email.is_thread),
             headers,
+            missed: vec![],
         };
+        let has_several = batch.headers.as_ref().is_some_and(|headers| recipients_of(headers).count() > 1);
         let due = work.messages.iter().take_while(|(queued, _)| queued.since_ms < queued_send.since_ms + EMAIL_WAIT_MS);
         for (at, event) in due.map_while(|(_, event)| event.as_deref()).enumerate() {
             // `rating::must_skip` sees only the first message.
@@ -91,7 +98,9 @@ impl Batch {
             let content @ (_, choices, files) = &content_of(account, event);
             let is_full = batch.files.iter().chain(*files).map(|file| file.bytes).sum::<u64>() > FILES_BYTES_MAX;
             let differs = composed.is_some() || headers_at(work, at) != batch.headers;
-            if at > 0 && (is_full || differs || !batch.linked.is_empty()) {
+            // A resent message may go to only some of the recipients.
+            let is_apart = has_several && (queued_send.attempt > 0 || work.messages[at].0.attempt > 0);
+            if at > 0 && (is_full || differs || is_apart || !batch.linked.is_empty()) {
                 break;
             }
             let plain = text_with_choices(content.clone());
@@ -135,6 +144,26 @@ impl Batch {
         Ok(())
     }
 
+    /// Leaves out the recipients who already have a resent email. Its header still names them. Call this before
+    /// [`Batch::remove_erased`].
+    /// # Errors
+    /// The session's shard has no leader.
+    pub async fn limit_to_missed(
+        &mut self,
+        host: &impl Host,
+        account: &Account,
+        session: SessionId,
+    ) -> Result<(), Failure> {
+        let Some(headers) = self.headers.as_ref().filter(|_| self.queued_send.attempt > 0) else { return Ok(()) };
+        let missed = missed_recipients(host, account, session, self.queued_send.seq).await;
+        let missed = missed.map_err(|error| Failure::retry(error.detail))?;
+        // Otherwise an address was corrected since, and any recipient may be the one who missed the email.
+        if missed.iter().all(|one| recipients_of(headers).any(|known| known == one)) {
+            self.missed = missed;
+        }
+        Ok(())
+    }
+
     /// Removes the erased people from the recipients. Returns those whom the author had chosen, each as
     /// `address: reason`.
     /// # Errors
@@ -151,7 +180,7 @@ impl Batch {
         let has_quote = work.messages[0].1.as_deref().and_then(reply_to).is_some();
         let default_ms = if has_quote { 0 } else { work.link.inbound_ms };
         let mut erased = Vec::new();
-        for one in headers.to.iter().chain(&headers.cc).chain(&headers.bcc) {
+        for one in recipients_of(headers) {
             // The contact is filled in by default, so their address does not show that the author chose them again.
             let named_ms = if *one == work.link.to.address { 0 } else { chosen_ms.unwrap_or(default_ms) };
             if is_erased_since(host, account, one, named_ms).await.map_err(|error| Failure::retry(error.detail))? {
@@ -189,7 +218,7 @@ impl Batch {
             Err(error) if error.is_temporary() && choice.is_some() => return Err(Failure::retry(error.detail)),
             found => found.ok().flatten(),
         };
-        let mut recipients = headers.to.iter().chain(&headers.cc).chain(&headers.bcc);
+        let mut recipients = recipients_of(headers);
         self.quote = quote
             .filter(|quote| choice.is_some() || recipients.all(|one| chat::is_on_email(&quote.email.headers, one)));
         Ok(())
@@ -249,6 +278,10 @@ impl Batch {
         for one in headers.bcc.iter().filter_map(|one| address(one)) {
             builder = builder.bcc(Mailbox::new(None, one));
         }
+        if !self.missed.is_empty() {
+            let missed = recipients_of(headers).filter(|one| self.missed.contains(one)).filter_map(|one| address(one));
+            builder = builder.envelope(Envelope::new(Some(from.clone()), missed.collect()).map_err(|_| invalid())?);
+        }
         let mut references: Vec<String> = thread.references.iter().map(|id| format!("<{id}>")).collect();
         if let Some(last) = references.last() {
             builder = builder.in_reply_to(last.clone());
@@ -263,12 +296,13 @@ impl Batch {
             builder = builder.raw_header(header("Auto-Submitted", "auto-replied"));
             builder = builder.raw_header(header("X-Auto-Response-Suppress", "All"));
         }
-        Ok((self.with_body(builder, text, files).map_err(|_| invalid())?, id))
+        Ok((self.with_body(builder, &id, text, files).map_err(|_| invalid())?, id))
     }
 
     fn with_body(
         &self,
         builder: MessageBuilder,
+        id: &str,
         mut text: String,
         files: Vec<OutboundFile>,
     ) -> Result<Message, lettre::error::Error> {
@@ -295,8 +329,12 @@ impl Batch {
         // An image of ours must not take the place of one in the quoted email.
         let quote = self.quote.as_ref().map(Quote::html).unwrap_or_default().replace("[image: ", "&#91;image: ");
         let html = format!(r#"<div dir="auto" style="white-space: pre-wrap">{html}{links}{signature}{quote}</div>"#);
-        builder.multipart(outgoing_files::multipart(text, html, files))
+        builder.multipart(outgoing_files::multipart(text, body_reference::add(&html, id), files))
     }
+}
+
+fn recipients_of(headers: &ReplyHeaders) -> impl Iterator<Item = &String> {
+    headers.to.iter().chain(&headers.cc).chain(&headers.bcc)
 }
 
 /// The headers of a queued message. Automatic texts go only to the contact.

@@ -1,7 +1,8 @@
 //! Chooses the session of an email, and pins that choice in the site's directory.
-//! Invariant: an email joins a thread only if it refers to it and its author is a participant. Subjects and numbers
-//! select nothing.
+//! Invariant: an email joins the thread of the nearest email at this mailbox that it cites, whoever wrote it. Subjects
+//! and numbers select nothing.
 
+use super::closed_threads;
 use super::contact::Contact;
 use super::context::sent_text;
 use super::delivery::message_cid;
@@ -29,6 +30,9 @@ const THREAD_EMAILS_PER_HOUR_MAX: u32 = 200;
 /// How many merges in a row an email follows. It reopens the thread at which it stops.
 pub(super) const MERGE_DEPTH_MAX: usize = 8;
 
+/// The thread of each pin that was read.
+pub(super) type Threads = Vec<Option<SessionId>>;
+
 /// A session that an email can go to.
 #[derive(Debug, Clone)]
 pub(super) struct Place {
@@ -41,10 +45,12 @@ pub(super) struct Place {
 
 impl Place {
     /// Whether the email is new, and its author answers a thread in which they take part, or their own session.
-    pub fn continues_thread(&self) -> bool {
+    pub fn continues_thread(&self, author: &str) -> bool {
         let thread = self.state.email.as_ref().and_then(|email| email.thread.as_ref());
         let is_known = match self.is_thread {
-            true => thread.is_some_and(|thread| thread.filtered.is_none()),
+            true => {
+                thread.is_some_and(|one| one.filtered.is_none() && one.participants.iter().any(|known| known == author))
+            }
             false => self.state.is_linked && !self.state.is_erased,
         };
         is_known && self.state.earlier.is_none()
@@ -63,6 +69,8 @@ pub(super) struct Placement<'a> {
     raw: Bytes,
     /// When the mailbox received the email, in milliseconds since 1970. 0: unknown.
     received_ms: u64,
+    /// Whether a reply to all would reach anyone besides the author.
+    has_cc: bool,
 }
 
 impl<'a> Placement<'a> {
@@ -70,13 +78,28 @@ impl<'a> Placement<'a> {
         let pins = [email_pin(account, author, &email.id), message_pin(account, &email.id)];
         let references = email.envelope.headers.references.iter().rev().cloned().collect();
         let cid = message_cid(&email.id, 0);
-        Placement { account, sender, cid, pins, references, raw: email.raw.clone(), received_ms: email.arrived_ms() }
+        let own: Vec<&str> = email.mailboxes.iter().map(String::as_str).chain([account.get("address")]).collect();
+        let has_cc = !email.envelope.recipients(author, &own).is_empty();
+        Placement {
+            account,
+            sender,
+            cid,
+            pins,
+            references,
+            raw: email.raw.clone(),
+            received_ms: email.arrived_ms(),
+            has_cc,
+        }
     }
 
     /// Whether the email is from before a restore, and was erased with its sender or its thread.
     pub async fn was_erased(&self, host: &impl Host, author: &str) -> Result<bool, Error> {
         let sender = self.sender.visitor.session;
         if self.is_erased(host, sender) || self.is_erased(host, SessionId(self.pins[0])) {
+            return Ok(true);
+        }
+        let address = chat::identifier_hash(self.account.site, proto::model::directory::IdentifierKind::Email, author);
+        if address.is_some_and(|hash| self.is_erased(host, super::erased_address_id(hash))) {
             return Ok(true);
         }
         if !host.takeover(sender).follows(self.received_ms) {
@@ -100,10 +123,9 @@ impl<'a> Placement<'a> {
         // An import pins the exported session in place of the Message-IDs that name it.
         let exported: Vec<String> = self.references.iter().filter_map(|id| Some(session_in(id)?.to_string())).collect();
         let ids: Vec<&String> = self.references.iter().chain(&exported).collect();
-        let mut hashes = vec![self.pins[0]];
-        hashes.extend(ids.iter().map(|id| message_pin(account, id)));
-        let mut pinned = read_pins(host, account, hashes).await?.into_iter();
-        if let Some(session) = pinned.next().flatten() {
+        let own_pins = [moved_email_pin(account, author, &self.cid), self.pins[0]];
+        let (own, pinned) = read_cited_pins(host, account, &own_pins, &ids).await?;
+        if let Some(session) = own.into_iter().flatten().next() {
             return self.pinned_place(host, session).await;
         }
         for (id, pin) in ids.into_iter().zip(pinned) {
@@ -114,6 +136,10 @@ impl<'a> Placement<'a> {
                 None => continue,
             };
             if session == sender.visitor.session && sender.state.is_linked {
+                // A sender's own session has no Cc, so such an email starts a thread.
+                if self.has_cc && sender.state.has_open_threads {
+                    continue;
+                }
                 return Ok(sender.clone());
             }
             if let Some(mut place) = self.thread_with(host, session, author).await? {
@@ -146,13 +172,13 @@ impl<'a> Placement<'a> {
         host.parse(read).await
     }
 
-    /// Returns the session if it is a thread at this mailbox in which the author takes part.
+    /// Returns the session if it is a thread at this mailbox that the author can join.
     async fn thread_with(&self, host: &impl Host, session: SessionId, author: &str) -> Result<Option<Place>, Error> {
         let state = host.find_message(session, &self.cid).await?;
         let id = state.email.as_ref().filter(|email| email.site == self.account.site).and_then(|email| {
             let thread = email.thread.as_ref().filter(|thread| thread.filtered.is_none())?;
-            let is_participant = thread.participants.iter().any(|known| known == author);
-            (is_participant && thread.mailbox == mailbox_of(self.account)).then_some(email.visitor)
+            let may_join = !closed_threads::excludes(&state, thread, author);
+            (may_join && thread.mailbox == mailbox_of(self.account)).then_some(email.visitor)
         });
         let visitor = id.map(|id| Visitor { session, id, ..self.sender.visitor });
         Ok(visitor.map(|visitor| Place { visitor, state, is_thread: true, is_pinned: false }))
@@ -204,7 +230,7 @@ impl<'a> Placement<'a> {
         Ok(Place { visitor: Visitor { session, id, ..own }, state, is_thread: true, is_pinned: true })
     }
 
-    /// Links a new thread to the conversation whose email it answers, although its author is no participant there.
+    /// Links a new thread to the sender's session whose email it answers, but which it cannot join.
     /// Returns whether there is one.
     pub async fn link_to_cited(&self, host: &impl Host, place: &Place) -> Result<bool, Error> {
         let Visitor { site, session, .. } = place.visitor;
@@ -215,6 +241,10 @@ impl<'a> Placement<'a> {
         let Some(cited) = host.find_message(original, "").await?.email.filter(|email| email.site == site) else {
             return Ok(false);
         };
+        let is_senders_session = cited.thread.is_none() && cited.account == self.account.name;
+        if !is_senders_session && !closed_threads::links_strangers(&place.state) {
+            return Ok(false);
+        }
         let change =
             Box::new(ThreadChange::Link(ThreadOrigin { original, is_side: cited.is_side, owner: cited.owner }));
         propose(host, session, Command::Thread { session, site, change }).await.map(|_| true)
@@ -344,6 +374,16 @@ pub fn message_pin(account: &Account, message_id: &str) -> u128 {
     pin_of(account, "id", message_id)
 }
 
+/// The pin by which a repeated delivery finds an email that was moved to a new ticket. `cid` is that of its first message.
+pub(super) fn moved_email_pin(account: &Account, author: &str, cid: &str) -> u128 {
+    pin_of(account, "moved email", &format!("{author}\n{cid}"))
+}
+
+/// Takes the place of the [`message_pin`] of an email that was moved to a new ticket, because a pin never changes.
+pub(super) fn moved_id_pin(account: &Account, message_id: &str) -> u128 {
+    pin_of(account, "moved id", message_id)
+}
+
 /// The pin of an email from the Sent folder.
 pub(super) fn sent_pin(account: &Account, message_id: &str) -> u128 {
     pin_of(account, "sent", message_id)
@@ -379,6 +419,20 @@ pub(super) async fn read_pins(
     hashes: Vec<u128>,
 ) -> Result<Vec<Option<SessionId>>, Error> {
     read_site_pins(host, account.site, hashes).await
+}
+
+/// Reads an email's `own` pins, and the thread of each Message-ID that it cites.
+pub(super) async fn read_cited_pins(
+    host: &impl Host,
+    account: &Account,
+    own: &[u128],
+    cited: &[&String],
+) -> Result<(Threads, Threads), Error> {
+    let mut hashes = own.to_vec();
+    hashes.extend(cited.iter().flat_map(|id| [moved_id_pin(account, id), message_pin(account, id)]));
+    let mut found = read_pins(host, account, hashes).await?;
+    let pairs = found.split_off(own.len().min(found.len()));
+    Ok((found, pairs.chunks(2).map(|pair| pair.iter().find_map(|pin| *pin)).collect()))
 }
 
 pub(super) async fn read_site_pins(

@@ -85,7 +85,8 @@ async fn newest_before(host: &impl Host, account: &Account, session: SessionId, 
 }
 
 /// It has no words, because the recipients' language is unknown.
-fn heading(email: &HeadersEvent, at_ms: u64) -> String {
+fn heading(email: &HeadersEvent, stored_ms: u64) -> String {
+    let at_ms = email.headers.date_ms(stored_ms);
     let author = &email.headers.author;
     let sender = email.headers.addresses().find(|one| one.address == *author);
     let name = sender.map_or("", |one| one.name.as_str());

@@ -1,13 +1,20 @@
-//! Reads a visitor's reply by email in two steps: the header first, and the body only once the reply address is
-//! verified.
+//! Reads a visitor's reply by email in two steps: the header first, and the body only once its signature is
+//! verified. That is in the reply address, or in the Message-ID that the reply cites.
 //! Invariant: an automatic email is never a reply. Otherwise two auto-responders could write to each other forever.
 
+use super::authentication::Authentication;
+use super::envelope::Envelope;
+use super::incoming::Incoming;
 use super::mime::{self, LimitExceeded, Part};
+use super::password_links;
+use super::placement::{message_pin, read_pins, session_in};
 use super::reply_address::Signed;
 use super::reply_body::FILES_MAX;
+use super::thread::Thread;
+use crate::Account;
 use bytes::Bytes;
 use chat::percent;
-use host::Error;
+use host::{Error, Host};
 use mail_parser::MimeHeaders;
 use sha2::{Digest, Sha256};
 
@@ -68,6 +75,44 @@ pub struct Reply {
     /// Stays the same when the email is delivered again.
     pub id: String,
     pub(super) raw: Bytes,
+    /// The addresses in To and Cc, without reply addresses.
+    pub(super) recipients: Vec<String>,
+    pub(super) authentication: Authentication,
+    /// Whether the email that it answers showed the chat, unlike a confirmation request.
+    pub(super) is_invited: bool,
+    /// The Message-IDs that it cites after that of the chat's email.
+    later_ids: Vec<String>,
+}
+
+impl Reply {
+    /// Whether a nearer ancestor than the chat's email is in a ticket. The reply then belongs there.
+    /// # Errors
+    /// The directory is not available.
+    pub async fn answers_ticket(&self, host: &impl Host, account: &Account) -> Result<bool, Error> {
+        if self.later_ids.is_empty() {
+            return Ok(false);
+        }
+        if self.later_ids.iter().any(|id| session_in(id).is_some()) {
+            return Ok(true);
+        }
+        let hashes = self.later_ids.iter().map(|id| message_pin(account, id)).collect();
+        Ok(read_pins(host, account, hashes).await?.iter().any(Option::is_some))
+    }
+}
+
+impl Incoming {
+    /// The email for [`read`], if it seems to answer a chat's email. A released one is always for a ticket.
+    pub fn chat_answer(&self) -> Option<Bytes> {
+        let is_signed =
+            self.has_reply_address || self.envelope.headers.references.iter().any(|id| Signed::parse(id).is_some());
+        let is_readable = self.report.is_none() && self.skip_reason.is_none();
+        (is_signed && is_readable && !self.is_released).then(|| self.raw.clone())
+    }
+
+    /// Sends the email to the Filtered list, because this header marks it as automatic.
+    pub fn mark_automatic(&mut self, header: &'static str) {
+        self.automatic = Some(header);
+    }
 }
 
 impl From<LimitExceeded> for Error {
@@ -80,7 +125,7 @@ impl From<LimitExceeded> for Error {
 /// # Errors
 /// 400: the body is not a reply to one of our emails. 422: it exceeds a limit.
 pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
-    let raw = extract_raw_email(body, wrapping)?;
+    let raw = password_links::redacted(extract_raw_email(body, wrapping)?);
     let email = Part::parse_email_header(&raw)?;
     let reply = read_reply(&email, &raw);
     match automatic(&email) {
@@ -94,10 +139,23 @@ fn read_reply(email: &Part<'_>, raw: &Bytes) -> Result<Reply, Error> {
     let from = email.headers.from().and_then(|from| from.first()?.address()).ok_or_else(no_sender)?.to_owned();
     let no_recipient =
         || Error::new(400, "no recipient of the email is a reply address (reply+...@...) or a channel's mailbox");
-    let to = reply_address(email).ok_or_else(no_recipient)?;
+    let headers = Envelope::read(email, &Thread::from_email(email)).headers;
+    let cited = headers.references.iter().rposition(|id| Signed::parse(id).is_some());
+    let later_ids = headers.references[cited.map_or(0, |at| at + 1)..].to_vec();
+    let cited = cited.map(|at| headers.references[at].as_str());
+    let address = reply_address(email);
+    let to = address.or_else(|| Signed::parse(cited?)).ok_or_else(no_recipient)?;
+    let is_invited = address.is_some() || cited.is_some_and(shows_chat);
+    let recipients = headers.to.iter().chain(&headers.cc).map(|one| one.address.clone()).collect();
     // Each server adds headers, but the Message-ID stays.
     let id = email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(raw)), str::to_owned);
-    Ok(Reply { from, to, id, raw: raw.clone() })
+    let authentication = Authentication::read(email);
+    Ok(Reply { from, to, id, raw: raw.clone(), recipients, authentication, is_invited, later_ids })
+}
+
+/// Whether this signed Message-ID is that of a missed reply or a transcript.
+fn shows_chat(id: &str) -> bool {
+    id.contains(".missed+") || id.contains(".transcript+")
 }
 
 /// The raw email in a request body.
@@ -186,7 +244,7 @@ pub fn fuzz(bytes: &[u8]) {
         paragraphs: vec!["Shop, 3 November 2025, 09:04\nRed or blue?".into()],
         subjects: vec!["New messages from Shop".into()],
     };
-    if let Ok(email) = super::Incoming::read(Bytes::copy_from_slice(bytes)) {
+    if let Ok(email) = Incoming::read(Bytes::copy_from_slice(bytes)) {
         email.verify(email.from.as_deref().unwrap_or_default(), "mx.shop.example");
         assert!(email.thread.stored().len() < 4_096);
     }

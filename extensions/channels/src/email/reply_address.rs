@@ -1,5 +1,6 @@
 //! Creates and parses the signed addresses to which visitors reply: `reply+SESSION-SIGNATURE@example.com`. A dot
-//! instead of the hyphen marks a legacy address, which has no expiry date.
+//! instead of the hyphen marks a legacy address, which has no expiry date. The Message-ID of a chat's email ends in the
+//! same way.
 //! Invariant: a signature belongs to one session, one address of a visitor and one expiry date. Only the session's
 //! shard has the key that checks it.
 
@@ -61,12 +62,17 @@ pub fn epoch_day(ms: u64) -> u16 {
 
 /// The reply address for an email that is sent to `visitor` at `now_ms`.
 pub fn signed(base: &Address, session: SessionId, key: &EmailKey, visitor: &Address, now_ms: u64) -> Option<Address> {
+    Address::new(format!("{}+{}", base.user(), tag(session, key, visitor, now_ms)?), base.domain()).ok()
+}
+
+/// The text after the `+` in the reply address and the Message-ID of an email that is sent to `visitor` at `now_ms`.
+pub fn tag(session: SessionId, key: &EmailKey, visitor: &(impl AsRef<str> + ?Sized), now_ms: u64) -> Option<String> {
     let last_day = matches!(key, EmailKey::Signing(_)).then(|| epoch_day(now_ms).saturating_add(VALID_DAYS));
     let date = last_day.into_iter().flat_map(u16::to_be_bytes);
     let bytes: Vec<u8> = date.chain(key.sign(&purpose(visitor.as_ref(), last_day))).collect();
     let (session, signature) = (encode_base32(session.0), encode_base32(u128::from_be_bytes(bytes.try_into().ok()?)));
     let separator = if last_day.is_some() { '-' } else { '.' };
-    Address::new(format!("{}+{session}{separator}{signature}", base.user()), base.domain()).ok()
+    Some(format!("{session}{separator}{signature}"))
 }
 
 /// The signed text. Its first word keeps it apart from links, which are signed with the same key.

@@ -1,13 +1,11 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
 //! Invariant: if any text other than our own email is left out, the original is kept or the text is in `trimmed`.
 
-use super::envelope::Envelope;
 use super::headers::{one_line, subject_line};
 use super::html_text::{html_to_text, read_html};
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
 use super::reply_text::{LINES_MAX, ReplyText, SentText, decode_format_flowed, extract_reply_text, is_subject_changed};
-use super::thread::Thread;
 use super::{reply_address, smime, wrapped_credentials};
 use host::File;
 use knowledge::charset;
@@ -79,8 +77,7 @@ impl Reply {
     pub fn content(&self, sent: &SentText) -> Result<Content, LimitExceeded> {
         let mut content = content_of(&self.raw, &self.id, self.to.session, sent)?;
         content.html = None;
-        let headers = Envelope::read(&Part::parse_email_header(&self.raw)?, &Thread::default()).headers;
-        let recipients = headers.to.iter().chain(&headers.cc).map(|one| one.address.as_str());
+        let recipients = self.recipients.iter().map(String::as_str);
         let is_other =
             |one: &&str| ![&sent.address, &self.from].iter().any(|own| reply_address::is_same_mailbox(one, own));
         let others: Vec<&str> = recipients.filter(is_other).collect();

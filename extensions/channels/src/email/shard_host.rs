@@ -13,7 +13,7 @@ use proto::model::customer::SessionDetails;
 use proto::peer::{Page, ShardCall, ShardReply};
 use proto::version::SERVED_MIN;
 use sha2::{Digest, Sha256};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(crate) struct ShardHost {
@@ -164,6 +164,10 @@ impl Host for ShardHost {
             return Err(Error::new(503, "no leader"));
         }
         Ok(self.read(|shard, rows| shard.session_details(rows, site, session)).unwrap())
+    }
+
+    async fn teammate_addresses(&self, site: SiteId) -> Result<BTreeSet<String>, Error> {
+        self.fake.teammate_addresses(site).await
     }
 
     async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {

@@ -27,10 +27,8 @@ impl Thread {
         let earlier = ids(email, "References", headers.references())
             .or_else(|| ids(email, "In-Reply-To", headers.in_reply_to()))
             .unwrap_or_default();
-        let is_safe = |byte: u8| byte.is_ascii_graphic() && !b"<>".contains(&byte);
-        let is_id = |id: &&str| (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_safe) && !id.contains("=?");
         let all = earlier.iter().map(String::as_str).chain(headers.message_id());
-        let mut references: Vec<String> = all.filter(is_id).map(str::to_owned).collect();
+        let mut references: Vec<String> = all.filter(|id| is_message_id(id)).map(str::to_owned).collect();
         if references.len() > REFERENCES_MAX {
             references.drain(1..=references.len() - REFERENCES_MAX);
         }
@@ -47,6 +45,12 @@ impl Thread {
     pub fn stored(&self) -> String {
         self.references.iter().fold(self.subject.clone(), |all, id| format!("{all}\n{id}"))
     }
+}
+
+/// Whether the text can be a Message-ID, without brackets, in a header that we write.
+pub(super) fn is_message_id(id: &str) -> bool {
+    let is_safe = |byte: u8| byte.is_ascii_graphic() && !b"<>".contains(&byte);
+    (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_safe) && !id.contains("=?")
 }
 
 pub(super) fn without_prefixes(mut subject: &str) -> String {

@@ -17,6 +17,8 @@ use proto::version::SERVED_MIN;
 
 #[path = "customer_tests.rs"]
 mod customer_tests;
+#[path = "details_tests.rs"]
+mod details_tests;
 #[path = "folder_tests.rs"]
 mod folder_tests;
 #[path = "gate_tests.rs"]
@@ -27,6 +29,8 @@ mod identity_tests;
 mod import_tests;
 #[path = "move_tests.rs"]
 mod move_tests;
+#[path = "open_tests.rs"]
+mod open_tests;
 #[path = "restore_tests.rs"]
 mod restore_tests;
 #[path = "send_tests.rs"]

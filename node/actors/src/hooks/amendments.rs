@@ -68,7 +68,9 @@ fn is_recent(position: u64, age_ms: u64) -> bool {
 /// records.
 fn change_of(node: &ClusterNode, shard: &Shard, session: SessionId, event: &Event) -> Option<VisitorChange> {
     let (_, act) = event.body.act()?;
-    let is_amendment = matches!(act, Act::Recall { .. } | Act::Edit { .. } | Act::Merge { .. });
+    // A backup from before a move has the only copy of the email.
+    let is_move = event.body.sent_by().is_some_and(|(_, device, cid)| device == chat::MOVED_DEVICE && cid.is_empty());
+    let is_amendment = !is_move && matches!(act, Act::Recall { .. } | Act::Edit { .. } | Act::Merge { .. });
     if !is_amendment || node.with_meta(MetaState::needs_restore_records) != Some(true) {
         return None;
     }

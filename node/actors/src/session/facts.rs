@@ -42,8 +42,8 @@ impl FactWrites {
             if shard.serving().is_none() {
                 return Err(shard.not_leader());
             }
-            let stored = match shard.peek(|state, rows| state.session(rows, context.session)) {
-                Ok(view) => view.map(|view| view.facts).unwrap_or_default(),
+            let stored = match shard.peek(|state, rows| state.own_facts(rows, context.session)) {
+                Ok(facts) => facts,
                 Err(error) => return Err(shard.halt(&error.to_string())),
             };
             about.facts = updated(stored, std::mem::take(&mut about.facts));

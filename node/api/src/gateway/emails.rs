@@ -5,14 +5,14 @@ use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use channels::email::reply_address::epoch_day;
-use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
+use chat::{EMAIL_SIGNATURE_BYTES, identifier_hash};
 use cluster::shard::now_ms;
 use knowledge::html::escape;
 use lettre::Address;
 use node_base::http::problem::Problem;
 use node_channels::mailer::compose::{self, Site, page};
-use node_channels::mailer::{address, site_email_settings};
+use node_channels::mailer::{Transport, address, site_email_settings};
 use node_services::app::App;
 use node_services::attachments::only;
 use node_services::auth::visitor_login::{authenticate, check_open};
@@ -26,11 +26,14 @@ use node_services::transcript::{
 use node_sockets::calls::sessions::{SessionView, read_session};
 use node_sockets::calls::shards::{call_session, call_shard, done};
 use node_sockets::compression::compressed;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
+use proto::model::directory::IdentifierKind;
 use proto::model::email::{EmailChange, EmailLanguage};
+use proto::model::outbox::OutboxChange;
 use proto::peer::{Refused, ShardCall, ShardReply};
+use proto::version::Feature;
 use serde::{Deserialize, Serialize};
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -139,18 +142,23 @@ async fn transcript(
 struct TranscriptStatus {
     /// Whether the site sends email and the visitor has a verified address.
     can_email: bool,
-    /// The address that the visitor or their page gave on any device, or null if there is none.
+    /// The address to which replies go. Null if there is none, or if someone else entered it for the visitor.
     email: Option<String>,
+    /// Whether a form's answer replaces the address. False if an agent or the site has set it.
+    can_change_email: bool,
 }
 
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
     let view = read_session(&app, authenticate(&app, &request).await?).await?;
-    let can_send = app.mailer.is_some() && site_email_settings(&app, view.site)?.1.on;
-    // A merge can copy another visitor's address into the session of someone who only claims to be them.
-    let is_own = view.identity.is_some() || view.merged.is_empty();
-    let email = fact(&view, "email").filter(|_| is_own).map(str::to_owned);
-    Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some(), email }))
+    let can_send = sends_transcripts(&app, view.site)?;
+    let address = super::visitor_address::VisitorAddress::read(&app, &view).await?;
+    let email = address.email;
+    Ok(Json(TranscriptStatus {
+        can_email: can_send && verified_address(&view).is_some(),
+        email,
+        can_change_email: address.can_change,
+    }))
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -182,7 +190,8 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
         return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
     }
     let to = verified_address(&view).ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
-    queue_transcript(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
+    let queue = queue_transcript(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true);
+    super::transcript_quota::within_quota(&app, view.site, Box::pin(queue)).await?;
     Ok(HttpResponse::Accepted().finish())
 }
 
@@ -217,9 +226,14 @@ fn verified_address(view: &SessionView) -> Option<Address> {
     view.attributes.visitor.get("email").and_then(|text| address(text))
 }
 
+/// Before version 7, the site must also have turned its emails on.
+fn sends_transcripts(app: &App, site: SiteId) -> Result<bool, Problem> {
+    Ok(Transport::exists(app, site) && (app.cluster.has(Feature::Outbox) || site_email_settings(app, site)?.1.on))
+}
+
 /// Queues a transcript email to `to`, or else to the visitor's address. The queue is stored in the shard.
 /// # Errors
-/// The site's email is off, the address is missing or invalid, the conversation does not exist, or there were too many
+/// The site cannot send, the address is missing or invalid, the conversation does not exist, or there were too many
 /// requests.
 pub async fn queue_transcript(
     app: &App,
@@ -228,9 +242,8 @@ pub async fn queue_transcript(
     wanted: TranscriptRange,
     limited: bool,
 ) -> Result<(), Problem> {
-    let (_, rules) = site_email_settings(app, view.site)?;
-    if !rules.on {
-        return Err(Problem::conflict("email is turned off for this site"));
+    if !sends_transcripts(app, view.site)? {
+        return Err(Problem::conflict("this site cannot send email: connect a mailbox, or set --smtp-url"));
     }
     let to = match to {
         Some(to) => address(&to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?.to_string(),
@@ -275,6 +288,8 @@ async fn seq_range(app: &App, view: &SessionView, wanted: TranscriptRange) -> Re
 #[derive(Debug, Deserialize)]
 struct LinkQuery {
     key: String,
+    /// In an unsubscribe link from version 7 on: the hash of its recipient's address.
+    address: Option<String>,
 }
 
 impl LinkQuery {
@@ -310,13 +325,55 @@ fn button(label: &str) -> String {
 
 /// `GET /v1/unsubscribe/{session}`: a page with a button. A GET must change nothing, because scanners open the links in
 /// emails automatically.
-async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
-    localized_page(&request, |texts| button(texts.unsubscribe_prompt))
+async fn unsubscribe_page(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    let heading = Box::pin(unsubscribe_heading(&app, &request)).await.unwrap_or_default();
+    localized_page(&request, |texts| format!("{heading}{}", button(texts.unsubscribe_prompt)))
+}
+
+/// The link has only the hash of its address, so an address that the visitor no longer has is left out.
+async fn unsubscribe_heading(app: &App, request: &HttpRequest) -> Option<String> {
+    let query = Query::<LinkQuery>::from_query(request.query_string()).ok()?;
+    let hash = u128::from_str_radix(query.address.as_deref()?, 16).ok()?;
+    let view = signed_session(app, request, compose::unsubscription(hash), query.secret()?).await?;
+    let is_signed = |to: &String| identifier_hash(view.site, IdentifierKind::Email, to) == Some(hash);
+    link_heading(app, view.site, address_of(&view).map(|to| to.to_string()).filter(is_signed).as_deref())
+}
+
+async fn confirm_heading(app: &App, request: &HttpRequest) -> Option<String> {
+    let query = Query::<ConfirmQuery>::from_query(request.query_string()).ok()?.into_inner();
+    let until = query.until.map(|day| day.parse::<u16>()).transpose().ok()?;
+    if until.is_some_and(|until| epoch_day(now_ms()) > until) {
+        return None;
+    }
+    let to = address(&query.address)?.to_string();
+    let proof = LinkQuery { key: query.key, address: None }.secret()?;
+    let view = signed_session(app, request, compose::confirmation(&to, until), proof).await?;
+    link_heading(app, view.site, Some(&to))
+}
+
+/// The link's session, if its key has signed `text`. Before version 7 there is none, because the check would release
+/// the waiting emails.
+async fn signed_session(app: &App, request: &HttpRequest, text: String, proof: SecretBytes) -> Option<SessionView> {
+    if !app.cluster.has(Feature::Outbox) {
+        return None;
+    }
+    let session: SessionId = request.match_info().get("session")?.parse().ok()?;
+    let change = EmailChange::Confirm { session, address: text, proof };
+    call_session(app, session, ShardCall::Propose(Command::Email { change })).await.ok()?;
+    read_session(app, session).await.ok()
+}
+
+/// Names the site and the address above the button of a valid link.
+fn link_heading(app: &App, site: SiteId, to: Option<&str>) -> Option<String> {
+    let (name, rules) = site_email_settings(app, site).ok()?;
+    let sender = compose::sender_name(&name, &rules.sender);
+    Some(format!("<h1>{}</h1>\n{}", escape(&sender), to.map(paragraph).unwrap_or_default()))
 }
 
 /// `GET /v1/confirm/{session}`: a page with a button. As with unsubscribing, a GET must change nothing.
-async fn confirm_page(request: HttpRequest) -> HttpResponse {
-    localized_page(&request, |texts| button(texts.confirm))
+async fn confirm_page(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    let heading = Box::pin(confirm_heading(&app, &request)).await.unwrap_or_default();
+    localized_page(&request, |texts| format!("{heading}{}", button(texts.confirm)))
 }
 
 /// The query of the link with which a recipient confirms an address.
@@ -335,7 +392,7 @@ async fn confirmed(
     path: Path<String>,
     query: Query<ConfirmQuery>,
 ) -> Result<HttpResponse, Problem> {
-    result_page(&request, confirm(&app, &path, query.into_inner()).await, |texts| texts.confirmed)
+    result_page(&request, confirm(&app, &path, query.into_inner()).await, |texts| paragraph(texts.confirmed))
 }
 
 async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Problem> {
@@ -343,7 +400,7 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
     let ConfirmQuery { key, address: to, until } = query;
     let until = until.map(|day| day.parse::<u16>()).transpose().map_err(|_| invalid_link())?;
     let to = address(&to).ok_or_else(invalid_link)?.to_string();
-    let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(invalid_link)?;
+    let proof = LinkQuery { key: key.clone(), address: None }.secret().ok_or_else(invalid_link)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
     let view = read_session(app, session)
         .await
@@ -359,7 +416,7 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
     let (device, from) = (CONFIRM_DEVICE.into(), Party::System);
     let set_email = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
-    // The first command checks the link. Repeated after the address is stored, it releases the waiting email.
+    // The first command checks the link. Before version 7, repeating it releases the waiting email.
     let confirm = Command::Email { change };
     for command in [confirm.clone(), set_email, confirm] {
         match call_session(app, session, ShardCall::Propose(command)).await {
@@ -371,26 +428,58 @@ async fn confirm(app: &App, path: &str, query: ConfirmQuery) -> Result<(), Probl
     Ok(())
 }
 
-/// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email
-/// follows when the site reopens.
+/// `POST /v1/unsubscribe/{session}`: stops missed replies and confirmation requests to the link's address, or with the
+/// body `undo=1` allows them again. It works on a closed site too, so that no email follows when the site reopens.
 /// Email clients also call this route for one-click unsubscribe (RFC 8058).
 async fn unsubscribed(
     app: Data<App>,
     request: HttpRequest,
     path: Path<String>,
     query: Query<LinkQuery>,
+    body: web::Bytes,
 ) -> Result<HttpResponse, Problem> {
-    result_page(&request, unsubscribe(&app, &path, &query).await, |texts| texts.unsubscribed)
+    let can_undo = app.cluster.has(Feature::Outbox);
+    let is_undo = can_undo && body.as_ref() == b"undo=1";
+    let content = |texts: &Texts| match (is_undo, can_undo) {
+        (true, _) => paragraph(texts.resubscribed),
+        (false, false) => paragraph(texts.unsubscribed),
+        (false, true) => format!(
+            "{}<form method=\"post\"><p><button name=\"undo\" value=\"1\">{}</button></p></form>\n",
+            paragraph(texts.unsubscribed),
+            escape(texts.undo)
+        ),
+    };
+    result_page(&request, Box::pin(set_subscription(&app, &path, &query, !is_undo)).await, content)
 }
 
-async fn unsubscribe(app: &App, path: &str, query: &LinkQuery) -> Result<(), Problem> {
+async fn set_subscription(app: &App, path: &str, query: &LinkQuery, is_unsubscribed: bool) -> Result<(), Problem> {
     let session: SessionId = path.parse().map_err(|_| invalid_link())?;
-    let change = EmailChange::Unsubscribe { session, secret: query.secret().ok_or_else(invalid_link)? };
+    let secret = query.secret().ok_or_else(invalid_link)?;
+    let signed = query.address.as_deref().map(|hash| u128::from_str_radix(hash, 16));
+    let signed = signed.transpose().map_err(|_| invalid_link())?;
+    let change = match signed {
+        Some(hash) => EmailChange::Confirm { session, address: compose::unsubscription(hash), proof: secret },
+        None => EmailChange::Unsubscribe { session, secret },
+    };
     match call_session(app, session, ShardCall::Propose(Command::Email { change })).await {
-        Ok(_) => Ok(()),
-        Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => Err(problem),
-        Err(_) => Err(invalid_link()),
+        Ok(_) if app.cluster.has(Feature::Outbox) || signed.is_some() => {}
+        Ok(_) => return Ok(()),
+        Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
+        Err(_) => return Err(invalid_link()),
     }
+    let view = read_session(app, session).await?;
+    let site = view.site;
+    // An earlier link is valid only while the visitor has the address that it was sent to.
+    let current = || identifier_hash(site, IdentifierKind::Email, address_of(&view)?.as_ref());
+    let Some(address) = signed.or_else(current) else { return Ok(()) };
+    let store = ShardCall::Propose(Command::SetSubscription { site, address, is_unsubscribed });
+    done(call_shard(app, app.cluster.router.shard_of(Target::Desk(site)), store).await)?;
+    let change = Box::new(OutboxChange::Subscription { address, is_unsubscribed });
+    call_session(app, session, ShardCall::Propose(Command::Outbox { session, site, change })).await.map(drop)
+}
+
+fn paragraph(text: &str) -> String {
+    format!("<p>{}</p>\n", escape(text))
 }
 
 fn invalid_link() -> Problem {
@@ -401,13 +490,12 @@ fn invalid_link() -> Problem {
 fn result_page(
     request: &HttpRequest,
     outcome: Result<(), Problem>,
-    done: fn(&Texts) -> &'static str,
+    content: impl Fn(&Texts) -> String,
 ) -> Result<HttpResponse, Problem> {
     let accepted = request.headers().get(header::ACCEPT).and_then(|value| value.to_str().ok());
     let is_browser = accepted.is_some_and(|types| types.starts_with("text/html"));
-    let paragraph = |text: &str| format!("<p>{}</p>\n", escape(text));
     match outcome {
-        Ok(()) => Ok(localized_page(request, |texts| paragraph(done(texts)))),
+        Ok(()) => Ok(localized_page(request, content)),
         Err(problem) if is_browser && problem.status == StatusCode::NOT_FOUND.as_u16() => {
             let mut page = localized_page(request, |texts| paragraph(texts.invalid_link));
             *page.status_mut() = StatusCode::NOT_FOUND;

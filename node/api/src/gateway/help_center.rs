@@ -2,6 +2,7 @@
 //! Invariant: every route calls `open` first, and serves only what `KnowledgeBase::help_center` has.
 
 use crate::cached_base;
+use crate::members::password_links::base_url;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
@@ -179,7 +180,8 @@ async fn sitemap(
     site: Path<String>,
 ) -> Result<HttpResponse, Problem> {
     let site = open(&app, &bots, &request, site.into_inner(), SITEMAP_COST).await?;
-    let configured = Some(site_email_settings(&app, site.id)?.1.base_url).filter(|url| !url.is_empty());
+    // An owner's sign-in may have filled in a local address.
+    let configured = Some(site_email_settings(&app, site.id)?.1.base_url).filter(|url| base_url::is_public(url));
     let origin = configured.or_else(|| scheme::origin().map(str::to_owned)).unwrap_or_else(|| {
         let connection = request.connection_info();
         format!("{}://{}", if scheme::is_https(&request) { "https" } else { connection.scheme() }, connection.host())

@@ -14,6 +14,8 @@ mod help_center;
 mod pages;
 pub mod pictures;
 mod public_questions;
+mod transcript_quota;
+mod visitor_address;
 mod widget;
 
 pub use chat::session_of;

@@ -35,8 +35,7 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// The device name of the events that copy a verified identity to attributes.
-pub(crate) const IDENTITY_DEVICE: &str = "identity";
+pub(crate) const IDENTITY_DEVICE: &str = chat::IDENTITY_DEVICE;
 /// Random IDs to try per shard. If only one shard is available, all tries miss it about once in nine million times.
 const ID_TRIES_PER_SHARD: u32 = 16;
 

@@ -9,7 +9,7 @@ use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use node_base::http::problem::Problem;
 use node_base::http::refusal::{refuse, refuse_with};
 use node_bots::Bots;
-use node_channels::mailer::site_email_settings;
+use node_channels::mailer::{Transport, settings};
 use node_helpdesk::routing::desk;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
@@ -137,8 +137,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     })?;
     agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
-    let (_, email) = site_email_settings(app, site)?;
-    let can_email = app.mailer.is_some() && email.on;
+    let can_email = Transport::exists(app, site);
     let experiments = node_bots::experiments::of_site(&app.cluster, site);
     let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;
     let on_duty = if end_to_end { Vec::new() } else { bots_on_duty(app, bots, site, open)? };
@@ -149,7 +148,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
         available: available_seats().next().is_some(),
         bot: !on_duty.is_empty(),
         bot_has_conditions: !on_duty.is_empty() && on_duty.iter().all(|bot| !bot.when.is_empty()),
-        email_replies: !end_to_end && can_email && email.missed_after_s > 0,
+        email_replies: !end_to_end && can_email && settings::emails_missed_replies(app, site),
         email_transcripts: !end_to_end && can_email,
         triggers: has_triggers,
         choose_team: !offered.is_empty() && teams.len() > 1,

@@ -19,7 +19,7 @@ use node_channels::status::{self, ChannelError, ChannelFailure, ChannelLeftOut, 
 use node_helpdesk::bots::{NamePath, change_connector};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Access, Caller, Scope};
+use node_services::auth::access::{Access, Caller, Scope, Who};
 use node_services::extensions::NodeHost;
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
@@ -283,7 +283,12 @@ async fn try_set(
     let mut account = old.as_ref().map_or_else(|| new_account(site, &path.name, &body), |old| Ok(old.clone()))?;
     account.settings.allows_timed_keys |= old.is_none();
     let backlog_since_ms = body.backlog_since_ms;
+    let has_credentials = body.fields.iter().any(|(name, value)| is_secret(&account, name) && !value.trim().is_empty());
     update(&mut account, body)?;
+    let is_reconnected = has_credentials || old.as_ref().is_none_or(|old| connection(old) != connection(&account));
+    if is_reconnected && account.platform.spec().name == "email" {
+        account.settings.servers_saved_by = agent_of(caller);
+    }
     // Whoever has the secret can write as any user, and get their stored details in the texts of bots and rules.
     if account.get("link_users") == "on" && !caller.can_read_conversations() {
         return Err(Problem::new(StatusCode::FORBIDDEN, "link_users also requires the scope conversations:read"));
@@ -434,6 +439,23 @@ fn update(account: &mut Account, body: ChannelAccountBody) -> Result<(), Problem
         }
         _ => Ok(()),
     }
+}
+
+/// The value of `Settings::servers_saved_by` for this caller.
+pub(super) fn agent_of(caller: &Caller) -> Option<u64> {
+    match caller.who {
+        Who::Agent { agent, .. } => Some(agent.0),
+        Who::Key { .. } => None,
+    }
+}
+
+fn is_secret(account: &Account, name: &str) -> bool {
+    account.platform.spec().fields.iter().any(|field| field.name == name && field.is_secret)
+}
+
+/// The settings that decide who can read a mailbox's emails.
+fn connection(account: &Account) -> Vec<String> {
+    servers(&account.settings).into_iter().chain(oauth_client(account)).collect()
 }
 
 /// The settings to which a refresh token belongs.

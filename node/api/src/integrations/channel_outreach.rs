@@ -12,6 +12,7 @@ use node_base::util::secrets::mint_plain_token;
 use node_channels::accounts::{self, LiveAccount};
 use node_channels::email::filtered::email_state;
 use node_channels::email::outages::{self, MailboxOutages};
+use node_channels::mailer::{Transport, settings};
 use node_channels::status::Statuses;
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::conversations::writes::take_queued_ticket;
@@ -118,9 +119,8 @@ async fn mailboxes(app: Data<App>, Tenant(site): Tenant) -> Answer<Mailboxes> {
         address: one.get("address").to_owned(),
     };
     let mailboxes = accounts.into_iter().map(view).collect();
-    let (_, rules) = node_channels::mailer::site_email_settings(&app, site)?;
-    let has_server = node_channels::mailer::Transport::of_site(&app, site).is_some();
-    Ok(Json(Mailboxes { mailboxes, emails_missed_replies: rules.on && rules.missed_after_s > 0 && has_server }))
+    let emails_missed_replies = Transport::exists(&app, site) && settings::emails_missed_replies(&app, site);
+    Ok(Json(Mailboxes { mailboxes, emails_missed_replies }))
 }
 
 async fn new_email(

@@ -1,4 +1,4 @@
-//! The routes for a site's email settings, transcripts and queue. `node_channels::mailer` composes and sends the emails.
+//! The routes for a site's email settings and transcripts. `node_channels::mailer` composes and sends the emails.
 //! Invariant: a changed setting applies only to later messages.
 
 use super::transcript_recipient::check_not_chosen_by_key;
@@ -11,7 +11,7 @@ use chat::limits::EMAIL_ADDRESS_BYTES_MAX;
 use cluster::shard::now_ms;
 use lettre::Address;
 use node_base::http::problem::Problem;
-use node_channels::mailer::{self, Transport, address, site_email_settings};
+use node_channels::mailer::{self, Transport, address, settings, site_email_settings};
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
 use node_services::appearance::check_unchanged;
@@ -21,29 +21,21 @@ use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use node_services::http::updates::{SiteRevision, retry_on_conflict};
 use node_services::smtp::Origin;
-use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_site_session};
-use node_sockets::calls::shards::{call_session, call_shard};
+use node_sockets::calls::sessions::{SessionPath, read_site_session};
 use proto::codec;
-use proto::ids::{SessionId, SiteId};
-use proto::log::command::{AgentRole, Command, SiteChange};
+use proto::ids::SiteId;
+use proto::log::command::{AgentRole, SiteChange};
 use proto::model::audit::{AuditAction, AuditPhase, TRANSCRIPT_ROUTE};
-use proto::model::email::{Email, EmailChange, EmailKind, EmailLanguage, EmailRules, EmailStage};
-use proto::peer::{ShardCall, ShardReply};
+use proto::model::email::{EmailLanguage, EmailRules};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use url::Url;
 use utoipa::ToSchema;
 
-/// Default time after which an unread message counts as missed, in seconds.
-const MISSED_AFTER_S: u32 = 600;
-/// Default time for which messages outside business hours are collected into one email, in seconds.
-const FORM_AFTER_S: u32 = 60;
 /// The allowed range of both delays, in seconds.
 const AFTER_S: std::ops::RangeInclusive<u32> = 2..=604_800;
 /// Maximum wait for the SMTP server when someone tests the settings.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// Maximum number of emails per shard in one response.
-const QUEUE_MAX: u32 = 200;
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
     let read = Access::new(AgentRole::Admin, Scope::ReadDesk);
@@ -64,23 +56,6 @@ pub(crate) fn routes() -> Vec<Route<Access>> {
             .also(&[412])
             .audited(),
         Route::post("/v1/mail/test", write, "mail test", "Send a test email", test).also(&[429]).audited(),
-        Route::get("/v1/mail/queue", read, "mail queue", "List pending and undeliverable emails", queue),
-        Route::post(
-            "/v1/mail/queue/{session}/{number}/retry",
-            write,
-            "mail retry",
-            "Retry an undeliverable email",
-            retry,
-        )
-        .audited(),
-        Route::delete(
-            "/v1/mail/queue/{session}/{number}",
-            write,
-            "mail forget",
-            "Discard an undeliverable email",
-            forget,
-        )
-        .audited(),
     ]
 }
 
@@ -96,6 +71,7 @@ pub enum Language {
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MailBody {
+    /// Whether missed messages and `forms_to` emails are sent. Other emails cannot be turned off. Default: true.
     #[serde(default)]
     pub on: Option<bool>,
     /// Seconds to wait before emailing an agent's message to a visitor who has not read it and has no page open. 0
@@ -122,8 +98,8 @@ pub struct MailBody {
     /// The language of the text that Everdesk adds. The `language` reported by the visitor's page takes precedence.
     #[serde(default)]
     pub language: Option<Language>,
-    /// The name of an email channel with an `smtp_server`. Nodes without `--smtp-url` send missed messages and
-    /// `forms_to` emails through it. If empty, they send none.
+    /// The name of an email channel with an `smtp_server`. It sends the site's own emails, such as missed
+    /// messages and password links. If empty, the oldest such channel does.
     #[serde(default)]
     #[schema(max_length = 64)]
     pub mailbox: Option<String>,
@@ -138,21 +114,16 @@ pub struct MailView {
     pub sender: String,
     pub base_url: String,
     pub language: Language,
+    /// The mailbox that sends the site's own emails. Empty if none can send.
     pub mailbox: String,
-    /// Whether this node has an SMTP server configured. If not, it uses `mailbox`, or leaves sending to other nodes.
+    /// Whether the site can send emails, through `mailbox` or `built_in`.
     pub can_send: bool,
-}
-
-fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
-    let (_, rules) = site_email_settings(app, site)?;
-    if rules == EmailRules::default() {
-        return Ok(EmailRules { missed_after_s: MISSED_AFTER_S, form_after_s: FORM_AFTER_S, ..rules });
-    }
-    Ok(rules)
+    /// The sender address of this node's `--smtp-url`, which is used if no mailbox can send. Null if it has none.
+    pub built_in: Option<String>,
 }
 
 fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
-    let rules = rules_of(app, site)?;
+    let rules = settings::configured(app, site)?;
     let mailbox = mailbox_of(app, site);
     let tag = etag_of(&rules, &mailbox);
     let EmailRules { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, .. } = rules;
@@ -160,8 +131,20 @@ fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
         EmailLanguage::English => Language::English,
         EmailLanguage::Chinese => Language::Chinese,
     };
-    let can_send = app.mailer.is_some();
-    let view = MailView { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, mailbox, can_send };
+    let can_send = Transport::exists(app, site);
+    let built_in = Transport::built_in(app).map(|transport| transport.sender().to_string());
+    let view = MailView {
+        on,
+        missed_after_s,
+        forms_to,
+        form_after_s,
+        sender,
+        base_url,
+        language,
+        mailbox,
+        can_send,
+        built_in,
+    };
     Ok(HttpResponse::Ok().insert_header((header::ETAG, tag)).json(view))
 }
 
@@ -208,7 +191,7 @@ async fn try_set(
     let site = caller.site;
     let revision = SiteRevision::read(app, site).await?;
     let sets_url = body.base_url.is_some();
-    let before = rules_of(app, site)?;
+    let before = settings::configured(app, site)?;
     let mailbox_before = mailbox_of(app, site);
     check_unchanged(request, &etag_of(&before, &mailbox_before), "the settings")?;
     let mailbox = match body.mailbox.filter(|name| *name != mailbox_before) {
@@ -228,15 +211,24 @@ async fn try_set(
         Some(Language::Chinese) => EmailLanguage::Chinese,
     };
     validation_error(&rules).map_or(Ok(()), |fault| Err(Problem::bad_request(fault)))?;
+    // A new site lacks it too, and must be able to save its other settings.
+    if lacks_base_url(&rules) && !lacks_base_url(&before) {
+        let text = "missed-message emails require base_url for their links: set it, or set missed_after_s to 0";
+        return Err(Problem::bad_request(text));
+    }
     let turns_on = |is_on: fn(&EmailRules) -> bool| is_on(&rules) && !is_on(&before);
     if turns_on(|rules| rules.on)
         || turns_on(|rules| rules.missed_after_s > 0)
         || turns_on(|rules| !rules.forms_to.is_empty())
-        || mailbox.is_some() && mailbox_before.is_empty() && app.mailer.is_none()
+        || mailbox.is_some() && !Transport::exists(app, site)
+        // This distinguishes an explicit choice from the default.
+        || body.on == Some(false) && rules.since_ms == 0
     {
         rules.since_ms = now_ms();
     }
+    let offline_before = mailer::offline_sites(app);
     revision.put(app, vec![SiteChange::Email { rules }]).await?;
+    Box::pin(mailer::publish_offline_sites(app, &offline_before)).await;
     if let Some(name) = mailbox {
         Box::pin(mailer::set_site_mailbox(app, site, &name)).await?;
     }
@@ -274,13 +266,11 @@ fn validation_error(rules: &EmailRules) -> Option<&'static str> {
     if !rules.base_url.is_empty() && !is_url(&rules.base_url) {
         return Some("base_url must be an http or https URL without a query string");
     }
-    if rules.on && rules.missed_after_s > 0 && rules.base_url.is_empty() {
-        return Some(
-            "missed-message emails require base_url for their unsubscribe link: set it, or \
-                set missed_after_s to 0",
-        );
-    }
     None
+}
+
+fn lacks_base_url(rules: &EmailRules) -> bool {
+    rules.on && rules.missed_after_s > 0 && rules.base_url.is_empty()
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -303,7 +293,7 @@ async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Ans
     let Some(transport) = Transport::of_site(&app, site) else {
         return Ok(Json(MailTestResult {
             sent: false,
-            why: Some("this node has no SMTP server: set --smtp-url, or choose a mailbox".to_owned()),
+            why: Some("the site cannot send email: connect a mailbox".to_owned()),
         }));
     };
     if !transport.has_room(site) {
@@ -401,102 +391,6 @@ async fn audit_transcript(app: &App, caller: &Caller, request: &HttpRequest, to:
     }
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub struct Queue {
-    /// The emails of each shard, oldest first.
-    pub emails: Vec<QueuedEmail>,
-    /// The total number of emails in the queue.
-    pub total: u64,
-    /// Whether some emails are missing because a shard did not respond.
-    pub partial: bool,
-}
-
-/// A pending or undeliverable email.
-#[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Queued)]
-pub struct QueuedEmail {
-    #[schema(value_type = String)]
-    pub session: SessionId,
-    pub number: u64,
-    /// The type of email: `missed` (messages that the visitor missed), `form` (messages left outside business hours) or
-    /// `transcript`.
-    pub kind: &'static str,
-    /// The delivery state: `gathers` (still collecting messages), `waits` (waiting to be sent) or `dead`
-    /// (undeliverable).
-    pub state: &'static str,
-    /// The time of the next attempt, in milliseconds since 1970. For a `dead` email, the time it will be deleted.
-    pub due_ms: u64,
-    /// The number of failed attempts.
-    pub tries: u32,
-    /// The reason the last attempt failed.
-    pub why: String,
-}
-
-impl From<Email> for QueuedEmail {
-    fn from(email: Email) -> QueuedEmail {
-        let kind = match email.kind {
-            EmailKind::Missed => "missed",
-            EmailKind::Form => "form",
-            EmailKind::Transcript => "transcript",
-        };
-        let state = match email.stage {
-            EmailStage::Collecting => "gathers",
-            EmailStage::Sealed => "waits",
-            EmailStage::Dead => "dead",
-        };
-        let Email { session, number, due_ms, tries, reason, .. } = email;
-        QueuedEmail { session, number, kind, state, due_ms, tries, why: reason }
-    }
-}
-
-async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
-    let requests = app.cluster.router.shards().into_iter().map(|shard| {
-        let app = app.clone();
-        async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
-    });
-    let mut queue = Queue { emails: Vec::new(), total: 0, partial: false };
-    for reply in futures_util::future::join_all(requests).await {
-        match reply {
-            ShardReply::Emails { emails, total } => {
-                queue.emails.extend(emails.into_iter().map(QueuedEmail::from));
-                queue.total += total;
-            }
-            _ => queue.partial = true,
-        }
-    }
-    Ok(Json(queue))
-}
-
-/// The path parameter that identifies an email.
-#[derive(Debug, Deserialize)]
-pub struct EmailPath {
-    session: String,
-    number: u64,
-}
-
-async fn change_email(
-    app: &App,
-    site: SiteId,
-    path: &EmailPath,
-    change: impl Fn(SessionId, u64) -> EmailChange,
-) -> Result<HttpResponse, Problem> {
-    read_site_session(app, site, &path.session).await?;
-    let session = parse_session_id(&path.session)?;
-    let change = change(session, path.number);
-    call_session(app, session, ShardCall::Propose(Command::Email { change })).await?;
-    Ok(HttpResponse::NoContent().finish())
-}
-
-/// Succeeds even if there is no such undeliverable email.
-async fn retry(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Retry { session, number }).await
-}
-
-/// Succeeds even if there is no such email.
-async fn forget(app: Data<App>, Tenant(site): Tenant, path: Path<EmailPath>) -> Result<HttpResponse, Problem> {
-    change_email(&app, site, &path, |session, number| EmailChange::Discard { session, number }).await
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -518,7 +412,7 @@ mod tests {
             ..EmailRules::default()
         };
         assert_eq!(validation_error(&good), None);
-        let invalid: [(EmailRules, &str); 8] = [
+        let invalid: [(EmailRules, &str); 7] = [
             (EmailRules { missed_after_s: 1, ..good.clone() }, "missed_after_s"),
             (EmailRules { form_after_s: 0, ..good.clone() }, "form_after_s"),
             (EmailRules { forms_to: "desk".into(), ..good.clone() }, "forms_to"),
@@ -526,8 +420,8 @@ mod tests {
             (EmailRules { sender: "a\nb".into(), ..good.clone() }, "sender"),
             (EmailRules { base_url: "ftp://chat.example.com".into(), ..good.clone() }, "base_url"),
             (EmailRules { base_url: "https://chat.example.com/?a=>".into(), ..good.clone() }, "base_url"),
-            (EmailRules { base_url: String::new(), ..good }, "base_url"),
         ];
+        assert!(!lacks_base_url(&good) && lacks_base_url(&EmailRules { base_url: String::new(), ..good }));
         for (rules, part) in invalid {
             assert!(validation_error(&rules).is_some_and(|fault| fault.contains(part)), "{rules:?}");
         }

@@ -1,8 +1,8 @@
 //! The route that completes an admin's sign-in at a mailbox's OAuth provider.
 //! Invariant: the code comes with the admin's own credentials, never through an open callback.
 
-use super::channel_accounts::{ChannelTest, find};
-use actix_web::web::{Data, Json, Path};
+use super::channel_accounts::{ChannelTest, agent_of, find};
+use actix_web::web::{Data, Json, Path, ReqData};
 use channels::email::oauth::Grant;
 use node_base::http::problem::Problem;
 use node_channels::email;
@@ -10,7 +10,7 @@ use node_channels::status::{self, ChannelError};
 use node_helpdesk::bots::NamePath;
 use node_helpdesk::tenant::Tenant;
 use node_services::app::App;
-use node_services::auth::access::{Access, Scope};
+use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::route::Route;
 use proto::log::command::AgentRole;
@@ -50,6 +50,7 @@ pub struct MailboxAuthorizeBody {
 
 async fn authorize(
     app: Data<App>,
+    caller: ReqData<Caller>,
     Tenant(site): Tenant,
     path: Path<NamePath>,
     Json(body): Json<MailboxAuthorizeBody>,
@@ -59,7 +60,7 @@ async fn authorize(
         return Err(Problem::refused(format!("each field must be at most {FIELD_BYTES_MAX} bytes")));
     }
     let grant = Grant::Code { code: &body.code, redirect_uri: &body.redirect_uri, verifier: &body.code_verifier };
-    let result = Box::pin(email::authorize(&app, &account, grant)).await;
+    let result = Box::pin(email::authorize(&app, &account, grant, agent_of(&caller))).await;
     if result.is_ok() {
         status::put(&app, &account, "error", None::<&ChannelError>).await?;
     }

@@ -6,6 +6,7 @@ pub(crate) mod channel_setup;
 pub(crate) mod channel_templates;
 pub(crate) mod keys;
 pub(crate) mod mail;
+pub(crate) mod mail_queue;
 pub(crate) mod mail_replies;
 pub(crate) mod mailbox_oauth;
 pub mod plugins;

@@ -5,7 +5,7 @@
 use super::audit::{SIGNED_IN, Step};
 use super::expired;
 use crate::LoggedIn;
-use crate::members::password_links::{LinkUse, NewMethod, check as check_link};
+use crate::members::password_links::{LinkUse, NewMethod, check as check_link, fill_base_url};
 use actix_web::http::{StatusCode, header};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use cluster::meta::AgentRow;
@@ -158,6 +158,9 @@ pub(super) async fn admit(
     }
     if let Some(path) = path.filter(|_| role >= AgentRole::Admin) {
         Step::new(app, request, agent, path)?.record(app, SIGNED_IN).await?;
+    }
+    if role == AgentRole::Owner {
+        Box::pin(fill_base_url(app, site, request)).await;
     }
     let address = address_text(client_address::of(request, &app.trusted_proxies));
     tracing::info!(%site, %agent, %address, proof = proof.name(), "logged in");

@@ -5,6 +5,7 @@
 use super::factors;
 use super::gate::account_row;
 use super::second_step::totp_setup;
+use crate::members::password_links::base_url;
 use crate::{check_password, logins_of, signed_in_agent};
 use actix_web::web::{Data, Json, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -242,7 +243,7 @@ pub async fn add_passkey(
     request: HttpRequest,
     body: Json<NewPasskey>,
 ) -> Answer<RecoveryCodes> {
-    let public_urls = public_urls(&app, caller.site)?;
+    let public_urls = Box::pin(public_urls(&app, caller.site)).await?;
     change(&app, &caller, &body.confirmation, |signer, stored| {
         let passkey = body.passkey.verify(&signer.derive("passkey", &body.confirmation), &body.name, now_ms())?;
         if !is_own_page(&app, &passkey.origin, &public_urls, request.headers()) {
@@ -254,9 +255,11 @@ pub async fn add_passkey(
     .await
 }
 
-/// The addresses of Everdesk in the site's settings for email and for single sign-on.
-fn public_urls(app: &App, site: SiteId) -> Result<Vec<String>, Problem> {
-    let for_email = Some(site_email_settings(app, site)?.1.base_url).filter(|url| !url.is_empty());
+/// The addresses of Everdesk in the site's settings for email and for single sign-on. One that a sign-in has filled
+/// does not count, because teammates may use another.
+async fn public_urls(app: &App, site: SiteId) -> Result<Vec<String>, Problem> {
+    let url = site_email_settings(app, site)?.1.base_url;
+    let for_email = base_url::is_chosen(app, site, &url).await?.then_some(url);
     Ok(for_email.into_iter().chain(sign_in_store::policy(app, site)?.sso.map(|sso| sso.public_url)).collect())
 }
 

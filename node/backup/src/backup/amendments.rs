@@ -44,21 +44,28 @@ impl Amendments {
                 Amendment::Edited { seq, sent_ms } if builder.has_content(session, (seq, sent_ms))? => {
                     self.edited.push(format!("{session} (seq {seq})"));
                 }
-                Amendment::Edited { .. } | Amendment::Merged { .. } => {}
+                Amendment::Edited { .. } | Amendment::Merged { .. } | Amendment::Unmerged { .. } => {}
             }
         }
         Ok(())
     }
 
-    /// Repeats the merges when all shards are filled, and returns the lines for the operator.
+    /// Repeats and undoes the merges when all shards are filled, and returns the lines for the operator.
     /// # Errors
     /// `Offline`.
     pub fn finish(self, builder: &mut ClusterBuilder) -> Result<Vec<String>, BackupError> {
-        let pairs = self.pending.iter().filter_map(|(from, amendment)| match amendment {
-            Amendment::Merged { into } => Some((*from, *into)),
-            Amendment::Recalled { .. } | Amendment::Edited { .. } => None,
-        });
-        let pairs: Vec<(SessionId, SessionId)> = pairs.collect();
+        let mut pairs = Vec::new();
+        let mut undone = Vec::new();
+        for &(session, amendment) in &self.pending {
+            match amendment {
+                Amendment::Merged { into } => pairs.push((session, into)),
+                Amendment::Unmerged { from } => undone.push((session, from)),
+                Amendment::Recalled { .. } | Amendment::Edited { .. } => {}
+            }
+        }
+        // A merged session has no token, so it cannot be merged again after an agent has unlinked it.
+        pairs.retain(|pair| !undone.contains(pair));
+        let still_merged: Vec<String> = builder.unmerge(&undone)?.iter().map(ToString::to_string).collect();
         let (mut merged, mut separate) = (0, Vec::new());
         for ((from, into), outcome) in pairs.iter().zip(builder.merge(&pairs)?) {
             match outcome {
@@ -67,7 +74,11 @@ impl Amendments {
                 MergeOutcome::Unchanged => {}
             }
         }
-        let counts = [("messages recalled or notes deleted", self.recalled), ("customers merged", merged)];
+        let counts = [
+            ("messages recalled or notes deleted", self.recalled),
+            ("customers merged", merged),
+            ("chats unlinked", undone.len() - still_merged.len()),
+        ];
         let counts = counts.into_iter().filter(|(_, count)| *count > 0);
         let mut lines: Vec<String> = counts.map(|(change, count)| format!("Reapplied ({change}): {count}")).collect();
         for (text, names) in [
@@ -75,6 +86,10 @@ impl Amendments {
             (
                 "Merge these again, or erase each separately. They were only signed out, because the backup lacks the other customer",
                 separate,
+            ),
+            (
+                "Finalize the upgrade, then unlink these chats again. Until then, the user who signed in can read them",
+                still_merged,
             ),
         ] {
             if !names.is_empty() {

@@ -16,6 +16,7 @@ use node_base::setup_link;
 use proto::ids::{ClusterId, META_SHARD, SessionId};
 use proto::log::command::Target;
 use proto::peer::LogPoint;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The result of a restore.
@@ -108,7 +109,7 @@ pub async fn restore(
     let mut revocations = Revocations::apply_to_meta(&mut state, &since, &point, fresh)?;
     let mut amendments = Amendments::find(&state, &since, started_ms);
     let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
-    let erasures: Vec<_> = erasures.collect();
+    let erasures: BTreeMap<_, _> = erasures.collect();
     state.import_erasures(since.erased.iter().filter_map(|(id, at_ms)| Some((*id, (*at_ms)?))));
     let (mut erased, mut maybe_erased) = (0, Vec::new());
     let mut builder = ClusterBuilder::begin(dir, state, at(meta_group), fresh)?;
@@ -123,7 +124,8 @@ pub async fn restore(
         let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
         let mut shard_builder = builder.shard(shard)?;
         rows(place, master.as_ref(), group, |key, value| Ok(shard_builder.put(key, value)?)).await?;
-        for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
+        for (session, erasure) in
+            erasures.iter().filter(|(id, _)| Target::Session(**id).shard(manifest.shards) == shard)
         {
             match shard_builder.erase(*session, *erasure, fresh.at_ms)? {
                 ErasureOutcome::Erased => erased += 1,
@@ -131,6 +133,7 @@ pub async fn restore(
                 ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
             }
         }
+        erased += shard_builder.erase_guests(&erasures, fresh.at_ms)?;
         revocations.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         amendments.apply_to_shard(&mut shard_builder, manifest.shards, fresh.at_ms)?;
         Box::pin(archive.shard(&mut shard_builder, fresh.at_ms, &mut objects)).await?;

@@ -132,7 +132,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_channel_callbacks_refused_total", Unit::Count, "Authentic callbacks that were not accepted"),
     (Histogram, "chat_channel_callback_seconds", Unit::Seconds, "Time until a channel's callback is answered"),
     (Counter, "chat_email_given_up_total", Unit::Count, "Emails abandoned as undeliverable"),
-    (Counter, "chat_email_missed_total", Unit::Count, "Events not emailed because they expired or the queue was full"),
+    (Counter, "chat_email_missed_total", Unit::Count, "Emails dropped because they expired before any attempt"),
     (Counter, "chat_bot_answers_total", Unit::Count, "Answers of bots, by the step that gave them"),
     (Histogram, BOT_ANSWER_SECONDS, Unit::Seconds, "Time from a question's commit to its answer's commit, by step"),
     (Counter, "chat_bot_handoffs_total", Unit::Count, "Conversations that bots handed off, by reason"),

@@ -72,6 +72,7 @@ pub async fn release(
     };
     let mut email = NodeHost(app.clone()).parse(move || Incoming::read_leniently(raw.into(), None)).await??;
     email.release(customer);
+    email.set_date_ms(filtered.at_ms);
     email.separate_from_placeholder(&filtered.code);
     let stored = match Box::pin(store(app, &account, email)).await? {
         Arrival::Message(stored, _) => stored,

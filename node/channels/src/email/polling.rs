@@ -516,7 +516,7 @@ impl Poll<'_> {
         };
         let read = move || Incoming::read_leniently(raw.into(), size_limit);
         let mut email = NodeHost(self.app.clone()).parse(read).await??;
-        email.received_ms = received_ms;
+        email.set_received_ms(received_ms);
         if is_empty {
             email.mark_missing(EMPTY_TEXT.to_owned());
         }

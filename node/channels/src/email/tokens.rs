@@ -64,12 +64,13 @@ pub fn forget(account: &LiveAccount) {
 /// Exchanges the code from the provider's consent page, and stores the refresh token.
 /// # Errors
 /// The reason, for admins.
-pub async fn authorize(app: &Data<App>, account: &Account, grant: Grant<'_>) -> Result<(), Failure> {
+pub async fn authorize(app: &Data<App>, account: &Account, grant: Grant<'_>, by: Option<u64>) -> Result<(), Failure> {
     let tokens = request_tokens(&NodeHost(app.clone()), account, grant).await?;
     let token = tokens.refresh.ok_or_else(|| Failure::Setup("OAuth: the provider issued no refresh token".into()))?;
     let old = current(app, account).await?;
     let mut new = with_token(&old, &token);
     new.settings.authorized_ms = now_ms();
+    new.settings.servers_saved_by = by;
     accounts::swap(app, &old, &new, true).await.map_err(|problem| Failure::retry(problem.detail))
 }
 

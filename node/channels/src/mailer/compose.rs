@@ -4,22 +4,24 @@
 
 use super::encrypted::EncryptedChat;
 pub use crate::site::Site;
-pub(super) use crate::site::sender_name;
+use crate::site::file_label;
+pub use crate::site::sender_name;
 use channels::email::reply_address::{self, epoch_day};
-use channels::email::{SentText, address, one_line};
-use chat::EmailKey;
+use channels::email::{address, one_line};
+use chat::{EmailKey, identifier_hash};
 use cluster::meta::OutgoingIds;
 use knowledge::html::escape;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 use node_services::transcript::texts;
-use node_services::transcript::{Line, Reader, Transcript, document, lines};
+use node_services::transcript::{Line, Reader, Transcript, document};
 use node_sockets::attachment_urls::{for_email, preview_for_email};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Event, Party};
 use proto::model::action::Whose;
-use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
+use proto::model::directory::IdentifierKind;
+use proto::model::email::{Email, EmailKind, EmailRules};
 
 /// The maximum messages in one email, and their total characters. A longer transcript keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
@@ -44,9 +46,30 @@ pub struct EmailContext {
     pub now_ms: u64,
     /// Set if the visitor cannot reply by email because of end-to-end encryption.
     pub encrypted: Option<EncryptedChat>,
+    /// `None` before version 7.
+    pub sealed: Option<Sealed>,
+}
+
+/// How an email of version 7 is addressed.
+pub struct Sealed {
+    /// The recipient of missed replies or of a confirmation request.
+    pub visitor: Option<Address>,
+    /// In milliseconds since 1970. 0 if the email was sealed before version 7, so that its Message-ID stays unsigned.
+    pub at_ms: u64,
+    /// The mailbox that gets the answers, if they do not go to a signed address.
+    pub mailbox: Option<Address>,
 }
 
 impl EmailContext {
+    /// Adds the signature by which a mailbox recognizes an answer from `to`.
+    fn sign_message_id(&self, id: String, session: SessionId, to: &Address) -> String {
+        let sealed = self.sealed.as_ref().filter(|sealed| sealed.at_ms > 0).zip(self.key.as_ref());
+        match sealed.and_then(|(sealed, key)| reply_address::tag(session, key, to, sealed.at_ms)) {
+            Some(tag) => format!("{id}+{tag}"),
+            None => id,
+        }
+    }
+
     /// The part of a Message-ID before the `@`. Email numbers repeat after a restore, so it also depends on the time of
     /// the newest event.
     fn message_id(&self, site: SiteId, email: &Email, kind: &str) -> String {
@@ -92,21 +115,13 @@ impl EmailContext {
 
     /// The address to which `visitor` can reply, if the site accepts replies.
     fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
-        let replies_to = site.replies_to.filter(|_| self.encrypted.is_none())?;
-        reply_address::signed(replies_to, session, self.key.as_ref()?, visitor, self.now_ms)
+        let signed = || reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms);
+        let mailbox = self.sealed.as_ref().and_then(|sealed| sealed.mailbox.clone());
+        mailbox.or_else(signed).filter(|_| self.encrypted.is_none())
     }
 
     fn name(&self) -> Option<&str> {
         self.attribute("name").or_else(|| self.fact("name"))
-    }
-}
-
-impl Site<'_> {
-    /// The messages among the events, under the names that a visitor sees.
-    fn lines(&self, events: &[Event], reader: &Reader, visitor: Option<&str>) -> Vec<Line> {
-        let mut lines = lines(events, false, names(&self.sender(), reader.texts.visitor));
-        self.names.apply(&mut lines, &one_line(visitor.unwrap_or(reader.texts.visitor)));
-        lines
     }
 }
 
@@ -122,17 +137,15 @@ pub(super) struct EmailParts {
 
 /// Composes an email. Returns `None` if it is no longer needed or there is no address.
 pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<Result<Message, String>> {
-    let parts = match email.kind {
-        EmailKind::Missed => missed(site, email, facts)?,
-        EmailKind::Form => form(site, email, facts)?,
-        EmailKind::Transcript => transcript(site, email, facts)?,
+    let (parts, kind) = match email.kind {
+        EmailKind::Missed => (missed(site, email, facts)?, "missed"),
+        EmailKind::Confirmation => (confirmation_request(site, email, facts)?, "ask"),
+        EmailKind::Form => (form(site, email, facts)?, "form"),
+        EmailKind::Transcript => (transcript(site, email, facts)?, "transcript"),
+        // A mailbox composes its own replies.
+        EmailKind::Reply => return None,
     };
-    let kind = match email.kind {
-        EmailKind::Missed => "missed",
-        EmailKind::Form => "form",
-        EmailKind::Transcript => "transcript",
-    };
-    let id = facts.message_id(site.id, email, kind);
+    let id = facts.sign_message_id(facts.message_id(site.id, email, kind), email.session, &parts.to.email);
     Some(message(from, &site.sender_name(), &id, parts))
 }
 
@@ -183,48 +196,22 @@ pub(super) fn message(from: &Address, sender: &str, id: &str, parts: EmailParts)
     builder.multipart(MultiPart::alternative_plain_html(text, html)).map_err(|error| error.to_string())
 }
 
-/// The path of the link with which a visitor unsubscribes.
-fn unsubscribe_path(key: &EmailKey, session: SessionId) -> String {
-    format!("/v1/unsubscribe/{session}?key={}", hex::encode(key.unsubscribe_key()))
+/// The path of the link with which a visitor unsubscribes. From version 7 on, it has the hash of their address.
+fn unsubscribe_path(key: &EmailKey, session: SessionId, address: Option<u128>) -> String {
+    let Some(address) = address else {
+        return format!("/v1/unsubscribe/{session}?key={}", hex::encode(key.unsubscribe_key()));
+    };
+    format!("/v1/unsubscribe/{session}?key={}&address={address:032x}", hex::encode(key.sign(&unsubscription(address))))
+}
+
+/// The text that an unsubscribe link signs for the address with this hash.
+pub fn unsubscription(address: u128) -> String {
+    format!("unsubscribe {address:032x}")
 }
 
 /// The text that a confirmation link signs. Legacy links have no last day.
 pub fn confirmation(address: &str, last_day: Option<u16>) -> String {
     last_day.map_or_else(|| address.to_owned(), |day| format!("confirm {address} {day}"))
-}
-
-fn file_label(name: &str) -> String {
-    format!("[{}]", one_line(name))
-}
-
-/// Everything that an email about these events can contain, so that it can be recognized in a reply.
-pub fn sent_text(
-    from: Option<&Address>,
-    site: &Site<'_>,
-    (session, events): (SessionId, &[Event]),
-    (reader, visitor): (&Reader, Option<&str>),
-) -> SentText {
-    let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
-    for texts in texts::ALL {
-        subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
-        paragraphs.extend(
-            [texts.missed_intro, texts.answer, texts.open_chat, texts.unsubscribe, texts.cut].map(str::to_owned),
-        );
-    }
-    let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
-        let files: String = line.files.iter().map(|name| file_label(name)).collect();
-        let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.recalled.to_owned()));
-        paragraphs.push(format!("{} {time}\n{body}\n{files}", line.name));
-    };
-    site.lines(events, reader, visitor).iter().for_each(|line| add(line, reader, line.plain_text()));
-    // Earlier releases used two languages, the site's name and clock, and agents' texts as they were typed.
-    for reader in [EmailLanguage::English, EmailLanguage::Chinese].map(|language| Reader::new(None, None, language)) {
-        for line in lines(events, false, names(&name, reader.texts.visitor)) {
-            add(&line, &reader, if line.bot.is_some() { line.plain_text() } else { line.text.clone() });
-        }
-    }
-    let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
-    SentText { address, name, session: session.to_string(), paragraphs, subjects }
 }
 
 pub(super) fn paragraph(text: &str) -> String {
@@ -312,11 +299,18 @@ fn messages(site: &Site<'_>, email: &Email, facts: &EmailContext, reader: &Reade
     lines
 }
 
-/// Composes an email that asks the recipient to confirm the address. This is needed when only the visitor's page
-/// reported the address, because anyone can be a visitor. It contains none of the messages.
-/// Returns `None` if the address is already verified or there is nothing to send.
+/// Composes the confirmation request of format 6. Returns `None` if the address is already verified or there is nothing
+/// to send.
 pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<Result<Message, String>> {
-    let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
+    if facts.is_verified() {
+        return None;
+    }
+    write(from, site, &Email { kind: EmailKind::Confirmation, ..email.clone() }, facts)
+}
+
+/// Asks the recipient to confirm a typed address, because anyone can be a visitor. It contains none of the messages.
+fn confirmation_request(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
+    let missed = missed(site, email, facts)?;
     let texts = facts.reader(site).texts;
     let address = missed.to.email.to_string();
     let key = facts.key.as_ref()?;
@@ -328,12 +322,12 @@ pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &EmailContext)
     let url = format!("{base}/v1/confirm/{}?key={proof}{until}&address={at}", email.session);
     let text = format!("{}\n\n{}: {url}\n", texts.confirm_intro, texts.confirm);
     let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_intro), link(texts.confirm, &url)));
-    let id = facts.message_id(site.id, email, "ask");
-    Some(message(from, &site.sender_name(), &id, EmailParts { text, html, reply_to: None, ..missed }))
+    Some(EmailParts { text, html, reply_to: None, ..missed })
 }
 
 fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailParts> {
-    let to = Mailbox::new(None, facts.address()?);
+    let to =
+        Mailbox::new(None, facts.sealed.as_ref().map_or_else(|| facts.address(), |sealed| sealed.visitor.clone())?);
     let (reader, sender) = (facts.reader(site), site.sender());
     let texts = reader.texts;
     let mut messages = messages(site, email, facts, &reader, true);
@@ -343,7 +337,8 @@ fn missed(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<EmailP
     }
     let key = facts.key.as_ref()?;
     let base = site.rules.base_url.trim_end_matches('/');
-    let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session));
+    let hash = facts.sealed.as_ref().and_then(|_| identifier_hash(site.id, IdentifierKind::Email, to.email.as_ref()));
+    let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session, hash));
     let reply_to = facts.reply_to(site, email.session, &to.email);
     let (answer_text, answer_html) = match &facts.encrypted {
         Some(EncryptedChat { url: Some(url) }) => {
@@ -393,11 +388,6 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &EmailContext) -> Option<Em
     let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
     let reply_to = own.and_then(|own| facts.reply_to(site, email.session, &own));
     Some(EmailParts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
-}
-
-/// The default names of authors: agents appear under the site's name.
-fn names<'a>(sender: &'a str, visitor: &'a str) -> impl Fn(Party) -> String + 'a {
-    move |party| if party == Party::Visitor { visitor.to_owned() } else { sender.to_owned() }
 }
 
 /// A transcript as the visitor may read it.

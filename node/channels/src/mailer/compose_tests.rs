@@ -7,7 +7,7 @@ use node_services::transcript::DisplayNames;
 use node_sockets::site::site_clock::SiteClock;
 use proto::ids::AgentId;
 use proto::log::command::{EventBody, SecretBytes};
-use proto::model::email::EmailStage;
+use proto::model::email::{EmailLanguage, EmailStage};
 
 const SESSION: SessionId = SessionId(0xabc);
 
@@ -80,6 +80,7 @@ fn facts(events: Vec<Event>) -> EmailContext {
         ids: OutgoingIds::default(),
         now_ms: 1_795_420_800_000,
         encrypted: None,
+        sealed: None,
     }
 }
 
@@ -294,5 +295,24 @@ fn only_deliverable_addresses_are_accepted() {
         &long,
     ] {
         assert!(address(bad).is_none(), "{bad:?}");
+    }
+}
+
+#[test]
+fn sealed_email_goes_to_its_recipient_with_a_signed_message_id() {
+    let key = EmailKey::Signing(SecretBytes(vec![7; 16]));
+    for at_ms in [0, 1_795_420_800_000] {
+        let visitor: Address = "bea@example.com".parse().unwrap();
+        let tag = reply_address::tag(SESSION, &key, &visitor, at_ms).filter(|_| at_ms > 0);
+        let sealed = Sealed { visitor: Some(visitor), at_ms, mailbox: "help@shop.example".parse().ok() };
+        let events = vec![message_event(2, AGENT, "good day")];
+        let context = EmailContext { key: Some(key.clone()), sealed: Some(sealed), ..facts(events) };
+        let bytes = composed(EmailKind::Missed, "shop", &rules(), &context);
+        let parsed = MessageParser::default().parse(&bytes).unwrap();
+        let id = format!("site7.{SESSION}.1.3.missed{}@", tag.map(|tag| format!("+{tag}")).unwrap_or_default());
+        assert!(parsed.message_id().unwrap().starts_with(&id), "{:?}", parsed.message_id());
+        assert_eq!(parsed.to().and_then(|to| to.first()?.address()), Some("bea@example.com"));
+        assert_eq!(parsed.reply_to().and_then(|to| to.first()?.address()), Some("help@shop.example"));
+        assert!(parsed.body_text(0).unwrap().contains("&address="));
     }
 }

@@ -20,7 +20,7 @@ use node_sockets::calls::shards::call_session;
 use node_sockets::reads::tickets::TicketView;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{AgentRole, Command, Party};
-use proto::model::thread::EmailAddress;
+use proto::model::thread::{EmailAddress, EmailState};
 use proto::peer::ShardCall;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
@@ -165,7 +165,8 @@ async fn change_customer(
     let sides = linked.tickets.iter().filter(is_own_side).map(|side| side.session).collect();
     let contact = EmailAddress { address: address.clone(), name: email::one_line(&body.name) };
     Box::pin(email::change_customer(&NodeHost(app.clone()), &account, session, sides, contact)).await?;
-    wait_for(async || Ok(email_state(&app, site, session).await?.filter(|state| state.contact == address))).await?;
+    let is_changed = |state: &EmailState| state.contact == address && state.open.offered_customer.is_none();
+    wait_for(async || Ok(email_state(&app, site, session).await?.filter(is_changed))).await?;
     Ok(Json(read_ticket(&app, site, session).await?))
 }
 
@@ -178,7 +179,7 @@ fn ticket_for(caller: &Caller, ticket: TicketView) -> TicketView {
 }
 
 /// Any agent can change a queued or closed conversation.
-fn check_owner(caller: &Caller, view: &SessionView) -> Result<(), Problem> {
+pub(super) fn check_owner(caller: &Caller, view: &SessionView) -> Result<(), Problem> {
     let owner = view.agent.or(view.snoozed_until_ms.and(view.last_agent));
     let is_allowed =
         caller.role() >= AgentRole::Supervisor || owner.is_none_or(|agent| caller.party() == Party::Agent(agent));
@@ -189,7 +190,7 @@ async fn is_thread(app: &Data<App>, site: SiteId, session: SessionId) -> Result<
     Ok(email_state(app, site, session).await?.is_some_and(|state| state.thread.is_some()))
 }
 
-async fn read_ticket(app: &App, site: SiteId, session: SessionId) -> Result<TicketView, Problem> {
+pub(super) async fn read_ticket(app: &App, site: SiteId, session: SessionId) -> Result<TicketView, Problem> {
     let mut found = by_sessions(app, site, vec![session]).await?;
     found
         .tickets
@@ -198,7 +199,7 @@ async fn read_ticket(app: &App, site: SiteId, session: SessionId) -> Result<Tick
 }
 
 /// Repeats a read until it has a result.
-async fn wait_for<T>(read: impl AsyncFn() -> Result<Option<T>, Problem>) -> Result<T, Problem> {
+pub(super) async fn wait_for<T>(read: impl AsyncFn() -> Result<Option<T>, Problem>) -> Result<T, Problem> {
     let until = Instant::now() + CHANGE_TIMEOUT;
     while Instant::now() < until {
         if let Some(found) = read().await? {

@@ -7,7 +7,7 @@ use super::find;
 use crate::customers::attributes::Definitions;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
-use chat::limits::{ATTRIBUTES_MAX, MERGED_MAX};
+use chat::limits::ATTRIBUTES_MAX;
 use chat::session_of;
 use futures_util::future::join_all;
 use node_base::http::problem::Problem;
@@ -16,7 +16,7 @@ use node_services::auth::access::{Access, Caller, Scope};
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::{customer_for, is_placeholder};
 use node_services::http::route::Route;
-use node_sockets::calls::sessions::{SessionPath, SessionState, parse_session_id, read_session};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id};
 use node_sockets::calls::shards::{call_shard, done};
 use node_sockets::reads::customers::{Customer, DETAILS};
 use node_sockets::site::storage_quota;
@@ -28,14 +28,11 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Maximum number of customers per import request, and how many are stored concurrently.
 const IMPORT_MAX: usize = 500;
 const IMPORT_IN_FLIGHT: usize = 128;
-/// How many times, and at what interval, a merge request checks whether the other shard has received the merge.
-const MERGE_CHECKS: (usize, Duration) = (100, Duration::from_millis(30));
 
 pub fn routes() -> Vec<Route<Access>> {
     let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
@@ -50,7 +47,7 @@ pub fn routes() -> Vec<Route<Access>> {
         Route::put("/v1/customers/{session}", write, "customers set", "Update a customer's details", update)
             .audited()
             .also(&[409]),
-        Route::post("/v1/customers/{session}/merge", manage, "customers merge", "Merge a customer into another", merge)
+        Route::post("/v1/customers/{session}/merge", write, "customers merge", "Merge a customer into another", merge)
             .audited()
             .also(&[409]),
     ]
@@ -244,6 +241,8 @@ pub async fn update(
     let definitions = Definitions::of(&app, caller.site).await?;
     let values = checked(&caller, [("name", name), ("email", email), ("phone", phone)], attributes, &definitions)?;
     change_customer(&app, &caller, root, NamedBy::Session, &values).await?;
+    let removals = values.iter().filter(|(_, value)| value.is_none()).cloned().collect();
+    Box::pin(clear_linked(&app, &caller, root, removals)).await?;
     Ok(Json(customer_for(&caller, view::customer(&app, caller.site, root).await?, values)))
 }
 
@@ -459,7 +458,7 @@ pub async fn import(app: Data<App>, caller: ReqData<Caller>, body: Json<ImportBo
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MergeBody {
-    /// The session ID of the customer to keep.
+    /// Any session of the other customer. Its details take precedence, unless only this one has a user ID or was added.
     #[schema(value_type = String)]
     into: SessionId,
 }
@@ -471,43 +470,5 @@ pub async fn merge(
     body: Json<MergeBody>,
 ) -> Answer<Customer> {
     let session = parse_session_id(&path.session)?;
-    let (source, target) = (find(&app, caller.site, session).await?, find(&app, caller.site, body.into).await?);
-    let into = target.session;
-    if session != into && read_session(&app, session).await?.link.is_some() {
-        // A channel's session must stay, because it receives the next messages.
-        return links::join(&app, &caller, session, into).await;
-    }
-    let refusal = match () {
-        () if session == into => Some("a customer cannot be merged into itself"),
-        // This is a retry.
-        () if source.session == into => return Ok(Json(customer_for(&caller, target, Vec::new()))),
-        () if source.session != session => Some("the customer is already merged into another one"),
-        () if source.identified || source.user.is_some() => {
-            Some("a customer with a user ID cannot be merged into another one: merge the other way")
-        }
-        () if source.state != SessionState::Closed => {
-            Some("the customer has an open conversation: resolve it first, or merge the other way")
-        }
-        () if read_session(&app, into).await?.merged.len() >= MERGED_MAX => {
-            Some("too many customers were merged into this one")
-        }
-        () => None,
-    };
-    if let Some(refusal) = refusal {
-        return Err(Problem::conflict(refusal));
-    }
-    // A verified customer can read the merged history, and the key's holder could be that customer.
-    if source.conversations > 0 && (target.identified || target.user.is_some()) && !caller.can_read_conversations() {
-        let detail = "merging conversations into a verified customer requires the scope conversations:read";
-        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
-    }
-    done(propose(&app, &caller, session, CustomerChange::Merge { into }).await)?;
-    for _ in 0..MERGE_CHECKS.0 {
-        if read_session(&app, into).await?.merged.contains(&session) {
-            break;
-        }
-        tokio::time::sleep(MERGE_CHECKS.1).await;
-    }
-    Box::pin(names::refresh(&app, caller.site, into)).await?;
-    Ok(Json(customer_for(&caller, view::customer(&app, caller.site, into).await?, Vec::new())))
+    links::join(&app, &caller, session, body.into).await
 }

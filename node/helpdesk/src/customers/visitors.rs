@@ -1,16 +1,19 @@
 //! The routes that block, log out and erase a visitor.
 //! Invariant: a visitor of another site looks like one that does not exist.
 
-use super::directory::person::{Seal, erase_visitor, is_lifted};
+use super::directory::erasure::{
+    RESPONSE_TIMEOUT, Seal, erase_customers, erase_visitor, is_lifted, require_whole_customers,
+};
 use super::directory::scan::wait_for_links;
 use super::directory::{if_exists, links, panel};
 use crate::tenant::Tenant;
 use actix_web::HttpResponse;
-use actix_web::web::{Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use channels::email::erased_thread_ids;
 use channels::rating::ERASURE_REASON;
 use chat::session_of;
 use cluster::shard::now_ms;
+use futures_util::future::try_join_all;
 use node_base::http::problem::Problem;
 use node_channels::email::filtered::email_state;
 use node_services::app::App;
@@ -32,7 +35,8 @@ use proto::model::restore_record::RestoreRecord;
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use utoipa::ToSchema;
+use tokio::time::Instant;
+use utoipa::{IntoParams, ToSchema};
 
 /// Maximum number of visitors in one request.
 const ERASE_MAX: usize = 100;
@@ -200,6 +204,11 @@ async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath
 pub struct Erased {
     #[schema(value_type = Vec<String>)]
     pub erased: Vec<VisitorId>,
+    /// False if the erasure of a customer takes longer than the request. It then continues, and cannot be canceled.
+    pub finished: bool,
+    /// The customers who are still being erased. `GET /v1/customers/{session}/erasure` shows the progress of each.
+    #[schema(value_type = Vec<String>)]
+    pub erasing: Vec<SessionId>,
     /// The IDs that do not match a visitor of this site.
     pub unknown: Vec<String>,
     /// Present if the audit log may not list all customers who share an address or number. It says what to do.
@@ -208,13 +217,37 @@ pub struct Erased {
     pub warning: Option<String>,
 }
 
+impl Erased {
+    pub(super) fn new(erased: Vec<VisitorId>) -> Erased {
+        Erased { erased, finished: true, erasing: Vec::new(), unknown: Vec::new(), warning: None }
+    }
+}
+
+/// `customer`: erase the whole customer that the visitor belongs to. `visitor`: keep the customer's other identities and
+/// their tickets. If it is omitted and the customer has other identities, the response is 409, and nothing is erased.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ErasureScope {
+    Visitor,
+    Customer,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct EraseQuery {
+    #[param(inline, nullable = false)]
+    scope: Option<ErasureScope>,
+}
+
 /// Closes any open conversation, then erases the visitor's messages and all other data about them.
-async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
-    let is_linked = Box::pin(wait_for_links(&app)).await.is_ok();
-    let view = view_of(&app, site, &path.visitor).await?;
-    let warning = if is_linked { None } else { Some(log_review_warning(&app, site).await?) };
-    erase_visitor(&app, &view).await?;
-    Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new(), warning }))
+async fn erase(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+    query: Query<EraseQuery>,
+) -> Answer<Erased> {
+    let result = Box::pin(erase_visitors(&app, site, std::slice::from_ref(&path.visitor), query.scope)).await?;
+    if result.unknown.is_empty() { Ok(Json(result)) } else { Err(Problem::not_found("no such visitor")) }
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -222,6 +255,8 @@ async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) ->
 pub struct EraseBody {
     #[schema(min_items = 1, max_items = 100)]
     pub visitors: Vec<String>,
+    #[serde(default)]
+    pub scope: Option<ErasureScope>,
 }
 
 /// Erases several visitors like [`erase`]. It is safe to retry.
@@ -229,22 +264,45 @@ async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBod
     if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
         return Err(Problem::refused("send 1 to 100 visitors per request"));
     }
-    let is_linked = Box::pin(wait_for_links(&app)).await.is_ok();
-    let mut result = Erased { erased: Vec::new(), unknown: Vec::new(), warning: None };
-    for visitor in &body.visitors {
-        match view_of(&app, caller.site, visitor).await {
-            Ok(view) => {
-                if !is_linked && result.warning.is_none() {
-                    result.warning = Some(log_review_warning(&app, caller.site).await?);
-                }
-                erase_visitor(&app, &view).await?;
-                result.erased.push(view.visitor);
-            }
-            Err(problem) if problem.status == 404 => result.unknown.push(visitor.chars().take(64).collect()),
-            Err(problem) => return Err(problem),
+    Ok(Json(Box::pin(erase_visitors(&app, caller.site, &body.visitors, body.scope)).await?))
+}
+
+async fn erase_visitors(
+    app: &Data<App>,
+    site: SiteId,
+    visitors: &[String],
+    scope: Option<ErasureScope>,
+) -> Result<Erased, Problem> {
+    let deadline = Instant::now() + RESPONSE_TIMEOUT;
+    let links = Box::pin(wait_for_links(app)).await;
+    let mut result = Erased::new(Vec::new());
+    let mut sessions = Vec::new();
+    for visitor in visitors {
+        match if_exists(view_of(app, site, visitor).await)? {
+            Some(view) => sessions.push(view.session),
+            None => result.unknown.push(visitor.chars().take(64).collect()),
         }
     }
-    Ok(Json(result))
+    match scope {
+        Some(ErasureScope::Customer) => {
+            links?;
+            let erased = Box::pin(erase_customers(app, site, &sessions, deadline)).await?;
+            return Ok(Erased { unknown: result.unknown, ..erased });
+        }
+        Some(ErasureScope::Visitor) => {}
+        None => require_whole_customers(app, site, &sessions).await?,
+    }
+    if links.is_err() && !sessions.is_empty() {
+        result.warning = Some(log_review_warning(app, site).await?);
+    }
+    for session in sessions {
+        // An earlier visitor's erasure may have included this one.
+        if let Some(view) = if_exists(read_session(app, session).await)? {
+            Box::pin(erase_visitor(app, &view)).await?;
+            result.erased.push(view.visitor);
+        }
+    }
+    Ok(result)
 }
 
 /// Adds the warning to the audit log, and returns it. Call it before erasing, so that a crash cannot lose it.
@@ -262,34 +320,95 @@ async fn log_review_warning(app: &App, site: SiteId) -> Result<String, Problem> 
 /// # Errors
 /// A shard has no leader. A retry erases the rest.
 pub async fn erase_all_sessions(app: &App, view: &SessionView) -> Result<(), Problem> {
-    erase_sessions_under(app, view, None).await
+    let pending = Box::pin(Pending::of(app, view, Batch::Members)).await?;
+    record_erasures(app, pending.listed.clone(), None).await?;
+    Box::pin(pending.erase(app, None)).await
 }
 
-/// Like [`erase_all_sessions`], but stops once another node has completed the erasure that `seal` belongs to.
-pub(super) async fn erase_sessions_under(app: &App, view: &SessionView, seal: Option<Seal>) -> Result<(), Problem> {
-    let earlier = earlier_sessions(app, view).await?;
-    let mut listed = Box::pin(thread_ids(app, view)).await?;
-    listed.extend(earlier.iter().chain([view]).map(|view| view.session));
-    if is_lifted(app, seal).await? {
+/// What the sessions of a batch are to the erased customer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Batch {
+    Members,
+    Threads,
+    /// Other people's tickets that arose from the customer's conversations.
+    Linked,
+}
+
+/// Erases sessions at the same time, with one record in the erasure list. Does nothing once another node has completed
+/// the erasure that `seal` belongs to.
+pub(super) async fn erase_batch(
+    app: &App,
+    site: SiteId,
+    batch: Batch,
+    sessions: &[SessionId],
+    seal: Option<Seal>,
+) -> Result<(), Problem> {
+    let reads: Vec<_> = sessions.iter().map(|session| Box::pin(read_erasable(app, site, *session, batch))).collect();
+    let views = try_join_all(reads).await?;
+    let reads: Vec<_> = views.iter().flatten().map(|view| Box::pin(Pending::of(app, view, batch))).collect();
+    let pending = try_join_all(reads).await?;
+    if pending.is_empty() || is_lifted(app, seal).await? {
         return Ok(());
     }
     // Record the erasure first, so that restoring a backup does not bring the sessions back.
+    let listed = pending.iter().flat_map(|one| &one.listed).copied().collect();
     record_erasures(app, listed, seal).await?;
-    for earlier in &earlier {
-        erase_session(app, earlier, seal).await?;
+    let erasures: Vec<_> = pending.iter().map(|one| Box::pin(one.erase(app, seal))).collect();
+    try_join_all(erasures).await.map(drop)
+}
+
+/// `None` if the session does not exist.
+async fn read_erasable(
+    app: &App,
+    site: SiteId,
+    session: SessionId,
+    batch: Batch,
+) -> Result<Option<SessionView>, Problem> {
+    let view = if_exists(read_session(app, session).await)?;
+    if view.is_some() || batch != Batch::Threads {
+        return Ok(view);
     }
-    let account = view.link.as_ref().map(|link| link.account.as_str());
-    let forget_status = || Box::pin(node_channels::status::forget(app, view.site, view.session, account));
-    // The account's last error may quote the address, and a retry cannot find the account of an erased session.
-    if account.is_some() {
-        forget_status().await?;
+    // A thread is pinned before it is created, so its first email may still be on its way.
+    let tombstone = Command::Customer { session, site, change: Box::new(CustomerChange::Tombstone) };
+    call_session(app, session, ShardCall::Propose(tombstone)).await?;
+    if_exists(read_session(app, session).await)
+}
+
+/// A session that is about to be erased.
+struct Pending<'a> {
+    view: &'a SessionView,
+    /// The sessions that were merged into it.
+    earlier: Vec<SessionView>,
+    /// Its entries in the erasure list.
+    listed: Vec<SessionId>,
+}
+
+impl<'a> Pending<'a> {
+    async fn of(app: &App, view: &'a SessionView, batch: Batch) -> Result<Pending<'a>, Problem> {
+        let earlier = earlier_sessions(app, view).await?;
+        let mut listed = Box::pin(thread_ids(app, view, batch)).await?;
+        listed.extend(earlier.iter().chain([view]).map(|view| view.session));
+        Ok(Pending { view, earlier, listed })
     }
-    erase_session(app, view, seal).await?;
-    forget_status().await
+
+    async fn erase(&self, app: &App, seal: Option<Seal>) -> Result<(), Problem> {
+        let view = self.view;
+        for earlier in &self.earlier {
+            erase_session(app, earlier, seal).await?;
+        }
+        let account = view.link.as_ref().map(|link| link.account.as_str());
+        let forget_status = || Box::pin(node_channels::status::forget(app, view.site, view.session, account));
+        // The account's last error may quote the address, and a retry cannot find the account of an erased session.
+        if account.is_some() {
+            forget_status().await?;
+        }
+        erase_session(app, view, seal).await?;
+        forget_status().await
+    }
 }
 
 /// The IDs under which the erasure list names the session's emails, if it is an email thread.
-async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Problem> {
+async fn thread_ids(app: &App, view: &SessionView, batch: Batch) -> Result<Vec<SessionId>, Problem> {
     let Some(link) = &view.link else {
         return Ok(Vec::new());
     };
@@ -299,7 +418,8 @@ async fn thread_ids(app: &App, view: &SessionView) -> Result<Vec<SessionId>, Pro
     };
     thread.pins = inbound::find_pins(app, view.session).await?;
     let live = node_channels::accounts::find(app, view.site, &link.account);
-    let account = live.as_deref().map(|live| &**live);
+    // With an account, the emails of the thread's parent are left out, but a linked ticket's parent is not erased.
+    let account = live.as_deref().map(|live| &**live).filter(|_| batch != Batch::Linked);
     Ok(erased_thread_ids(account, &thread))
 }
 

@@ -58,7 +58,19 @@ async fn revoke_and_record<R: Future<Output = Result<(), Problem>>>(
 /// # Errors
 /// Neither the meta group nor a backup location is available.
 pub async fn record_for_restore(app: &App, session: SessionId, blocked_until_ms: Option<u64>) -> Result<(), Problem> {
-    let change = VisitorChange { at_ms: now_ms(), session, blocked_until_ms, amendment: None };
+    record_change(app, VisitorChange { at_ms: now_ms(), session, blocked_until_ms, amendment: None }).await
+}
+
+/// Records that an agent undoes the merge of `session` into `from`.
+/// # Errors
+/// Neither the meta group nor a backup location is available.
+pub async fn record_unmerge(app: &App, session: SessionId, from: SessionId) -> Result<(), Problem> {
+    let amendment = Some(proto::model::restore_record::Amendment::Unmerged { from });
+    record_change(app, VisitorChange { at_ms: now_ms(), session, blocked_until_ms: None, amendment }).await
+}
+
+async fn record_change(app: &App, change: VisitorChange) -> Result<(), Problem> {
+    let session = change.session;
     if app.cluster.with_meta(MetaState::needs_restore_records) != Some(true)
         || propose(app, MetaCommand::RecordForRestore { record: change.record() }).await.is_ok()
     {

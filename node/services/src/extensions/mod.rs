@@ -1,6 +1,7 @@
 //! Implements [`Host`] for the extensions of this node.
 
 mod outbound;
+mod teammates;
 
 pub use outbound::{Attempt, Outbound};
 
@@ -23,6 +24,7 @@ use proto::log::command::{Command, Party, Target};
 use proto::model::channel::InboundState;
 use proto::model::customer::SessionDetails;
 use proto::peer::{ShardCall, ShardReply};
+use std::collections::BTreeSet;
 use tokio::sync::Semaphore;
 
 /// Limits how many parsers a node runs at the same time. Parsing an email takes up to three times its size in memory.
@@ -63,6 +65,10 @@ impl Host for NodeHost {
         let node = self.0.cluster.clone();
         let read = Box::pin(async move { ClusterSource(&node).details(site, session).await });
         self.0.on_cluster_runtime(read).await.unwrap_or_else(|| Err(stopping()))
+    }
+
+    async fn teammate_addresses(&self, site: SiteId) -> Result<BTreeSet<String>, Error> {
+        Ok(Box::pin(teammates::addresses(&self.0, site)).await?)
     }
 
     async fn condition_facts(&self, site: SiteId) -> Result<Vec<String>, Error> {

@@ -55,7 +55,7 @@ pub struct SmtpSettings {
     pub mails_per_hour: u32,
     /// Reply address for emails about missed messages, e.g. reply@example.com for all sites, or shop=shop@example.com
     /// for the site `shop` only. Its mail server must accept reply+ANYTHING@example.com and forward replies to Everdesk
-    /// (see docs/operate/email.md). If unset, email replies are not added to the conversation.
+    /// (see docs/operate/email.md). If unset, only a site's mailbox receives email replies.
     #[arg(
         long,
         env = "EVERDESK_MAIL_REPLIES_TO",

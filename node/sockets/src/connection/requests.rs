@@ -10,8 +10,8 @@ mod visitor;
 use super::hello::{HelloRequest, hello};
 use super::sent::Sent;
 use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
-use crate::calls::ask::request_from_node;
-use crate::calls::sessions::{SessionRequest, SessionView};
+use crate::calls::ask::ask_leader;
+use crate::calls::sessions::SessionRequest;
 use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{WayIn, watch};
 use crate::push::Hub;
@@ -121,7 +121,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, bytes: &[u8], now: Ins
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
             agent::dispatch(socket, who, id, &frame.verb);
         }
-        Verb::About(request) => agent::about(socket, who, id, request),
+        Verb::About(request) => visitor::about(socket, who, id, request),
         Verb::Visit(request) => visitor::visit(socket, who, id, request),
         Verb::Trigger(request) => visitor::trigger(socket, who, id, request),
         Verb::Handoff(request) => handoff(socket, who, id, request.session),
@@ -383,21 +383,24 @@ fn history_page(
     Reply::History(HistoryPage { session, events, head: *head })
 }
 
-/// Reads the history of a session that was merged into `own`. `own` is `None` for an unverified visitor, who might be
-/// impersonating that customer.
+/// Reads the history of a session that a sign-in has linked to `own`. `own` is `None` for an unverified visitor, who
+/// might be impersonating that customer. A refusal is final: the widget then deletes its copy.
 fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
     forward_to_target(socket, id, Target::Session(earlier), move |router, shard| async move {
+        let own = own.ok_or(ShardReply::Refused(Refused::NotYours))?;
+        // The page comes first, because only this call distinguishes a missing session from a missing leader.
+        let page = match router.call(shard, call).await {
+            page @ ShardReply::History { .. } => page,
+            ShardReply::Refused(Refused::UnknownSession) => return Err(ShardReply::Refused(Refused::NotYours)),
+            other => return Err(other),
+        };
         let node = hub.node().ok_or(ShardReply::Unknown)?;
-        let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
-        let response: Option<SessionView> =
-            request_from_node(&node, leader, &SessionRequest { session: earlier }).await;
-        let view = response.filter(|view| own.is_some() && view.merged_into == own);
-        let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
-        match router.call(shard, call).await {
-            page @ ShardReply::History { .. } => Ok(history_page(&hub, earlier, view.visitor, &page, false)),
-            other => Err(other),
+        let view = ask_leader(&node, shard, &SessionRequest { session: earlier }).await.ok_or(ShardReply::Unknown)?;
+        if view.merged_into != Some(own) {
+            return Err(ShardReply::Refused(Refused::NotYours));
         }
+        Ok(history_page(&hub, earlier, view.visitor, &page, false))
     });
 }
 

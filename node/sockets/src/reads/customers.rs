@@ -173,7 +173,9 @@ impl PeerRequest for DirectoryScanRequest {
 pub fn local_scans(node: &ClusterNode) -> Result<Vec<(ShardId, bool)>, Problem> {
     let mut found = Vec::new();
     for shard in node.router.led() {
-        found.push((shard.id, peek(&shard, |state, rows| state.is_directory_scanned(rows))?));
+        // A shard reaches a new version later than the cluster, and shows its earlier scan until then.
+        let is_current = shard.version() >= node.version();
+        found.push((shard.id, is_current && peek(&shard, |state, rows| state.is_directory_scanned(rows))?));
     }
     Ok(found)
 }

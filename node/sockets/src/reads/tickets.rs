@@ -44,8 +44,8 @@ pub struct TicketView {
     /// Whether it is a side conversation, which is outside rules, SLA and reports.
     #[serde(default)]
     pub side: bool,
-    /// The sessions of its forwards, of answers from unknown addresses, and those that agents linked. For a forward or
-    /// such an answer, the original is first.
+    /// The sessions of its forwards, of emails that were moved or may not join a chat, and those that agents linked.
+    /// For a forward or such an email, the original is first.
     #[serde(default)]
     #[schema(value_type = Vec<String>)]
     pub linked: Vec<SessionId>,
@@ -73,6 +73,11 @@ pub struct TicketView {
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "a17")]
     pub resolved_by: Option<AgentId>,
+    /// When the mailbox received the last message, in milliseconds since 1970. Present only if that is an email which
+    /// was stored later, as by an import.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub received_ms: Option<u64>,
     /// Present only in a list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -148,6 +153,7 @@ impl TicketView {
             unsubscribed: ticket.is_unsubscribed,
             mailbox: None,
             resolved_by: None,
+            received_ms: None,
             state: None,
             at_ms: None,
             agent: None,
@@ -188,9 +194,16 @@ pub fn local(node: &ClusterNode, request: &TicketsRequest) -> Result<PartialTick
         let is_local = |target| node.router.shard_of(target) == shard.id;
         for session in request.sessions.iter().copied().filter(|session| is_local(Target::Session(*session))) {
             let Some(ticket) = peek(&shard, |state, rows| state.ticket(rows, site, session))? else { continue };
-            let ListDetails { mailbox, resolved_by } = peek(&shard, |state, rows| state.list_details(rows, session))?;
+            let ListDetails { mailbox, resolved_by, received_ms } =
+                peek(&shard, |state, rows| state.list_details(rows, session))?;
             let trust = peek(&shard, |state, rows| state.session_details(rows, site, session))?.map(|own| own.trust);
-            found.tickets.push(TicketView { trust, mailbox, resolved_by, ..TicketView::of(session, ticket) });
+            found.tickets.push(TicketView {
+                trust,
+                mailbox,
+                resolved_by,
+                received_ms,
+                ..TicketView::of(session, ticket)
+            });
         }
         if is_local(Target::Desk(site)) {
             let keys = request.sessions.iter().copied().map(NumberKey::Session);

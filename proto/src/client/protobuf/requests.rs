@@ -29,7 +29,7 @@ messages! {
     Dismiss => Mention { session, seq }
     Watch => WatchRequest { session, on, seq }
     InboxWatch => InboxRequest { on }
-    About<'_> => AboutRequest { session, team, facts, channel }
+    About<'_> => AboutRequest { session, team, facts, channel, form }
     Visit<'_> => VisitRequest { session, trail, referrer, visits }
     PageSeen<'_> => visit_request::Page { url, title, at }
     Trigger<'_> => TriggerRequest { session, trigger }

@@ -388,7 +388,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "filters": { "q": "parcel", "by": "visitor", "state": "open", "agent": "a1", "team": "t9", "label": "vip",
                 "channel": "app" } }),
         ],
-        "visitors_erase_many" => vec![json!({ "visitors": ["00000000000000000000000000000000"] })],
+        "visitors_erase_many" => vec![json!({ "visitors": ["00000000000000000000000000000000"], "scope": "visitor" })],
         // The node accepts the name, and refuses the loopback address when it delivers.
         "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],

@@ -98,8 +98,14 @@ const MATRIX: [(&str, &str); 42] = [
 /// have a row there, so a new kind needs a marker. The unit tests of `chat` fill and erase these:
 /// - A mail leaves the outbox about a second after its delivery.
 /// - The others hold only times, numbers, and the names of the site's triggers and labels.
-const NOT_FILLED: [RowKind; 5] =
-    [RowKind::Outbox, RowKind::Outreach, RowKind::Experiments, RowKind::LastUse, RowKind::ListedLast];
+const NOT_FILLED: [RowKind; 6] = [
+    RowKind::Inherited,
+    RowKind::Outbox,
+    RowKind::Outreach,
+    RowKind::Experiments,
+    RowKind::LastUse,
+    RowKind::ListedLast,
+];
 
 type Markers = BTreeSet<&'static str>;
 
@@ -272,7 +278,7 @@ async fn data_survives_restores_and_moves_until_its_visitor_is_erased() -> anyho
     .await?;
     check(&site, &site.shop.cluster, Some(&archive), Column::ReplacedNode).await?;
 
-    site.shop.post("/v1/visitors/erase", json!({ "visitors": site.visitors })).await?;
+    site.shop.post("/v1/visitors/erase", json!({ "visitors": site.visitors, "scope": "visitor" })).await?;
     // The signed URLs of the files and of an email's HTML stop working at once.
     for (_, url) in site.reads.iter().filter(|(token, _)| token.is_empty()) {
         let file = call_any(&site.shop.cluster, "", "GET", url, None).await?;

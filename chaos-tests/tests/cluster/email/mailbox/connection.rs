@@ -46,6 +46,9 @@ async fn oauth_mailbox_works_with_rotating_tokens_across_a_failover() -> anyhow:
     ensure!(saved["secrets"] == json!(["client_secret", "refresh_token"]), "{saved}");
     ensure!(!saved.to_string().contains("refresh-"), "{saved}");
 
+    // Only a site without a mailbox sends through the built-in account.
+    admin_call(&mail.cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    let (_, other_owner) = add_account(&mail.cluster, "other", "otto", "owner").await?;
     let bearer = add_mailbox(&mail.cluster, &mail.owner, json!({})).await?;
     let session = session_of(&mail, &bearer, &email("ada@example.org", 9, "Hello")).await?;
     let overview = mail.cluster.overview().await?;
@@ -56,11 +59,14 @@ async fn oauth_mailbox_works_with_rotating_tokens_across_a_failover() -> anyhow:
         history(&mail.cluster, &mail.owner, session).await.ok().filter(|events| events.contains("the failover"))
     };
     wait::until("the email is stored", EMAIL_TIMEOUT, is_stored).await?;
-    let is_sent = async || {
-        let result = mail.call_ok("POST", "/v1/mail/test", Some(json!({ "to": "bea@example.org" }))).await.ok()?;
-        (result["sent"] == true).then_some(())
-    };
-    wait::until("the cluster's mailer sends", EMAIL_TIMEOUT, is_sent).await?;
+    for (what, owner) in [("the mailbox sends", &mail.owner), ("the built-in account sends", &other_owner)] {
+        let is_sent = async || {
+            let body = json!({ "to": "bea@example.org" });
+            let result = call_ok(&mail.cluster, owner, "POST", "/v1/mail/test", Some(body)).await.ok()?;
+            (result["sent"] == true).then_some(())
+        };
+        wait::until(what, EMAIL_TIMEOUT, is_sent).await?;
+    }
     ensure!(has_token_login(&mail.server));
 
     let moved = json!({ "fields": { "smtp_server": mail.server.address.to_string(), "client_secret": "sesame" } });

@@ -1,7 +1,8 @@
 //! Stores the email addresses that agents' password links are sent to.
-//! Invariant: nobody gains access to an account by setting its address or the site's public URL, unless they could
-//! create a link for it.
+//! Invariant: nobody gains access to an account by setting its address or the site's public URL or a mailbox's
+//! servers, unless they could create a link for it.
 
+use super::link_routes::{LinkRoute, LinkRoutes};
 use super::{Creator, STAMP_BYTES, creators};
 use crate::members::accounts::{check_password, me, of_site};
 use crate::members::change_notice::ChangeNotice;
@@ -30,8 +31,8 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-const KIND: ItemKind = ItemKind::AgentEmail;
-/// The name of the item with the last public URL that an owner saved. All other items are named by an agent's ID.
+pub(super) const KIND: ItemKind = ItemKind::AgentEmail;
+/// The name of the item with the last public URL that an owner saved. An agent's item is named by their ID.
 const APPROVED_URL_ITEM: &str = "url";
 
 pub(crate) fn routes() -> Vec<Route<Access>> {
@@ -64,8 +65,7 @@ impl StoredAddress {
 /// The addresses of a site's agents.
 pub(crate) struct AddressBook {
     pub addresses: BTreeMap<AgentId, StoredAddress>,
-    /// `None` if this node cannot email links for the site.
-    base_url: Option<String>,
+    routes: LinkRoutes,
     is_url_approved: bool,
 }
 
@@ -76,20 +76,25 @@ impl AddressBook {
         let approved: Option<String> = approved.and_then(|item| serde_json::from_str(&item.text).ok());
         let addresses =
             items.iter().filter_map(|item| Some((item.name.parse().ok()?, serde_json::from_str(&item.text).ok()?)));
-        let base_url = base_url(app, site)?;
-        Ok(AddressBook { addresses: addresses.collect(), is_url_approved: approved == base_url, base_url })
+        let routes = LinkRoutes::read(app, site)?;
+        let is_url_approved = approved.is_some_and(|url| url == routes.base_url);
+        Ok(AddressBook { addresses: addresses.collect(), routes, is_url_approved })
     }
 
-    /// The URL on which links for this role are built. An admin could point it at their own server, so links for admins
-    /// and owners need an owner's approval.
-    pub fn base_url_for(&self, role: AgentRole) -> Option<&str> {
-        self.base_url.as_deref().filter(|_| role < AgentRole::Admin || self.is_url_approved)
+    /// How a link for this role is emailed, or why it is not. An admin could point the URL at their own server, so
+    /// links for admins and owners need an owner's approval.
+    pub(super) fn route_for(&self, role: AgentRole) -> Result<LinkRoute<'_>, &'static str> {
+        let route = self.routes.route_for(role)?;
+        if role >= AgentRole::Admin && !self.is_url_approved {
+            return Err("an owner has not saved the public URL in the email settings");
+        }
+        Ok(route)
     }
 
     /// Returns the credential that a password reset link would depend on, or `None` if no such link may be sent.
     pub(super) fn reset_creator(&self, state: &MetaState, agent: AgentId) -> Option<Creator> {
         let row = state.active_agent(agent).filter(|_| !is_sso_only(state, agent))?;
-        self.base_url_for(row.role)?;
+        self.route_for(row.role).ok()?;
         let Some(admin) = self.addresses.get(&agent)?.entered_by else { return Some(Creator::Node) };
         creators(state, now_ms(), row).find(|creator| matches!(creator, Creator::Agent(id, _) if *id == admin))
     }
@@ -112,22 +117,20 @@ fn is_sso_only(state: &MetaState, agent: AgentId) -> bool {
     state.agents.get(&agent).is_some_and(|row| row.password.is_empty() && is_linked(state, row.site, agent))
 }
 
-/// The site's public URL, if this node can email links for the site.
-pub(super) fn base_url(app: &App, site: SiteId) -> Result<Option<String>, Problem> {
-    let (_, rules) = site_email_settings(app, site)?;
-    let can_send = app.mailer.is_some() && rules.on;
-    Ok(Some(rules.base_url).filter(|url| can_send && !url.is_empty()))
-}
-
 /// Records the site's current public URL as approved, if the caller is an owner.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem> {
     if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) {
         let (_, rules) = site_email_settings(app, caller.site)?;
-        resources::put(app, caller.site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&rules.base_url)).await?;
+        approve(app, caller.site, &rules.base_url).await?;
     }
     Ok(())
+}
+
+/// Records an owner's approval of a public URL.
+pub(super) async fn approve(app: &App, site: SiteId, url: &str) -> Result<(), Problem> {
+    resources::put(app, site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&url)).await.map(drop)
 }
 
 /// Deletes the address of an agent who was removed. If they were not linked to single sign-on, its [`hash`] takes the
@@ -223,7 +226,7 @@ async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmails> {
         let agents = book.addresses.keys().filter(|agent| !state.is_removed(**agent));
         agents.map(|agent| book.view(state, *agent)).collect()
     })?;
-    Ok(Json(AgentEmails { can_send: book.base_url.is_some(), emails }))
+    Ok(Json(AgentEmails { can_send: book.routes.route_for(AgentRole::Viewer).is_ok(), emails }))
 }
 
 async fn get_own_address(app: Data<App>, caller: ReqData<Caller>) -> Answer<AgentEmail> {

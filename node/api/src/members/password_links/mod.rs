@@ -8,9 +8,12 @@
 //! that address. A link that the agent requested ends with `-reset`.
 
 pub(crate) mod addresses;
+pub(crate) mod base_url;
 pub(crate) mod emails;
+mod link_routes;
 mod redeem;
 
+pub(crate) use base_url::fill_base_url;
 pub(crate) use redeem::{LinkUse, NewMethod};
 
 use super::accounts::{LoggedIn, check_not_removed, of_site};

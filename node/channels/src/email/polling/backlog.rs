@@ -15,7 +15,8 @@ use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 use utoipa::ToSchema;
 
@@ -184,6 +185,7 @@ fn progress_of(state: &State, request: BacklogRequest) -> Progress {
 /// Reads the headers in the inbox and in Sent. Only an error of the cluster is temporary.
 async fn select_threads(app: &Data<App>, account: &Account, inbox: &mut Inbox, since_ms: u64) -> Result<Plan, Error> {
     let host = NodeHost(app.clone());
+    let teammates = Arc::new(Box::pin(host.teammate_addresses(account.site)).await?);
     let sent = inbox.folders().await.map_err(final_error)?.sent;
     let mut plan = Plan::default();
     let mut entries: Vec<Entry> = Vec::new();
@@ -206,7 +208,8 @@ async fn select_threads(app: &Data<App>, account: &Account, inbox: &mut Inbox, s
                 let Some(info) = listed.get(&header.uid).copied() else { continue };
                 let uid = header.uid;
                 let account = account.clone();
-                if let Some(email) = host.parse(move || read_header(&account, kind, header, info)).await? {
+                let teammates = Arc::clone(&teammates);
+                if let Some(email) = host.parse(move || read_header(&teammates, &account, kind, header, info)).await? {
                     entries.push(Entry { folder: folder.clone(), uid, info, email: email.clone() });
                     emails.push(email);
                 }
@@ -219,12 +222,20 @@ async fn select_threads(app: &Data<App>, account: &Account, inbox: &mut Inbox, s
     Ok(plan)
 }
 
-fn read_header(account: &Account, kind: Kind, header: Header, info: MessageInfo) -> Option<OldEmail> {
+fn read_header(
+    teammates: &BTreeSet<String>,
+    account: &Account,
+    kind: Kind,
+    header: Header,
+    info: MessageInfo,
+) -> Option<OldEmail> {
     let mut email = Incoming::read_leniently(header.raw.into(), None).ok()?;
     email.received_ms = u64::try_from(info.received_s).unwrap_or(0).saturating_mul(1_000);
     match kind {
         Kind::Sent => OldEmail::sent(account, &email),
-        Kind::Inbox | Kind::Junk => OldEmail::incoming(account, &email, header.is_answered),
+        Kind::Inbox | Kind::Junk => {
+            OldEmail::incoming(account, &email, header.is_answered).map(|old| old.among(teammates, account, &email))
+        }
     }
 }
 

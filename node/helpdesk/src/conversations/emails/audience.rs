@@ -2,13 +2,16 @@
 
 use actix_web::web::Data;
 use channels::Account;
-use channels::email::{Answered, take_erased};
+use channels::customer::READ_TIMEOUT;
+use channels::email::{Answered, linked_addresses, refresh_linked, take_erased};
 use node_base::http::problem::Problem;
 use node_channels::accounts;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use proto::ids::SessionId;
+use proto::model::open_thread::MovedEmail;
 use proto::model::thread::{EmailState, HeadersEvent};
+use proto::version::Feature;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -17,7 +20,11 @@ use utoipa::ToSchema;
 pub struct EmailAudience {
     pub to: Vec<String>,
     pub cc: Vec<String>,
-    /// Further addresses that an unverified email named. They get a reply only if you add them.
+    /// Those of `to` and `cc` that were on no earlier email.
+    #[schema(required = false)]
+    pub new: Vec<String>,
+    /// Further addresses, such as those that an email named although it failed DMARC. They get a reply only if you add
+    /// them.
     pub offered: Vec<String>,
 }
 
@@ -31,14 +38,63 @@ pub(super) async fn of_email(
 ) -> Result<Option<EmailAudience>, Problem> {
     let Some(thread) = &state.thread else { return Ok(None) };
     let chat::Audience { mut to, mut cc, mut offered } = chat::Audience::of(email, thread, &state.former_addresses);
-    if !offered.is_empty() {
+    if !cc.is_empty() || !offered.is_empty() {
         let mailboxes = accounts::mailboxes(app, state.site);
-        offered.retain(|address| mailboxes.iter().all(|own| !own.get("address").eq_ignore_ascii_case(address)));
+        for list in [&mut cc, &mut offered] {
+            list.retain(|address| mailboxes.iter().all(|own| !own.get("address").eq_ignore_ascii_case(address)));
+        }
     }
     for list in [&mut to, &mut cc, &mut offered] {
         take_erased(&NodeHost(app.clone()), account, list, at_ms).await?;
     }
-    Ok(Some(EmailAudience { to, cc, offered }))
+    let new = to.iter().chain(&cc).filter(|address| state.open.is_new_at(address, email.of)).cloned().collect();
+    Ok(Some(EmailAudience { to, cc, new, offered }))
+}
+
+/// What a thread knows about its people, beyond their addresses.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct ThreadPeople {
+    /// The other addresses of the customer that are on this thread.
+    #[schema(required = false)]
+    linked_addresses: Vec<String>,
+    /// The sender of the email that a teammate has forwarded. It is null once the customer was changed or confirmed.
+    #[schema(required = false)]
+    offered_customer: Option<String>,
+    /// The newest emails that were moved to new tickets. Their messages here are recalled.
+    #[schema(required = false)]
+    moved: Vec<MovedEmailView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct MovedEmailView {
+    /// The sequence numbers of its first and last message.
+    of: u64,
+    last: u64,
+    /// The new ticket.
+    #[schema(value_type = String)]
+    session: SessionId,
+}
+
+impl ThreadPeople {
+    /// If the site's directory is not available, the linked addresses are those of the newest email.
+    pub(super) async fn read(app: &Data<App>, session: SessionId, state: &EmailState) -> ThreadPeople {
+        let host = NodeHost(app.clone());
+        let linked = tokio::time::timeout(READ_TIMEOUT, Box::pin(linked_addresses(&host, session, state))).await;
+        let view = |one: &MovedEmail| MovedEmailView { of: one.of, last: one.last, session: one.to };
+        ThreadPeople {
+            linked_addresses: linked.ok().and_then(Result::ok).unwrap_or_else(|| state.open.linked.clone()),
+            offered_customer: state.open.offered_customer.clone(),
+            moved: state.open.moved.iter().map(view).collect(),
+        }
+    }
+}
+
+/// Lets a reply to any address of the customer end their wait. A reply does not wait long for the site's directory.
+pub(super) async fn prepare_reply(app: &Data<App>, session: SessionId, state: &EmailState) {
+    if app.cluster.has(Feature::OpenThreads) {
+        let host = NodeHost(app.clone());
+        _ = tokio::time::timeout(READ_TIMEOUT, Box::pin(refresh_linked(&host, session, state))).await;
+    }
 }
 
 /// The audience of the email to which the message at `seq` belongs. A message without headers has the audience of the

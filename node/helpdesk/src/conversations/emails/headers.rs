@@ -1,6 +1,6 @@
 //! The route that returns the headers of a session's emails, and the recipients of its next reply.
 
-use super::audience::{self, EmailAudience};
+use super::audience::{self, EmailAudience, ThreadPeople};
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use channels::email::Mailbox;
 use cluster::shard::now_ms;
@@ -54,7 +54,7 @@ pub struct EmailThreadView {
     former_addresses: Vec<String>,
     /// The others who get such a reply.
     cc: Vec<String>,
-    /// The addresses whose replies join this thread.
+    /// The people who were on an email of this thread.
     participants: Vec<String>,
     /// The contact's session at this mailbox. Null if this is that session.
     #[schema(value_type = Option<String>)]
@@ -65,6 +65,8 @@ pub struct EmailThreadView {
     signature: Option<String>,
     /// Whether a reply quotes the email that it answers, if all its recipients were on that email.
     quoting: bool,
+    #[serde(flatten)]
+    people: ThreadPeople,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -77,8 +79,15 @@ pub struct EmailHeadersView {
     last: Option<u64>,
     /// When it was stored, in milliseconds since 1970.
     at_ms: u64,
+    /// When the mailbox received it, in milliseconds since 1970. It is earlier than `at_ms` for an email that was
+    /// imported, fetched late or released, and otherwise the same.
+    #[schema(required = false)]
+    received_ms: u64,
     /// The address of the person who wrote it. It differs from `from` if a group or a form sent the email.
     pub(crate) author: String,
+    /// Whether `author` was on no earlier email of the thread. Always false in an export.
+    #[schema(required = false)]
+    is_new_author: bool,
     /// Whether DMARC confirms `author`.
     verified: bool,
     verification: EmailVerification,
@@ -148,6 +157,13 @@ pub async fn list(
             }
         }
     }
+    let mut people = ThreadPeople::default();
+    if let Some(state) = &state {
+        people = Box::pin(ThreadPeople::read(&app, session, state)).await;
+        for email in &mut emails {
+            email.is_new_author = email.of.is_some_and(|seq| state.open.is_new_at(&email.author, seq));
+        }
+    }
     let quoting = account.as_ref().is_some_and(|account| Mailbox::has_quoting(account));
     let signature = match &account {
         Some(account) => Some(Box::pin(signature(&app, account, caller.party())).await),
@@ -156,7 +172,8 @@ pub async fn list(
     Ok(Json(ConversationEmails {
         emails,
         next: events.first().map(|event| event.seq).filter(|seq| *seq > 1),
-        thread: state.map(|state| EmailThreadView::of(state, always_allowed, signature, quoting)),
+        thread: state
+            .map(|state| EmailThreadView { people, ..EmailThreadView::of(state, always_allowed, signature, quoting) }),
         customer_since: chat::customer_since(&events),
     }))
 }
@@ -225,6 +242,7 @@ impl EmailThreadView {
             always_allowed,
             signature,
             quoting,
+            people: ThreadPeople::default(),
         }
     }
 }
@@ -246,7 +264,9 @@ impl EmailHeadersView {
             of: Some(*of).filter(|seq| *seq > 0),
             last: Some(*last).filter(|seq| *seq > 0),
             at_ms: event.ts_ms,
+            received_ms: headers.date_ms(event.ts_ms),
             author: headers.author.clone(),
+            is_new_author: false,
             verified: headers.is_verified(),
             // Filtered emails and our own are never checked.
             verification: match headers.verification.resolved(has_trusted_server && *of > 0 && is_incoming) {
@@ -260,7 +280,7 @@ impl EmailHeadersView {
             cc: list(&headers.cc),
             bcc: list(&headers.bcc),
             subject: headers.subject.clone(),
-            has_signature: !headers.signature.is_empty(),
+            has_signature: !headers.own_signature().is_empty(),
             message_id: headers.message_id.clone(),
             references: headers.references.clone(),
             html_url: files.first().filter(|_| *of > 0).map(|file| attachment_urls::for_html(session, file, now_ms())),

@@ -3,6 +3,7 @@
 mod audience;
 mod filtered;
 pub mod headers;
+mod move_out;
 pub mod send;
 
 use crate::content::macros;
@@ -26,6 +27,14 @@ pub fn routes() -> Vec<Route<Access>> {
             "macros email",
             "Run a macro with its emails' recipients",
             macros::run_with_recipients,
+        )
+        .unaudited(),
+        Route::post(
+            "/v1/conversations/{session}/emails/{seq}/move",
+            write,
+            "conversations move-email",
+            "Move a received email to a new ticket",
+            move_out::move_out,
         )
         .unaudited(),
         Route::get("/v1/filtered-emails", read, "filtered list", "List filtered emails", filtered::list),

@@ -52,7 +52,7 @@ pub struct SendEmailBody {
     to: Option<Vec<String>>,
     /// Default: the `reply.cc` of the email in `reply_to`, or else the thread's `cc`.
     cc: Option<Vec<String>>,
-    /// These recipients appear in no header, and their answers do not join the thread.
+    /// These recipients appear in no header.
     #[serde(default)]
     bcc: Vec<String>,
     /// Whether to add the mailbox's signature. Default: true.
@@ -135,6 +135,7 @@ async fn compose(
     let account = accounts::find(app, caller.site, &state.account);
     let account = account.ok_or_else(|| Problem::refused("the conversation's mailbox was deleted"))?;
     let SendEmailBody { text, attachments, reply_to, subject, to, cc, bcc, signature: is_signed, .. } = body;
+    Box::pin(audience::prepare_reply(app, session, &state)).await;
     let answered = match reply_to.filter(|_| to.is_none() || cc.is_none()) {
         Some(seq) => Box::pin(audience::of_message(app, &account, session, &state, seq)).await?,
         None => None,

@@ -8,26 +8,37 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use node_base::http::problem::Problem;
 use node_services::app::App;
 use node_services::auth::access::{Access, Caller, Scope};
+use node_services::auth::restore_record::record_unmerge;
 use node_services::http::extractors::Answer;
 use node_services::http::redaction::customer_for;
 use node_services::http::route::Route;
-use node_sockets::calls::sessions::{SessionPath, parse_session_id};
+use node_sockets::calls::sessions::{SessionPath, parse_session_id, read_session};
+use node_sockets::calls::shards::call_session;
 use node_sockets::reads::customers::Customer;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::AgentRole;
+use proto::log::command::{AgentRole, Command};
+use proto::model::customer::CustomerChange;
 use proto::model::directory::DirectoryChange;
+use proto::peer::ShardCall;
+use proto::version::Feature;
 use serde::Deserialize;
+use std::time::Duration;
 use utoipa::ToSchema;
 
+/// How many times, and at what interval, a request checks whether the other shards know of an undone sign-in.
+const UNMERGE_CHECKS: usize = 100;
+const UNMERGE_CHECK_INTERVAL: Duration = Duration::from_millis(30);
+
 pub fn routes() -> Vec<Route<Access>> {
+    let write = Access::new(AgentRole::Agent, Scope::WriteConversations);
     let manage = Access::new(AgentRole::Supervisor, Scope::WriteConversations);
     vec![
-        Route::put("/v1/customers/{session}/parent", manage, "customers link", "Link two customers", link)
+        Route::put("/v1/customers/{session}/parent", write, "customers link", "Link two customers", link)
             .audited()
             .also(&[409]),
         Route::delete(
             "/v1/customers/{session}/parent",
-            manage,
+            write,
             "customers unlink",
             "Unlink a session from its customer",
             unlink,
@@ -61,8 +72,14 @@ async fn answer(app: &App, caller: &Caller, session: SessionId) -> Answer<Custom
     Ok(Json(customer_for(caller, view::customer(app, caller.site, session).await?, Vec::new())))
 }
 
-/// Joins the customers of two existing sessions of the caller's site.
+/// Joins the customers of two sessions. It copies nothing, and shows no visitor more than before.
 pub async fn join(app: &App, caller: &Caller, session: SessionId, parent: SessionId) -> Answer<Customer> {
+    let is_same = session == parent;
+    let session = find(app, caller.site, session).await?.session;
+    if is_same {
+        return Err(Problem::conflict("a customer cannot be merged with itself"));
+    }
+    let parent = find(app, caller.site, parent).await?.session;
     change(app, caller.site, DirectoryChange::Link { session, parent }).await?;
     Box::pin(names::refresh(app, caller.site, session)).await?;
     answer(app, caller, session).await
@@ -74,18 +91,38 @@ async fn link(
     path: Path<SessionPath>,
     body: Json<ParentBody>,
 ) -> Answer<Customer> {
-    let session = find(&app, caller.site, parse_session_id(&path.session)?).await?.session;
-    let parent = find(&app, caller.site, body.parent).await?.session;
-    if session == parent {
-        return Err(Problem::conflict("a customer cannot be linked to itself"));
+    join(&app, &caller, parse_session_id(&path.session)?, body.parent).await
+}
+
+/// Undoes a sign-in, or a merge from before version 7. Waits a moment for its target, so that the response is current.
+async fn unmerge(app: &App, site: SiteId, session: SessionId, into: SessionId) -> Result<(), Problem> {
+    app.cluster.require(Feature::Claims).map_err(Problem::conflict)?;
+    if tree(app, site, into).await?.sealed_ms.is_some() {
+        return Err(Problem::conflict("the customer is being erased: reload and try again"));
     }
-    join(&app, &caller, session, parent).await
+    // A retry would find nothing to undo, so record first.
+    Box::pin(record_unmerge(app, session, into)).await?;
+    let command = Command::Customer { session, site, change: Box::new(CustomerChange::Unmerge) };
+    call_session(app, session, ShardCall::Propose(command)).await?;
+    // A backup that began after the first record may still have the link.
+    Box::pin(record_unmerge(app, session, into)).await?;
+    for _ in 0..UNMERGE_CHECKS {
+        let is_listed = if_exists(read_session(app, into).await)?.is_some_and(|view| view.merged.contains(&session));
+        if !is_listed && tree(app, site, session).await?.root() == session {
+            break;
+        }
+        tokio::time::sleep(UNMERGE_CHECK_INTERVAL).await;
+    }
+    Ok(())
 }
 
 async fn unlink(app: Data<App>, caller: ReqData<Caller>, path: Path<SessionPath>) -> Answer<Customer> {
-    let session = read(&app, caller.site, parse_session_id(&path.session)?).await?.0.session;
-    let root = tree(&app, caller.site, session).await?.root();
-    change(&app, caller.site, DirectoryChange::Unlink { session }).await?;
+    let (Customer { session, .. }, merged_into) = read(&app, caller.site, parse_session_id(&path.session)?).await?;
+    let root = tree(&app, caller.site, merged_into.unwrap_or(session)).await?.root();
+    match merged_into {
+        Some(into) => Box::pin(unmerge(&app, caller.site, session, into)).await?,
+        None => change(&app, caller.site, DirectoryChange::Unlink { session }).await?,
+    }
     for session in [session, root] {
         Box::pin(names::refresh(&app, caller.site, session)).await?;
     }

@@ -48,7 +48,9 @@ pub async fn exact(app: &App, site: SiteId, text: &str) -> Result<Vec<Customer>,
     // The directory learns of corrections and erasures a moment later.
     let is_current = |one: &Customer| {
         let value = if is_number { &one.phone } else { &one.email };
-        value.as_deref().and_then(|value| chat::identifier_hash(site, kind, value)) == Some(hash)
+        let further = one.attributes.iter().filter(|(name, _)| chat::further_identifier(name) == Some(kind));
+        let mut values = value.iter().chain(further.map(|(_, value)| value));
+        values.any(|value| chat::identifier_hash(site, kind, value) == Some(hash))
     };
     let found = read_all(app, site, holders).await?.into_iter().map(|(customer, _)| customer);
     listed(app, site, &found.filter(is_current).collect::<Vec<_>>(), None).await

@@ -1,12 +1,15 @@
 //! Reads and changes the directory, which joins a person's sessions into one customer.
 //! Invariant: only agents and API keys see links.
 
+mod addresses;
+mod chats;
 pub(super) mod contacts;
+pub mod erasure;
 pub mod links;
 pub(crate) mod lookup;
 pub(super) mod names;
 pub mod panel;
-pub mod person;
+pub(crate) mod person;
 pub mod profile;
 pub(super) mod scan;
 pub mod tasks;
@@ -65,12 +68,12 @@ async fn tree(app: &App, site: SiteId, session: SessionId) -> Result<Tree, Probl
 /// All sessions of the customer that this session belongs to.
 pub(crate) async fn all_sessions(app: &App, site: SiteId, session: SessionId) -> Result<Vec<SessionId>, Problem> {
     let members = person::members_of(&view::root(app, site, session).await?.1);
-    person::sessions_of(app, site, &members).await
+    person::list_sessions(app, site, &members, usize::MAX).await
 }
 
 pub(crate) async fn change(app: &App, site: SiteId, change: DirectoryChange) -> Result<(), Problem> {
     let invalid = match change {
-        DirectoryChange::Unlink { .. } => "an email thread or a merged session cannot be unlinked",
+        DirectoryChange::Unlink { .. } => "an email thread cannot be unlinked: change its customer instead",
         _ => "customers with different user IDs cannot be linked",
     };
     let call = ShardCall::Propose(Command::Directory { site, change: Box::new(change) });

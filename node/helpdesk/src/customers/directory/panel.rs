@@ -146,13 +146,16 @@ fn with_details(customer: Customer, view: &InternalView) -> Customer {
 }
 
 async fn suggestion(app: &App, site: SiteId, session: SessionId, trust: Trust) -> Result<Option<Customer>, Problem> {
-    let root = if trust == Trust::Failed {
+    let mut root = None;
+    if trust == Trust::Failed {
         // Every sender has a session, which is not worth suggesting if this is their only thread.
         let tree = tree(app, site, session).await?;
-        (tree.members.len() > 1 || tree.members[0].threads > 1).then(|| tree.root())
-    } else {
-        sessions(app, site, DirectoryQuery::Suggestions(session)).await?.first().copied()
-    };
+        if tree.members.len() > 1 {
+            return if_exists(view::customer(app, site, tree.root()).await);
+        }
+        root = (tree.members[0].threads > 1).then(|| tree.root());
+    }
+    let root = sessions(app, site, DirectoryQuery::Suggestions(session)).await?.first().copied().or(root);
     let Some(root) = root else { return Ok(None) };
     if_exists(view::customer(app, site, root).await)
 }

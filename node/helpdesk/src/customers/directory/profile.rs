@@ -1,6 +1,8 @@
 //! The route that shows a customer's identities, suggested links and channels.
 //! Invariant: a channel is listed only if a message that is sent through it now can arrive.
 
+use super::addresses::{self, CustomerAddress};
+use super::chats::{self, WithChats};
 use super::person::members_of;
 use super::{if_exists, sessions, view};
 use crate::tenant::Tenant;
@@ -39,6 +41,8 @@ pub struct CustomerProfile {
     customer: Customer,
     /// The customer's sessions, without email threads. The first is the one that receives edits.
     identities: Vec<CustomerIdentity>,
+    /// The email addresses of these sessions.
+    addresses: Vec<CustomerAddress>,
     /// Other customers with one of the same email addresses or phone numbers. Nothing proves that they are this person.
     suggestions: Vec<Customer>,
     /// Which of the customer's `email`, `phone`, `email_2` and so on link no sessions, such as what a visitor typed.
@@ -68,7 +72,7 @@ pub enum IdentitySource {
     Anonymous,
 }
 
-/// `match`: a shared address or number. `staff`: a supervisor linked it. `merge`: it was merged, and cannot be unlinked.
+/// `match`: a shared address or number. `staff`: an agent merged it. `merge`: its visitor signed in.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum IdentityLink {
@@ -111,7 +115,7 @@ pub(crate) async fn exported_customers(
     Ok(view::customers_of(app, site, sessions).await?.into_iter().map(|found| found.map(export)).collect())
 }
 
-fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIdentity {
+fn identity(member: &Member, details: Customer) -> CustomerIdentity {
     let source = match member.identifiers.source {
         Source::User => IdentitySource::User,
         Source::Added => IdentitySource::Added,
@@ -119,7 +123,6 @@ fn identity(member: &Member, details: Customer, is_merged: bool) -> CustomerIden
         Source::Anonymous => IdentitySource::Anonymous,
     };
     let link = member.parent.map(|(_, kind)| match kind {
-        _ if is_merged => IdentityLink::Merge,
         LinkKind::Match => IdentityLink::Match,
         LinkKind::Staff | LinkKind::Thread => IdentityLink::Staff,
     });
@@ -166,12 +169,28 @@ async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> 
     let customer = view::completed(&app, site, root, &tree).await?;
     catch_up(&app).await;
     let (mut identities, mut reach) = (Vec::new(), Vec::new());
+    let mut claims = Vec::new();
     for (details, merged_into) in view::read_all(&app, site, members_of(&tree)).await? {
-        let Some(member) = tree.members.iter().find(|member| member.session == details.session) else { continue };
+        let member = tree.members.iter().find(|member| member.session == details.session);
+        // A merged session is listed after its target.
+        let Some(member) = member.filter(|_| merged_into.is_none() || identities.is_empty()) else { continue };
         let view = if_exists(read_session(&app, member.session).await)?;
         reach.extend(view.and_then(|view| reach_of(&app, &view, member.identifiers.source)));
-        identities.push(identity(member, details, merged_into.is_some()));
+        identities.push(identity(member, details));
+        let Some(WithChats { own, chats }) = WithChats::read(&app, site, member.session).await? else { continue };
+        claims.extend(own.claims.into_iter().map(|claim| (member.session, claim)));
+        for (session, chat) in chats {
+            claims.extend(chat.claims.into_iter().map(|claim| (session, claim)));
+            let Some(details) = chats::details(&app, site, session).await? else { continue };
+            let is_sign_in = !own.is_anonymous && chat.merged_into == Some(member.session);
+            let link = Some(if is_sign_in { IdentityLink::Merge } else { IdentityLink::Staff });
+            identities.push(match tree.members.iter().find(|member| member.session == session) {
+                Some(member) => CustomerIdentity { link, ..identity(member, details) },
+                None => CustomerIdentity { details, source: IdentitySource::Anonymous, link },
+            });
+        }
     }
+    let addresses = Box::pin(addresses::list(&app, site, &tree, claims)).await?;
     if customer.email.is_some() {
         reach.extend(accounts::mailboxes(&app, site).iter().map(|account| CustomerReach {
             channel: ChannelName::Email,
@@ -187,6 +206,7 @@ async fn show(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> 
     Ok(Json(CustomerProfile {
         customer,
         identities,
+        addresses,
         suggestions,
         unverified,
         reach,

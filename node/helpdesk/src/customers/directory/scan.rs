@@ -8,6 +8,7 @@ use node_sockets::calls::ask::ask_responsive;
 use node_sockets::reads::customers::DirectoryScanRequest;
 use proto::ids::{Epoch, ShardId};
 use proto::log::command::Command;
+use proto::version::Feature;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -51,7 +52,7 @@ fn check_scans(scans: &[(ShardId, bool)], shards: usize) -> Result<(), Problem> 
 
 /// Runs until the process ends.
 pub(super) async fn scan_sessions(app: &App) {
-    // Only a restore or a recovery restarts a scan, so it stays complete for the rest of an epoch.
+    // After version 7, only a restore or a recovery restarts a scan, so it stays complete for the rest of an epoch.
     let mut complete: BTreeMap<ShardId, Epoch> = BTreeMap::new();
     let mut endings: BTreeMap<ShardId, Ending> = BTreeMap::new();
     loop {
@@ -60,17 +61,18 @@ pub(super) async fn scan_sessions(app: &App) {
             if complete.get(&shard.id) == Some(&epoch) {
                 continue;
             }
-            match read(&shard, |state, rows| Ok((state.next_identifier_report(rows)?, state.outbox_targets()))).await {
-                Ok((Some(command), pending)) => {
+            let next = read(&shard, |state, rows| {
+                Ok((state.next_identifier_report(rows)?, state.outbox_targets(), state.version()))
+            });
+            match next.await {
+                Ok((Some(command), pending, _)) => {
                     if let Some(command) = endings.entry(shard.id).or_default().next(command, epoch, &pending) {
                         // After a failure, the stored cursor leads to the same command.
                         shard.propose_and_wait(&command).await;
                     }
                     pause = SCAN_PAUSE;
                 }
-                Ok((None, _)) => {
-                    complete.insert(shard.id, epoch);
-                }
+                Ok((None, _, version)) => complete.extend(Feature::Claims.is_in(version).then_some((shard.id, epoch))),
                 Err(error) => tracing::error!(shard = %shard.id, %error, "failed to list sessions for the directory"),
             }
         }

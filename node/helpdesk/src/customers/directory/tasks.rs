@@ -2,7 +2,7 @@
 //! erasures.
 //! Invariant: all progress is stored in the shard, so a new leader continues it.
 
-use super::person::erase_sealed;
+use super::erasure::erase_sealed;
 use super::scan::scan_sessions;
 use actix_web::web::Data;
 use chat::{ApplyError, Rows};
@@ -57,7 +57,7 @@ async fn resume_erasures(app: &App) {
             });
             for &(site, root) in sealed.iter().filter(|one| last.is_none_or(|last| last.sealed.contains(*one))) {
                 tracing::info!(%site, "resuming the erasure of a customer");
-                if let Err(problem) = erase_sealed(app, site, root).await {
+                if let Err(problem) = Box::pin(erase_sealed(app, site, root)).await {
                     tracing::warn!(%site, detail = %problem.detail, "failed to complete the erasure of a customer; retrying");
                 }
             }

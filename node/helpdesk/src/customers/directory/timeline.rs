@@ -2,7 +2,7 @@
 //! Invariant: a node sorts the sessions once for all pages of a listing. It keeps only their IDs and times, so each
 //! page shows their current state.
 
-use super::person::{members_of, sessions_of};
+use super::person::{coverage, members_of};
 use super::view;
 use crate::tenant::Tenant;
 use actix_web::web::{Data, Json, Path, Query};
@@ -18,9 +18,10 @@ use node_sockets::site::desk::ChannelName;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::AgentRole;
+use proto::model::directory::Tree;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 
@@ -51,7 +52,8 @@ pub struct TimelineQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CustomerTimeline {
-    /// The customer's sessions that have conversations, most recently active first.
+    /// The customer's conversations, the tickets that arose from them, and other customers' tickets in which they wrote.
+    /// The most recently active is first.
     sessions: Vec<TimelineEntry>,
     /// Pass this as `after` to get the next page. Null on the last page.
     next: Option<String>,
@@ -66,6 +68,9 @@ pub struct TimelineEntry {
     conversations: u64,
     /// The time of the last activity, in milliseconds since 1970.
     at_ms: u64,
+    /// Whether it is someone else's ticket, in which the customer only took part.
+    #[schema(required = false)]
+    is_foreign: bool,
 }
 
 async fn list(
@@ -82,11 +87,11 @@ async fn list(
     let (after, began_ms) =
         query.after.as_deref().map(|text| parse_cursor(text).ok_or_else(invalid)).transpose()?.unzip();
     let began_ms = began_ms.unwrap_or_else(now_ms);
-    let members = members_of(&view::root(&app, site, parse_session_id(&path.session)?).await?.1);
-    let listing = Listing { site, began_ms, members: members.clone() };
-    let (page, last) = ORDERS.page(listing, after, limit, Box::pin(positions(&app, site, &members))).await?;
+    let (_, tree) = view::root(&app, site, parse_session_id(&path.session)?).await?;
+    let listing = Listing { site, began_ms, members: members_of(&tree) };
+    let (page, last) = ORDERS.page(listing, after, limit, Box::pin(positions(&app, site, &tree))).await?;
     let sessions = entries(&app, site, page).await?;
-    let next = last.map(|(at_ms, session)| format!("{at_ms}-{session}-{began_ms}"));
+    let next = last.map(|(at_ms, session, _)| format!("{at_ms}-{session}-{began_ms}"));
     Ok(Json(CustomerTimeline { sessions, next }))
 }
 
@@ -98,19 +103,21 @@ pub(super) async fn newest_others(
     own: SessionId,
     limit: usize,
 ) -> Result<Vec<TimelineEntry>, Problem> {
-    let mut all = Box::pin(positions(app, site, &members_of(&super::tree(app, site, root).await?))).await?;
+    let mut all = Box::pin(positions(app, site, &super::tree(app, site, root).await?)).await?;
     all.sort_unstable_by_key(|position| Reverse(*position));
-    let newest = all.into_iter().map(|(_, session)| session).filter(|session| *session != own).take(limit).collect();
+    let newest = all.into_iter().filter(|(_, session, _)| *session != own).take(limit).collect();
     entries(app, site, newest).await
 }
 
-async fn entries(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<TimelineEntry>, Problem> {
+async fn entries(app: &App, site: SiteId, page: Vec<Position>) -> Result<Vec<TimelineEntry>, Problem> {
+    let sessions = page.iter().map(|(_, session, _)| *session).collect();
     let entry = |Customer { session, channel, state, conversations, at_ms, .. }: Customer| TimelineEntry {
         session,
         channel,
         state,
         conversations,
         at_ms,
+        is_foreign: page.iter().any(|&(_, listed, is_foreign)| is_foreign && listed == session),
     };
     Ok(view::read_all(app, site, sessions).await?.into_iter().map(|(one, _)| entry(one)).collect())
 }
@@ -119,21 +126,28 @@ async fn entries(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Ve
 fn parse_cursor(text: &str) -> Option<(Position, u64)> {
     let (at_ms, rest) = text.split_once('-')?;
     let (session, began_ms) = rest.split_once('-')?;
-    Some(((at_ms.parse().ok()?, session.parse().ok()?), began_ms.parse().ok()?))
+    Some(((at_ms.parse().ok()?, session.parse().ok()?, false), began_ms.parse().ok()?))
 }
 
-/// Reads all sessions of these members, and returns those with conversations.
-async fn positions(app: &App, site: SiteId, members: &[SessionId]) -> Result<Vec<Position>, Problem> {
+/// Reads all sessions that have the customer's data, and returns those with conversations.
+async fn positions(app: &App, site: SiteId, tree: &Tree) -> Result<Vec<Position>, Problem> {
     let mut all = Vec::new();
-    for sessions in sessions_of(app, site, members).await?.chunks(SESSIONS_PER_READ) {
+    let covered = coverage(app, site, tree, &members_of(tree)).await?;
+    let foreign: BTreeSet<SessionId> = covered.linked.iter().chain(&covered.guest_in).copied().collect();
+    for sessions in [covered.sessions(), covered.guest_in].concat().chunks(SESSIONS_PER_READ) {
         let found = view::read_all(app, site, sessions.to_vec()).await?;
-        all.extend(found.iter().filter(|(one, _)| one.conversations > 0).map(|(one, _)| (one.at_ms, one.session)));
+        all.extend(
+            found
+                .iter()
+                .filter(|(one, _)| one.conversations > 0)
+                .map(|(one, _)| (one.at_ms, one.session, foreign.contains(&one.session))),
+        );
     }
     Ok(all)
 }
 
-/// A session with the time of its last activity.
-type Position = (u64, SessionId);
+/// A session with the time of its last activity, and whether it is someone else's.
+type Position = (u64, SessionId, bool);
 
 /// One pass through the pages of a timeline. A changed link starts a new one.
 #[derive(PartialEq)]
@@ -158,7 +172,7 @@ impl Orders {
         after: Option<Position>,
         limit: usize,
         read: impl Future<Output = Result<Vec<Position>, Problem>>,
-    ) -> Result<(Vec<SessionId>, Option<Position>), Problem> {
+    ) -> Result<(Vec<Position>, Option<Position>), Problem> {
         let order = match after.and_then(|_| self.take(&listing)) {
             Some(order) => order,
             None => {
@@ -168,7 +182,7 @@ impl Orders {
             }
         };
         let rest = &order[after.map_or(0, |after| order.partition_point(|position| *position >= after))..];
-        let page = rest.iter().take(limit).map(|(_, session)| *session).collect();
+        let page = rest.iter().take(limit).copied().collect();
         let last = (rest.len() > limit).then(|| rest[limit - 1]);
         if last.is_some() {
             let mut orders = self.0.lock();
@@ -198,7 +212,7 @@ mod tests {
 
     async fn read(reads: &Cell<usize>) -> Result<Vec<Position>, Problem> {
         reads.set(reads.get() + 1);
-        Ok((0..1_000_u64).map(|number| (number / 3, SessionId(u128::from(number)))).collect())
+        Ok((0..1_000_u64).map(|number| (number / 3, SessionId(u128::from(number)), number % 2 == 0)).collect())
     }
 
     #[tokio::test]
@@ -207,8 +221,9 @@ mod tests {
         let (mut all, mut after) = (Vec::new(), None);
         for node in nodes.iter().cycle() {
             let (page, last) = node.page(listing(1, 1, 1), after, 10, read(&reads)).await.unwrap();
-            all.extend(page);
-            after = last;
+            all.extend(page.into_iter().map(|(_, session, _)| session));
+            // A cursor has no flag.
+            after = last.map(|(at_ms, session, _)| (at_ms, session, false));
             if after.is_none() {
                 break;
             }
@@ -219,7 +234,7 @@ mod tests {
 
     #[tokio::test]
     async fn cached_sort_orders_are_separate_per_listing_and_limited_in_number() {
-        let (orders, reads, after) = (Orders::new(), Cell::new(0), Some((300, SessionId(900))));
+        let (orders, reads, after) = (Orders::new(), Cell::new(0), Some((300, SessionId(900), false)));
         let others = (2..100).map(|began_ms| listing(1, began_ms, 1));
         for one in [listing(1, 1, 1), listing(2, 1, 1), listing(1, 1, 2)].into_iter().chain(others) {
             orders.page(one, after, 10, read(&reads)).await.unwrap();

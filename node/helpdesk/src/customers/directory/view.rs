@@ -75,7 +75,7 @@ fn linked_sessions(trees: &[Tree]) -> Vec<SessionId> {
     Vec::from_iter(all)
 }
 
-/// Merged sessions are left out, because they have passed on their details.
+/// Merged sessions are left out, because their targets stand for them.
 pub(super) async fn read_unmerged(app: &App, site: SiteId, sessions: Vec<SessionId>) -> Result<Vec<Customer>, Problem> {
     let found = read_all(app, site, sessions).await?;
     Ok(found.into_iter().filter(|(_, into)| into.is_none()).map(|(customer, _)| customer).collect())

@@ -38,7 +38,7 @@ const EXPORT_READS_IN_FLIGHT: usize = 32;
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Export {
     pub session: ExportedSession,
-    /// The other sessions: merged ones, oldest first, and email threads and linked sessions. If there are more than
+    /// The other sessions: email threads, merged sessions, oldest first, and linked ones. If there are more than
     /// 10,000, each page lists up to 1,000 that include those of its events: combine the pages by `session`.
     pub earlier: Vec<ExportedSession>,
     /// The events, oldest first: those of `earlier`, then those of `session`.
@@ -213,12 +213,13 @@ impl Content {
         disclosure: &Disclosure,
         events: &[Event],
     ) -> Result<(), Problem> {
+        let additions = reader.limit(self.additions);
         let mut emails = emails_among(app, site, session.session, events, false).await?.into_iter().peekable();
         for event in events {
             let privacy = disclosure.privacy(event);
             let headers = if let EventBody::Headers(email) = &event.body { Some(email.of) } else { None };
             let email = headers.and_then(|of| emails.next_if(|email| email.of.unwrap_or(0) == of));
-            if !self.additions.allow(privacy) {
+            if !additions.allow(privacy) {
                 continue;
             }
             let file = |attachment: &Attachment, place| ExportedFile {
@@ -231,13 +232,13 @@ impl Content {
             if let Some(email) = email {
                 let html = attachments.first().filter(|_| email.html_url.is_some());
                 self.files.extend(html.map(|html| file(html, Place::Email(self.emails.len()))));
-                self.emails.push(reader.email(email, privacy, self.additions));
+                self.emails.push(reader.email(email, privacy, additions));
             } else if headers.is_none() {
                 for (at, attachment) in attachments.iter().enumerate() {
                     self.files.push(file(attachment, Place::Event { event: self.events.len(), attachment: at }));
                 }
             }
-            self.events.extend(ExportedEvent::of(session, event, privacy, self.additions));
+            self.events.extend(ExportedEvent::of(session, event, privacy, additions));
         }
         Ok(())
     }

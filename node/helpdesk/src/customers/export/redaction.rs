@@ -32,7 +32,7 @@ pub enum PrivateMark {
 pub struct ExportedSession {
     #[serde(flatten)]
     session: Conversation,
-    /// Set for a side conversation.
+    /// Set for a side conversation, and for someone else's ticket.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     private: Option<PrivateMark>,
@@ -79,22 +79,33 @@ impl Additions {
 /// The person as the reader of one session.
 pub(super) struct Reader<'a> {
     person: &'a Person,
-    /// The addresses under which they are the session's contact. `None`: it is a side conversation with someone else.
+    /// The addresses under which they are the session's contact. `None`: it is a side conversation with someone else,
+    /// or someone else's ticket.
     contact: Option<Vec<String>>,
+    /// Whether it is another customer's ticket in which they only wrote or received emails.
+    is_guest: bool,
     /// Whether other people take part, who may have set the thread's subject.
     is_shared: bool,
 }
 
 impl<'a> Reader<'a> {
     pub fn new(person: &'a Person, session: &Conversation, state: Option<EmailState>) -> Reader<'a> {
+        let is_own = person.owns(session.session);
+        let is_guest = person.is_guest_in(session.session);
         let Some(EmailState { contact, mut former_addresses, is_side, thread, .. }) = state else {
             // An imported thread may have no mailbox.
-            return Reader { person, contact: Some(Vec::from_iter(session.visitor_value("email"))), is_shared: false };
+            let contact = is_own.then(|| Vec::from_iter(session.visitor_value("email")));
+            return Reader { person, contact, is_guest, is_shared: false };
         };
-        let is_contact = !is_side || person.has_address(&contact);
+        let is_contact = !is_guest && ((is_own && !is_side) || person.has_address(&contact));
         let is_shared = thread.is_some_and(|thread| thread.participants.len() > 1);
         former_addresses.push(contact);
-        Reader { person, contact: is_contact.then_some(former_addresses), is_shared }
+        Reader { person, contact: is_contact.then_some(former_addresses), is_guest, is_shared }
+    }
+
+    /// The additions that apply to this session. No request adds the rest of another customer's ticket.
+    pub fn limit(&self, additions: Additions) -> Additions {
+        if self.is_guest { Additions::default() } else { additions }
     }
 
     pub fn is_contact(&self) -> bool {
@@ -106,6 +117,7 @@ impl<'a> Reader<'a> {
     }
 
     pub fn session(&self, mut session: Conversation, additions: Additions) -> ExportedSession {
+        let additions = self.limit(additions);
         if !additions.notes {
             let is_detail = |name: &str| CONTACT_DETAILS.contains(&name) || chat::further_identifier(name).is_some();
             session.attributes.visitor.retain(|name, _| is_detail(name));

@@ -1,14 +1,12 @@
-//! Handles requests about a site's desk: agents' actions on offers and the queue, and the data that a page reports
-//! about its visitor.
+//! Handles requests about a site's desk: agents' actions on offers and the queue.
 //! Invariant: agents act only at the desk of their own site, and only on their own behalf.
 
-use super::{forbidden, forward_to_shard, forward_to_target};
+use super::{forbidden, forward_to_target};
 use crate::calls::conversation_actions::{self, Actor, Recipient};
-use crate::connection::page_url::without_secrets;
 use crate::connection::socket::{Socket, Who};
 use crate::connection::watch;
-use proto::client::limits::{FACTS_MAX, QUEUE_LIMIT_DEFAULT};
-use proto::client::{About, Queue, Reply, Transfer, TransferTo, Verb, Waiting};
+use proto::client::limits::QUEUE_LIMIT_DEFAULT;
+use proto::client::{Queue, Reply, Transfer, TransferTo, Verb, Waiting};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
 use proto::log::command::{Command, Party, Target};
 use proto::peer::{ShardCall, ShardReply};
@@ -103,21 +101,4 @@ pub fn transfer(socket: &Arc<Socket>, who: Who, id: u64, request: Transfer) {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         conversation_actions::transfer((&node, &hub), actor, session, to, seen).await.map(|()| Reply::Ok)
     });
-}
-
-/// Stores the data that a page reports about its visitor.
-pub fn about(socket: &Arc<Socket>, who: Who, id: u64, request: About<'_>) {
-    let Who::Visitor { .. } = who else { return socket.error(Some(id), forbidden()) };
-    let mut facts = request.facts;
-    if let Some(page) = facts.get_mut("page") {
-        *page = without_secrets(page).into();
-    }
-    // The country from the IP address overrides the one that the page reports.
-    if let Some(country) = socket.place.country.as_deref().filter(|_| facts.len() < FACTS_MAX) {
-        facts.insert("country".into(), country.to_owned().into());
-    }
-    let facts = facts.into_iter().map(|(name, value)| (name.into_owned(), value.into_owned())).collect();
-    let about = proto::model::desk::About { team: request.team, facts, channel: request.channel };
-    let command = Command::SetVisitorInfo { session: request.session, about };
-    forward_to_shard(socket, who, id, request.session, ShardCall::Propose(command), |_| Reply::Ok);
 }

@@ -1,4 +1,5 @@
-//! Tracks the attributes and facts that merges copied into a session, and removes them when their source is erased.
+//! Tracks the attributes and facts that merges before version 7 copied into a session, and removes them in the migration
+//! or when their source is erased.
 //! Invariant: a value that is known to have been set in the session itself, before or after the merge, is kept.
 //!
 //! Merges from before version 5 have no record. Their values are found by comparison with the erased session's.
@@ -7,8 +8,10 @@
 use crate::apply::Shard;
 use crate::limits::{ERASE_EVENTS_MAX, MERGED_MAX};
 use crate::outcome::ApplyError;
+use crate::session::claims::ClaimsRow;
 use crate::session::history::{self, HistoryRange};
 use crate::session::merge::EMAIL;
+use crate::session::sign_in::is_lendable;
 use crate::session::{self, Session};
 use crate::state::cache::DirtyState;
 use crate::state::keys;
@@ -20,6 +23,7 @@ use proto::ids::SessionId;
 use proto::log::command::{CopiedDetails, DetailName, ErasedDetails, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::About;
+use proto::version::Feature;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -88,23 +92,33 @@ impl Inherited {
 
 impl Shard {
     /// Applies `Mail::MergeErased`, and passes it on if this session was merged too. Repeating it changes nothing.
+    /// `is_unmerged`: `from` was not erased but unlinked, which also removes all its recorded copies.
     pub(crate) fn erase_inherited(
         &mut self,
         rows: &dyn Rows,
         id: SessionId,
         from: SessionId,
         erased: &ErasedDetails,
+        is_unmerged: bool,
     ) -> Result<(), ApplyError> {
         let work = &mut self.work;
         let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
-        let is_erased = |name: &DetailName| erased.is_complete || erased.hashes.iter().any(|(known, _)| known == name);
+        let is_erased = |name: &DetailName| {
+            is_unmerged || erased.is_complete || erased.hashes.iter().any(|(known, _)| known == name)
+        };
         let recorded = guard.inherited.details().filter(|detail| detail.from == from && is_erased(&detail.name));
         let mut copied: Vec<(DetailName, bool)> =
             recorded.map(|detail| (detail.name.clone(), detail.is_current)).collect();
         copied.extend(guard.find_unrecorded(rows, id, from, erased)?.into_iter().map(|name| (name, true)));
         copied.retain(|(name, _)| !guard.is_signed(name));
         let address = guard.detail(EMAIL);
-        let hashes: Vec<_> = copied.iter().map(|(name, _)| (name.clone(), guard.hash_of(name))).collect();
+        let mut hashes: Vec<_> = copied.iter().map(|(name, _)| (name.clone(), guard.hash_of(name))).collect();
+        if work.has(Feature::Claims) {
+            let session = guard.change();
+            let lent = session.forget_lent(|lent| lent.from == from && is_erased(&lent.name));
+            hashes.extend(lent.into_iter().map(|name| (name, None)));
+            session.forget_customer();
+        }
         for (name, _) in copied.iter().filter(|(_, is_current)| *is_current) {
             guard.change().remove_detail(name);
         }
@@ -122,11 +136,41 @@ impl Shard {
             self.check_remaining_copies(rows, id, from)?;
         }
         // The log has all the values that the merge carried, also if none of them was copied.
-        self.mark_details_erased(rows, id, true)
+        self.mark_details_erased(rows, id, !is_unmerged)
+    }
+
+    /// Applies `Mail::DropCopies`: the session `from` now only lends these values. A copied address stays, because
+    /// emails are queued for it, and the links in those that were sent name it.
+    pub(crate) fn drop_copies(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        from: SessionId,
+        mut hashes: Vec<(DetailName, Option<u64>)>,
+    ) -> Result<(), ApplyError> {
+        let work = &mut self.work;
+        let Some(mut guard) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
+        hashes.retain(|(name, hash)| {
+            let is_copy = guard.inherited.details().any(|one| one.from == from && one.is_current && one.name == *name);
+            is_copy && is_lendable(name) && guard.hash_of(name) == *hash && !guard.is_signed(name)
+        });
+        if hashes.is_empty() {
+            return Ok(());
+        }
+        let session = guard.change();
+        let value = |name: &DetailName| Some((name.clone(), session.value_of(name)?.to_owned()));
+        let details = hashes.iter().filter_map(|(name, _)| value(name)).collect();
+        hashes.iter().for_each(|(name, _)| session.remove_detail(name));
+        session.borrow_details(from, details);
+        work.journal.note_session(Note::Merge, id, &[hashes.len() as u64]);
+        if let Some(into) = session.merged_into {
+            work.mail(Mail::DropCopies { session: into, from: id, hashes });
+        }
+        Ok(())
     }
 }
 
-/// Returns each stored session that has copied details, paired with each of their sources.
+/// Returns each stored session that has copied or lent details, paired with each of their sources.
 /// # Errors
 /// `ApplyError` when rows cannot be read.
 pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, SessionId)>, ApplyError> {
@@ -134,6 +178,11 @@ pub fn inherited_sources(rows: &dyn Rows) -> Result<BTreeSet<(SessionId, Session
     rows::each(rows, "inherited details", &[Kind::Inherited as u8], usize::MAX, |key, row: InheritedRow| {
         let id = keys::last_session(key).ok_or_else(|| rows::corrupt("inherited details", "its key is too short"))?;
         pairs.extend(row.details.iter().map(|detail| (id, detail.from)));
+        Ok(())
+    })?;
+    rows::each(rows, "claims", &[Kind::Claims as u8], usize::MAX, |key, row: ClaimsRow| {
+        let id = keys::last_session(key).ok_or_else(|| rows::corrupt("claims", "its key is too short"))?;
+        pairs.extend(row.lent.iter().map(|lent| (id, lent.from)));
         Ok(())
     })?;
     Ok(pairs)
@@ -145,13 +194,14 @@ impl Session {
     /// But only an erasure removed page data. An anonymous visitor could not return to an erased session, so only a
     /// merge into it could bring new page data.
     pub(crate) fn was_never_erased(&self) -> bool {
-        self.about != About::default() && self.row.merged.is_empty()
+        self.about != About::default() && self.merged.is_empty()
     }
 
     /// Records the details that a merge has copied. Call it before `from` is added to `merged`.
-    pub(super) fn inherit(&mut self, from: SessionId, names: Vec<DetailName>) {
-        let new = || Box::new(InheritedRow { unrecorded: self.row.merged.clone(), details: Vec::new() });
-        let mut row = self.inherited.row.take().unwrap_or_else(new);
+    pub(crate) fn inherit(&mut self, from: SessionId, names: Vec<DetailName>) {
+        let row = self.inherited.row.take();
+        let mut row =
+            row.unwrap_or_else(|| Box::new(InheritedRow { unrecorded: self.merged.clone(), details: Vec::new() }));
         // Expired values leave their entries behind.
         let is_needed = |name: &DetailName| self.merged_into.is_some() || self.value_of(name).is_some();
         row.details.retain(|detail| !names.contains(&detail.name) && is_needed(&detail.name));
@@ -161,7 +211,7 @@ impl Session {
     }
 
     /// Records that the matching details were set or removed in this session, so they no longer belong to a merge.
-    pub(super) fn claim_details(&mut self, matches: impl Fn(&DetailName) -> bool) {
+    pub(crate) fn claim_details(&mut self, matches: impl Fn(&DetailName) -> bool) {
         if !self.inherited.contains(&matches) {
             return;
         }
@@ -173,16 +223,26 @@ impl Session {
     }
 
     /// The mail that this session must send when it is erased, if it was merged into another one.
-    pub(super) fn erasure_mail(&self, id: SessionId) -> Option<Mail> {
+    pub(crate) fn erasure_mail(&self, id: SessionId) -> Option<Mail> {
         let into = self.merged_into?;
-        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        let names = own.map(|row| DetailName::Attribute(row.name.clone())).chain(self.fact_names());
-        let hashes = names.map(|name| (name.clone(), self.hash_of(&name))).collect();
-        let erased = Box::new(ErasedDetails { is_complete: true, hashes });
+        let erased = Box::new(ErasedDetails { is_complete: true, hashes: self.detail_hashes() });
         Some(Mail::MergeErased { session: into, from: id, erased })
     }
 
-    pub(super) fn fact_names(&self) -> Vec<DetailName> {
+    /// The mail that removes the copies of this session's details, if it was merged into another one.
+    pub(crate) fn copies_mail(&self) -> Option<Mail> {
+        let into = self.merged_into?;
+        let hashes = self.detail_hashes();
+        (!hashes.is_empty()).then_some(Mail::DropCopies { session: into, from: self.id, hashes })
+    }
+
+    fn detail_hashes(&self) -> Vec<(DetailName, Option<u64>)> {
+        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        let names = own.map(|row| DetailName::Attribute(row.name.clone())).chain(self.fact_names());
+        names.map(|name| (name.clone(), self.hash_of(&name))).collect()
+    }
+
+    pub(crate) fn fact_names(&self) -> Vec<DetailName> {
         self.about.facts.iter().map(|(name, _)| DetailName::Fact(name.clone())).collect()
     }
 

@@ -1,35 +1,40 @@
-//! Handles the emails of one shard as long as this node leads it: finds messages in the feed that need an email, and
-//! sends what is due.
+//! Handles the emails of a shard in format 6 as long as this node leads it: finds messages in the feed that need an
+//! email, and sends what is due. The next release deletes this directory.
 //! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the
 //! server has accepted it.
 
-use super::compose::{self, EmailContext, MESSAGES_MAX, Site};
-use super::in_flight::{InFlight, key_of, lease, result_of};
-use super::missed::MissedReporter;
+mod in_flight;
+mod missed;
+
+pub(super) use in_flight::InFlight;
+
+use super::chat_reader::{ChatReader, has_no_recipient};
+use super::compose::{self, Site};
+use super::encrypted;
 use super::transport::Transport;
-use super::{encrypted, presence};
 use actix_web::web::Data;
 use channels::gate::{self, Permit, Recipient};
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use in_flight::{key_of, lease, result_of};
+use missed::MissedReporter;
 use node_base::clock::Clock;
 use node_base::util::circuit_breaker::State;
 use node_services::app::App;
 use node_services::extensions::NodeHost;
 use node_services::smtp::{Fault, Mailer, Origin, SendError};
-use node_services::transcript::{DisplayNames, Earlier, add_earlier};
-use node_sockets::calls::sessions::read_session;
+use node_services::transcript::DisplayNames;
 use node_sockets::site::site_clock::SiteClock;
-use proto::ids::{Epoch, SessionId, SiteId};
-use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
-use proto::model::desk::Channel;
+use proto::ids::{Epoch, SiteId};
+use proto::log::command::{Command, EventBody, Party, SecretBytes};
 use proto::model::email::{
     AWAITING_CONFIRMATION_TEXT, Email, EmailCandidate, EmailChange, EmailKind, EmailOutcome, EmailResult, EmailRules,
     EmailStage, EmailStep,
 };
-use proto::peer::{ShardCall, ShardReply};
+use proto::peer::ShardReply;
+use proto::version::Feature;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -75,8 +80,6 @@ const FAILED_RETENTION_MS: u64 = 7 * 86_400_000;
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum wait for the latest state of the meta group.
 const META_TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum wait for a reply from a site's desk.
-const DESK_TIMEOUT: Duration = Duration::from_secs(3);
 const NO_SERVER_TEXT: &str = "this node has no SMTP server for this email: set --smtp-url";
 
 /// The sender of one shard's emails.
@@ -109,12 +112,12 @@ struct FeedProgress {
     since: Instant,
 }
 
-/// Runs until it is dropped, or until this node no longer leads the shard.
+/// Runs until it is dropped, this node no longer leads the shard, or the shard has version 7.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, app: Weak<App>, in_flight: Arc<InFlight>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
     let mut missed = MissedReporter::default();
     missed.report(&shard);
-    while shard.serving() == Some(epoch) {
+    while shard.serving() == Some(epoch) && !Feature::Outbox.is_in(shard.version()) {
         let Some(app) = app.upgrade().map(Data::<App>::from) else { return };
         let node = app.cluster.clone();
         let sites = sites(&node);
@@ -149,6 +152,10 @@ fn site_settings(state: &MetaState, site: SiteId) -> Option<SiteSettings> {
 }
 
 impl EmailWorker {
+    fn reader(&self) -> ChatReader<'_> {
+        ChatReader { app: &self.app, shard: &self.shard }
+    }
+
     /// Finds new emails, and starts sending those that are due. Returns true if there may be more.
     async fn step(&self, read: &mut FeedProgress, in_flight: &Arc<InFlight>) -> bool {
         let has_more = |done: Result<bool, _>| done.inspect_err(|error| self.shard.unreadable(error)).unwrap_or(false);
@@ -218,7 +225,7 @@ impl EmailWorker {
                     (EmailKind::Missed, rules.missed_after_s)
                 }
                 Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
-                    match self.is_closed(item.site).await {
+                    match self.reader().is_closed(item.site).await {
                         Some(true) => (EmailKind::Form, rules.form_after_s),
                         Some(false) => continue,
                         // The desk did not answer, so the message is checked again.
@@ -233,20 +240,9 @@ impl EmailWorker {
         Ok((page.next, missed, found))
     }
 
-    /// Whether the site is outside its business hours. `None`: its desk did not answer.
-    async fn is_closed(&self, site: SiteId) -> Option<bool> {
-        let router = &self.node.router;
-        let request = router.call(router.shard_of(Target::Desk(site)), ShardCall::Hours { site });
-        match tokio::time::timeout(DESK_TIMEOUT, request).await {
-            Ok(ShardReply::Hours { closed }) => Some(closed.is_some()),
-            _ => None,
-        }
-    }
-
     /// Handles the emails that are due. Returns true if a result was logged. An email in flight is not handled again
     /// before its result is logged.
     async fn send_due(&self, in_flight: &Arc<InFlight>) -> Result<bool, chat::ApplyError> {
-        self.requeue().await;
         let mailer = self.app.mailer.as_ref();
         if mailer.is_some_and(|mailer| mailer.is_paused()) && self.postpone().await? {
             return Ok(true);
@@ -303,18 +299,6 @@ impl EmailWorker {
         is_logged
     }
 
-    /// Requeues the emails that were marked as failed when the fault was the account's.
-    async fn requeue(&self) {
-        let router = &self.node.router;
-        for (session, number) in self.app.mailer.as_ref().map(|mailer| mailer.take_requeued()).unwrap_or_default() {
-            let again = Command::Email { change: EmailChange::Retry { session, number } };
-            let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
-            if !matches!(tokio::time::timeout(COMMIT_TIMEOUT, call).await, Ok(ShardReply::Done)) {
-                tracing::warn!(%session, number, "failed to requeue an email after an SMTP account error: retry it with `POST /v1/mail/queue`");
-            }
-        }
-    }
-
     /// Gives old emails a new due time while the account is refused, so that none expires because of that.
     async fn postpone(&self) -> Result<bool, chat::ApplyError> {
         let now = self.clock.now_ms();
@@ -361,10 +345,10 @@ impl EmailWorker {
         }
         // After a merge, the visitor and their conversation are in the other session.
         if email.stage == EmailStage::Collecting {
-            if email.kind == EmailKind::Form && self.is_taken(&view).await {
+            if email.kind == EmailKind::Form && self.reader().is_taken(&view).await {
                 return record(EmailOutcome::Finished);
             }
-            if is_missed && self.can_read_in_chat(session, &view).await {
+            if is_missed && self.reader().can_read_in_chat(session, &view).await {
                 return record(EmailOutcome::Postponed { due_ms: self.clock.now_ms() + PRESENT_RETRY_MS });
             }
         }
@@ -378,19 +362,6 @@ impl EmailWorker {
         Box::pin(self.prepare(email, &view, &settings, preferences.key, is_trial)).await
     }
 
-    /// Whether the visitor has a page open that shows the session. After a merge, only a verified visitor sees it.
-    async fn can_read_in_chat(&self, session: SessionId, view: &SessionView) -> bool {
-        let is_online = presence::anywhere(&self.app.hub, &self.node, view.merged_into.unwrap_or(session)).await;
-        let Some(into) = view.merged_into.filter(|_| is_online) else { return is_online };
-        Box::pin(read_session(&self.app, into)).await.is_ok_and(|target| target.identified)
-    }
-
-    /// Whether an agent or a bot is known to have the conversation.
-    async fn is_taken(&self, view: &SessionView) -> bool {
-        let Some(into) = view.merged_into else { return !has_no_recipient(view) };
-        Box::pin(read_session(&self.app, into)).await.is_ok_and(|target| target.agent.is_some() || target.bot.is_some())
-    }
-
     /// Composes a sealed email, if it may be sent now.
     async fn prepare(
         &self,
@@ -402,9 +373,7 @@ impl EmailWorker {
     ) -> Option<Next> {
         let record = |outcome| Some(Next::Record(outcome));
         let mailer = self.app.mailer.as_deref();
-        // Visitors can request transcripts, which must not use up a mailbox's quota.
-        let is_allowed = mailer.is_some() || email.kind != EmailKind::Transcript;
-        let Some(transport) = Transport::of_site(&self.app, email.site).filter(|_| is_allowed) else {
+        let Some(transport) = Transport::of_site(&self.app, email.site) else {
             return record(failed(email, NO_SERVER_TEXT.to_owned(), self.clock.now_ms()));
         };
         if let Some(pause) = mailer.and_then(|mailer| mailer.site_pause(origin_of(email))) {
@@ -414,7 +383,8 @@ impl EmailWorker {
         // After a merge, a reply still reaches agents, but a transcript invites none.
         let takes_replies = view.merged_into.is_none() || email.kind == EmailKind::Missed;
         let replies_to = mailer.and_then(|mailer| mailer.replies_to(name)).filter(|_| takes_replies);
-        let Some(mut facts) = Box::pin(self.context(email, view, key)).await else {
+        let reader = self.reader();
+        let Some(mut facts) = Box::pin(reader.context(email, view, key)).await else {
             return record(failed(email, "the conversation cannot be read now".to_owned(), self.clock.now_ms()));
         };
         facts.encrypted = encrypted::chat_of(&self.node, view, &rules.base_url).await;
@@ -452,63 +422,6 @@ impl EmailWorker {
         (!is_trial || mailer.is_some_and(Mailer::try_once)).then_some(next)
     }
 
-    /// Like `facts`, but a transcript also gets the messages from before a sign-in. `None`: they cannot be read now.
-    async fn context(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Option<EmailContext> {
-        let mut facts = self.facts(email, view, key).ok()?;
-        // An unverified visitor might be impersonating the customer who was merged into them.
-        if email.kind == EmailKind::Transcript && view.is_identified {
-            // Only a transcript of the whole session begins at seq 1, where a verified session has its attributes.
-            let wanted = if email.first == 1 { Earlier::All } else { Earlier::Continued };
-            facts.cut |= add_earlier(&self.app, email.site, &mut facts.events, wanted).await.ok()?;
-        }
-        Some(facts)
-    }
-
-    /// Reads the shard's data about the conversation of an email.
-    fn facts(
-        &self,
-        email: &Email,
-        view: &SessionView,
-        key: Option<EmailKey>,
-    ) -> Result<EmailContext, chat::ApplyError> {
-        // Read beyond the email's last event, because edits come after the message that they change. A transcript gets
-        // its newest events.
-        let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
-        let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
-        let mut events = Vec::new();
-        let mut next = first;
-        while next <= upto {
-            let page = self
-                .shard
-                .peek_blocking(|state, rows| state.events_between(rows, email.session, (next, upto), SCAN_MAX))?;
-            let page = page.map(|(_, events)| events).unwrap_or_default();
-            let Some(last) = page.last() else { break };
-            next = last.seq + 1;
-            events.extend(page);
-        }
-        if let Some(link) = view.link.as_ref().filter(|_| view.channel == Channel::EMAIL) {
-            let former = self.shard.peek(|state, rows| state.former_addresses(rows, email.session))?;
-            let disclosure = chat::Disclosure::for_address(&events, &email.to, &link.to.address, &former);
-            events.retain(|event| disclosure.privacy(event).is_none());
-        }
-        // A visitor who replies has read the earlier messages, even if their page closed before it reported that.
-        let answer = events.iter().rev().find(|event| is_from_visitor(event)).map_or(0, |event| event.seq);
-        let read = view.visitor_cursor.read.max(answer);
-        let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
-        let (cut, ids) = (first > email.first, self.node.outgoing_ids());
-        Ok(EmailContext {
-            events,
-            cut,
-            read,
-            attributes,
-            facts,
-            key,
-            ids,
-            now_ms: self.clock.now_ms(),
-            encrypted: None,
-        })
-    }
-
     /// Logs a change. Returns false if it was refused or the result is unknown.
     async fn log(&self, change: EmailChange) -> bool {
         let reply = self.shard.propose_and_wait(&Command::Email { change });
@@ -529,15 +442,6 @@ fn outcome_of(email: &Email, sent: Result<(), SendError>, now_ms: u64) -> EmailO
         Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Postponed { due_ms: now_ms + ACCOUNT_RETRY_MS },
         Err(SendError { reason, fault: Fault::Transient }) => failed(email, reason, now_ms),
     }
-}
-
-fn is_from_visitor(event: &Event) -> bool {
-    event.body.message_author() == Some(Party::Visitor)
-}
-
-/// Whether neither an agent nor a bot has the conversation.
-fn has_no_recipient(view: &SessionView) -> bool {
-    view.bot.is_none() && view.open.is_none_or(|open| open.agent.is_none())
 }
 
 fn dead(reason: String, now_ms: u64) -> EmailOutcome {

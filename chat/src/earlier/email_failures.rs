@@ -1,24 +1,25 @@
-//! Handles the failure of an email about missed messages: the chat returns to agents, and a corrected address gets the
-//! unread replies.
+//! Handles the failure of an email about missed messages in format 6: the chat returns to agents, and a corrected
+//! address gets the unread replies.
 //! Invariant: bounces add at most one email to a session, because its visitor could forge them.
 
-use super::email::{UNDELIVERABLE_RETENTION_MS, new, sanitize_reason};
+use super::email_queue::{UNDELIVERABLE_RETENTION_MS, new};
 use crate::apply::Shard;
 use crate::earlier::OldFeature;
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::merge::EMAIL;
+use crate::session::outgoing::sanitize_reason;
 use crate::session::{self, Session};
 use crate::state::rows::Rows;
 use proto::ids::SessionId;
 use proto::model::email::{AWAITING_CONFIRMATION_TEXT, BouncedEmail, Email, EmailKind, EmailStage};
-use proto::model::ticket_move::TicketMessage;
+use proto::version::Feature;
 
 /// The leader finds a new reply after two seconds, and must still be able to add it to this email.
 const CORRECTION_DELAY_MS: u64 = 5_000;
 
 impl Shard {
     /// Applies `EmailChange::Bounced`.
-    pub(super) fn email_bounced(&mut self, rows: &dyn Rows, bounced: BouncedEmail) -> Result<Reply, ApplyError> {
+    pub(crate) fn email_bounced(&mut self, rows: &dyn Rows, bounced: BouncedEmail) -> Result<Reply, ApplyError> {
         let BouncedEmail { session: id, site, first, to, is_confirmation, reason } = bounced;
         let read = |session: &Session| {
             let is_elsewhere =
@@ -67,7 +68,8 @@ impl Shard {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(false) };
         let is_unread = session.unread_reply(rows, work, first)?.is_some();
         if is_unread {
-            session.change().return_unemailed(work, &mut self.timers, reason);
+            let address = session.detail(EMAIL).unwrap_or_default();
+            session.change().return_unemailed(work, &mut self.timers, address, reason);
         }
         Ok(is_unread)
     }
@@ -81,7 +83,7 @@ impl Shard {
         is_new_address: bool,
     ) -> Result<(), ApplyError> {
         // Without progress, no node has ever sent this shard's emails, so none would take this one from the queue.
-        if !self.work.has(OldFeature::ChatBounces) || self.emails.progress(rows)?.is_none() {
+        if !self.has_earlier_bounces() || self.emails.progress(rows)?.is_none() {
             return Ok(());
         }
         let read = |one: &Session| Ok((one.site, one.unread_reply(rows, &self.work, 0)?, one.log.head()));
@@ -107,7 +109,7 @@ impl Shard {
 
     /// The visitor has typed another address. The next reply asks that one for a confirmation.
     pub(crate) fn end_confirmation_request(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        if self.work.has(OldFeature::ChatBounces) {
+        if self.has_earlier_bounces() {
             self.emails.load(rows, self.work.tick)?;
             let awaiting = self.missed_emails(id).filter(|email| email.reason == AWAITING_CONFIRMATION_TEXT);
             for email in awaiting.collect::<Vec<_>>() {
@@ -117,23 +119,13 @@ impl Shard {
         Ok(())
     }
 
-    /// Removes `$undelivered`, also from the session in which the chat continues.
-    pub(super) fn on_missed_email_retried(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        self.clear_failure(rows, id)?;
-        self.tell_target(rows, id, |_| Some(TicketMessage::Retried))
-    }
-
-    pub(crate) fn clear_failure(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
-        let session = session::hold(&mut self.sessions, rows, id, self.work.tick)?;
-        if let Some(mut session) = session.filter(|session| session.undelivered().is_some()) {
-            session.change().clear_unemailed(&mut self.work);
-        }
-        Ok(())
-    }
-
     pub(crate) fn has_dead_missed_email(&mut self, rows: &dyn Rows, id: SessionId) -> Result<bool, ApplyError> {
         self.emails.load(rows, self.work.tick)?;
         Ok(self.missed_emails(id).any(|email| email.stage == EmailStage::Dead))
+    }
+
+    fn has_earlier_bounces(&self) -> bool {
+        self.work.has(OldFeature::ChatBounces) && !self.work.has(Feature::Outbox)
     }
 
     fn missed_emails(&self, id: SessionId) -> impl Iterator<Item = Email> {

@@ -1,0 +1,50 @@
+//! What a thread that anyone can join knows about its people, and about the emails that were moved out of it. All of
+//! this is format version 7.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::SessionId;
+use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct OpenThread {
+    /// The people whom a received email brought in, each with the seq of that email. The first email brings in nobody.
+    pub newcomers: Vec<(String, u64)>,
+    /// The other addresses of the customer that are on this thread, as of its newest email or reply.
+    pub linked: Vec<String>,
+    /// The teammates whose newest email answers someone in this thread.
+    pub teammates: Vec<String>,
+    /// The seq of the last message of the newest such answer, or 0.
+    pub teammate_seq: u64,
+    /// The sender of the email that a teammate has forwarded, until an agent chooses the customer.
+    pub offered_customer: Option<String>,
+    /// The newest emails that were moved to tickets of their own.
+    pub moved: Vec<MovedEmail>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct MovedEmail {
+    /// The seqs of its first and last message.
+    pub of: u64,
+    pub last: u64,
+    /// The thread that has it now.
+    pub to: SessionId,
+}
+
+/// Says who someone is, which only a node can find out. It precedes the email that it is about.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum PeopleChange {
+    /// Replaces [`OpenThread::linked`].
+    Linked(Vec<String>),
+    /// Whether the next email from this address is a teammate's answer.
+    Teammate { address: String, is_answer: bool },
+    /// Sets [`OpenThread::offered_customer`] in a thread without messages.
+    OfferCustomer(String),
+}
+
+impl OpenThread {
+    /// Whether the email at `seq` is the first that this address was on.
+    pub fn is_new_at(&self, address: &str, seq: u64) -> bool {
+        self.newcomers.iter().any(|(known, first_seq)| known == address && *first_seq == seq)
+    }
+}
